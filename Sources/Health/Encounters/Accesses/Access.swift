@@ -1,11 +1,11 @@
 public import QuartetBase
 
-/// Says that somebody was shown a patient's data.
+/// An entry for the access log: a user was shown a patient's data.
 public struct Access: Hashable, Sendable {
   public enum Subject: Hashable, Sendable {
-    /// An id that tells no home is looked for in this nation first.
+    /// A patient. If the id does not encode a home nation, the nation `near` is searched first.
     case patient(ResourceID, near: Nation)
-    /// It counts for the encounter's patient.
+    /// An encounter. The access is logged under the encounter's patient.
     case encounter(ResourceID, near: Nation)
     /// A list of many people, such as a queue.
     case everybody(Nation)
@@ -21,24 +21,24 @@ public struct Access: Hashable, Sendable {
 
   public var subject: Subject
   public var agent: Agent
-  /// What was shown, such as `Observation/ID` or a command's name. It must hold nothing about the person.
+  /// Names the data that was shown, such as `Observation/ID` or a command's name. Must not contain personal details.
   public var shown: String
   public var purpose: String
   /// The reason for which a restricted record was opened.
   public var breakGlass: String?
-  /// Whether nobody could tell if the record is restricted.
+  /// True if it could not be determined whether the patient's record is restricted.
   public var isUnchecked: Bool = false
   /// Whether nothing was shown, because the request was refused.
   package var isRefused: Bool = false
   /// The name in the certificate of the server or command that has read the rows.
   package var certificate: String?
-  /// The types of resource that were shown. A read of other types is no repeat.
+  /// The resource types that were shown. Reads of different types are not deduplicated against each other.
   package var types: Set<String> = []
 
-  /// Lists are recorded under this patient.
+  /// The pseudo patient id under which reads of multi-patient lists are logged.
   public static let everybody: String = "everybody"
   package static let operation: String = "read"
-  /// One record also stands for the same reads in this time after it.
+  /// The deduplication window: identical reads within this many seconds of a logged one are not logged again.
   package static let repeatSeconds: Int64 = 600
 
   public init(to subject: Subject, by agent: Agent, shown: String, purpose: String = "") {

@@ -4,18 +4,19 @@ import QuartetJSON
 import QuartetModel
 import Synchronization
 
+/// An access that is waiting to be written, with the time at which it happened.
 private struct Waiting {
   let access: Access
   let at: ContinuousClock.Instant
 }
 
-/// What one nation has not stored yet.
+/// The accesses that have not yet been written to one nation's keyspace.
 private struct Queue {
   var waiting: ArraySlice<Waiting> = []
   var unreportedDrops: Int = 0
-  /// So many accesses have left `waiting`, and their records are being made.
+  /// The number of accesses that were removed from `waiting` and are being converted to records.
   var takenCount: Int = 0
-  /// The same rows are sent until they are known to be stored, so that nothing is listed twice.
+  /// The records being written. Retries send the same records until a write succeeds, so no access is logged twice.
   var batch: [RequestRecord] = []
   var writing: Task<EncounterError?, Never>?
   var isFailing: Bool = false
@@ -25,16 +26,18 @@ private struct Queue {
 
 private struct State {
   var queues: [Nation: Queue] = [:]
-  /// The accesses of this and of the last period, with their times.
+  /// Recent accesses with their times, for deduplication. `young` covers the current period, and `old` the previous
+  /// one.
   var young: [Access: ContinuousClock.Instant] = [:]
   var old: [Access: ContinuousClock.Instant] = [:]
   var youngSince: ContinuousClock.Instant = .now
   var dropped: Int = 0
 }
 
-/// Writes the record of reads. To note an access never waits for the cluster.
+/// Writes the access log, which records who has read each patient's data.
 ///
-/// Each access leaves the two rows of a request: its record, and a line in its patient's audit trail.
+/// Accesses are queued in memory per nation and written in batches, so noting one never waits for the cluster. Each is
+/// stored as two rows, like a write request: a request record, and an entry in the patient's audit index.
 public final class AccessLog<Store: KeyValueStore>: Sendable {
   private static var repeatPeriod: Duration { .seconds(Access.repeatSeconds) }
   private static var batchMax: Int { Limits.transactionOperationsMax / 2 }
@@ -55,9 +58,9 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
   public var isFailing: Bool { state.withLock { $0.queues.values.contains(where: \.isFailing) } }
   public var droppedCount: Int { state.withLock { $0.dropped } }
 
-  /// The same reader, patient and purpose count once in ten minutes. A broken glass goes before all that wait.
-  ///
-  /// - Returns: false if it was noted before.
+  /// Queues an access for writing. Accesses with the same reader, patient and purpose are logged once in ten minutes. A
+  /// break-glass access (to a restricted record) goes to the front of the queue.
+  /// - Returns: false if the access is such a duplicate.
   @discardableResult
   public func note(_ given: Access) -> Bool {
     var access = given
@@ -77,7 +80,8 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
       state.young[name] = now
       var queue = state.queues.removeValue(forKey: access.subject.nation) ?? Queue()
       if queue.waiting.count >= waitingMax {
-        // A flood of plain reads must not push out a broken glass.
+        // The queue is full. Prefer to drop an ordinary read, so that a flood of them cannot evict a break-glass
+        // access.
         if let plain = queue.waiting.firstIndex(where: { $0.access.breakGlass == nil }) {
           queue.waiting.swapAt(queue.waiting.startIndex, plain)
         }
@@ -92,9 +96,9 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     }
   }
 
-  /// Writes what waits about once a second, until the task is cancelled. A silent nation holds up no other.
-  ///
-  /// - Parameter onFailure: is told when a nation's writes begin to fail, or fail for another reason.
+  /// Writes the queued accesses about once a second, until the task is cancelled. Each nation has its own loop, so an
+  /// unreachable nation does not delay the others.
+  /// - Parameter onFailure: called when a nation's writes begin to fail, and whenever the error code changes.
   public func keepWriting(onFailure: @escaping @Sendable (Nation, EncounterError) -> Void = { _, _ in }) async {
     await withDiscardingTaskGroup { group in
       for nation in Nation.allCases {
@@ -110,15 +114,14 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     }
   }
 
-  /// Writes what waits. What could not be written in this time goes on waiting.
-  ///
-  /// - Throws: if that is anything.
+  /// Writes the queued accesses of the given nations. Any that are not written within `timeout` stay queued.
+  /// - Throws: if a write fails or times out.
   public func flush(_ wanted: [Nation] = Nation.allCases, timeout: Interval) async throws(EncounterError) {
     let nations = state.withLock { state in wanted.filter { state.queues[$0, default: Queue()].count > 0 } }
     guard !nations.isEmpty else { return }
     let (ends, sink) = AsyncStream<EncounterError?>.makeStream()
     for nation in nations { Task { sink.yield(await write(nation, timeout: timeout)) } }
-    // A write that began earlier may have a longer time.
+    // Enforce the timeout here too, because these writes may wait behind an earlier one that has a longer timeout.
     let timer = Task {
       try? await Task.sleep(for: .nanoseconds(timeout.nanoseconds))
       sink.finish()
@@ -130,7 +133,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     if errors.count < nations.count { throw EncounterError(.deadline, "the cluster has not answered in time") }
   }
 
-  /// One write of a nation runs at a time.
+  /// Drains a nation's queue, and returns the error if that fails. Calls for the same nation run one after another.
   private func write(_ nation: Nation, timeout: Interval) async -> EncounterError? {
     let task = state.withLock { state in
       let earlier = state.queues[nation]?.writing
@@ -147,7 +150,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     return await task.value
   }
 
-  /// Returns false if nothing waits.
+  /// Sends one batch of a nation's accesses. Returns false if there was nothing to send.
   private func writeBatch(_ nation: Nation, _ clock: Deadline) async throws(EncounterError) -> Bool {
     var (batch, isAnyWaiting) = state.withLock {
       ($0.queues[nation]?.batch ?? [], $0.queues[nation]?.waiting.isEmpty == false)
@@ -198,7 +201,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     let moment = ContinuousClock.now
     let encounters = taken.compactMap { if case .encounter(let id, _) = $0.access.subject { id } else { nil } }
     let bodies = try await store.bodies(R4.Encounter.type, encounters, near: nation, clock)
-    // The ids of a batch begin alike, so that its rows share a page of the index.
+    // Give all ids of the batch a common prefix, so that their rows share a page of the database index.
     let beginning = Identifier.random().high
     var seen: Set<Access> = []
     func isOfCall(_ waiting: Waiting) -> Bool { if case .encounter = waiting.access.subject { true } else { false } }
@@ -213,7 +216,8 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
         record.patient = bodies[id].flatMap { R4.Encounter(json: $0)?.patient } ?? record.patient
       case .everybody: return record
       }
-      // A read may have been noted both for a call and for its patient. The call's entry follows a later link.
+      // Deduplicate a read that was noted both for a call and for its patient. The call's entry comes first and is
+      // kept, because it follows the call if that is later linked to another patient.
       var name = waiting.access
       if let patient = record.patient { name.subject = .patient(patient, near: nation) }
       name.shown += " \(at.milliseconds / 1_000 / Access.repeatSeconds)"
@@ -238,7 +242,8 @@ extension RequestRecord {
 }
 
 extension EncounterStore {
-  /// Returns false if the keyspace has changed its key meanwhile. The same records are then sent again.
+  /// Stores the records in one transaction. Returns false if the keyspace's encryption key has changed in the meantime,
+  /// in which case the caller sends the same records again.
   fileprivate func commit(accesses records: [RequestRecord], in nation: Nation, _ clock: Deadline)
     async throws(EncounterError) -> Bool
   {
@@ -249,7 +254,8 @@ extension EncounterStore {
       puts.append(.put(key: Keys.request(record.request), value: Value(record.bytes), wantsPrevious: false))
       puts.append(.put(key: Keys.audit(patient, record.at, record.request), value: Value([]), wantsPrevious: false))
     }
-    // The right `write` lets a caller put only those records that the transaction requires to be absent.
+    // Require every record to be absent. The `write` permission only allows putting a request record under that
+    // condition.
     let absent = records.map { Compare(key: Keys.request($0.request), relation: .equal, target: .modRevision(.zero)) }
     let transaction = Transaction(
       compares: absent + [Compare(key: Keys.indexKeys, relation: .equal, target: .value(Digest(of: secrets.seal)))],
@@ -259,7 +265,8 @@ extension EncounterStore {
       try await keyspace.transaction(transaction, options: WriteOptions(timeout: clock.rest)).value
     }
     let rows = result.responses.flatMap { if case .range(let found) = $0 { found.items } else { [KeyValue]() } }
-    // A keyspace without a seal has no patients, so nothing was seen there.
+    // The batch is done if this or an earlier attempt stored it. It is also done if the keyspace has no key
+    // fingerprint: such a keyspace holds no patients, so there is nothing to log.
     guard !result.succeeded, !rows.contains(where: { $0.key == first }), let seal = rows.last?.value?.bytes else {
       return true
     }

@@ -4,13 +4,14 @@ import QuartetBase
 package struct AccessQuery: Sendable {
   package enum Kind: Sendable, CaseIterable { case read, write, refusal }
 
-  /// The id ``Access/everybody`` stands for the reads of lists.
+  /// The patient whose entries to select. The id ``Access/everybody`` selects reads of multi-patient lists.
   package var patient: ResourceID?
-  /// A user, a principal or its last part, a prefix that ends with a slash, or a supplier.
+  /// Selects by who made the access: a user name, a principal's full name or last component, a principal prefix that
+  /// ends with a slash, or a supplier.
   package var reader: String?
   package var from: Instant?
   package var before: Instant?
-  /// Whether only those are wanted that opened a restricted record or lifted its restriction.
+  /// If true, selects only accesses that opened a restricted record or lifted its restriction.
   package var isBreakGlass: Bool = false
   package var kinds: Set<Kind> = Set(Kind.allCases)
 
@@ -25,7 +26,8 @@ package struct AccessQuery: Sendable {
     return kinds.contains(access.isRefused ? .refusal : access.isRead ? .read : .write)
   }
 
-  /// What a server has shown counts as that server's too, because whoever controls it has seen the same.
+  /// Returns true if the access matches the `reader` filter. An access through a server also matches that server's
+  /// name, because whoever controls the server has seen the same data.
   func admitsReader(of access: RecordedAccess) -> Bool {
     guard let reader = reader?.lowercased() else { return true }
     let supplier = reader.contains("/") ? reader : Principal.label(ofSupplier: reader)
@@ -36,15 +38,16 @@ package struct AccessQuery: Sendable {
   }
 }
 
-/// A page may be short or empty and still have a next one, because a search returns before its time is up.
+/// One page of access log entries. A search returns early to meet its timeout, so a short or empty page may still be
+/// followed by another.
 package struct AccessPage: Sendable {
   package var accesses: [RecordedAccess] = []
-  /// Where the next page begins. It is nil after the last.
+  /// The cursor of the next page, or nil on the last page.
   package var next: String?
-  /// The records that may be the patient's too. Their entries are not listed.
+  /// Other Patient records that may describe the same person. Their log entries are not included.
   package var possible: [ResourceID] = []
-  /// They say which entries are archived.
+  /// Warnings about entries that are missing because they are archived.
   package var warnings: [EncounterWarning] = []
-  /// The same for an answer that has no place for warnings: one entry for each archived call.
+  /// One placeholder entry for each archived call, for APIs that cannot return `warnings`.
   var archivings: [RecordedAccess] = []
 }

@@ -9,14 +9,15 @@ extension Access.Subject {
     let (id, nation) = (version.name.id, version.name.id.home ?? .england)
     if version.name.type == R4.Patient.type { return [.patient(id, near: nation)] }
     let patient = PatientReference(in: version.json)?.record.map { Access.Subject.patient($0, near: nation) }
-    // A link gives an encounter another patient, and its parts may still name the earlier one.
+    // Include the encounter: after it is linked to another patient, its resources may still refer to the previous one.
     let encounter = version.name.type == R4.Encounter.type ? id : version.json.encounterReferred
     return [patient, encounter.map { .encounter($0, near: nation) }].compactMap(\.self)
   }
 }
 
 extension EncounterStore {
-  /// Returns whom each resource is about, also if it names no record. Nil means that this could not be read.
+  /// Returns the patients and encounters that each resource concerns, looking them up for resources without a patient
+  /// reference. An element is nil if its lookup failed.
   package func subjects(of versions: [StoredVersion], timeout: Interval) async -> [[Access.Subject]?] {
     let clock = Deadline(timeout)
     let unnamed = versions.indices.filter {
@@ -36,7 +37,7 @@ extension EncounterStore {
     return all
   }
 
-  /// Returns those whom a resource names, by reference or by number.
+  /// Returns the patients and the encounter that a resource identifies by reference or by NHS, CHI or H&C number.
   func namedSubjects(of version: StoredVersion, _ clock: Deadline) async throws(EncounterError) -> [Access.Subject] {
     try await Access.Subject.all(of: version)
       + holders(ofNumberIn: version.json, clock).map { .patient($0, near: .england) }
@@ -51,7 +52,7 @@ extension EncounterStore {
     return found.patients.map(\.patient)
   }
 
-  /// A place names nobody, but the request that stored it does.
+  /// A Location has no patient reference, so this takes its subjects from the request that stored it.
   private func subjects(ofPlace id: ResourceID, _ clock: Deadline) async throws(EncounterError) -> [Access.Subject] {
     guard let home = id.home, let request = try await firstRequest(of: R4.Location.type, id, clock) else { return [] }
     let row = try await RecordReader(self) { clock.rest }.rows([Keys.request(request)], of: home)[0]
@@ -78,14 +79,16 @@ extension JSONValue {
     ([self] + elements("contained")).contains { R4.Patient(json: $0)?.alerts.contains(.restricted) == true }
   }
 
-  /// An imported resource may name its patient by a number alone, or beside an id that is not stored.
+  /// The NHS, CHI or H&C number in the resource's patient reference, or nil if that reference has a generated id. An
+  /// imported resource may identify its patient by number alone, or by a number and an id that is not stored.
   fileprivate var numberOfUnnamedPatient: PatientNumber? {
     PatientReference(in: self).flatMap { $0.record?.isMadeHere == true ? nil : $0.number }
   }
 }
 
 extension Set where Element: Sendable {
-  /// Runs only a few at once, so that one long list does not crowd out other requests. Nil results are left out.
+  /// Maps the elements concurrently and omits nil results. Concurrency is limited, so that a large set does not starve
+  /// other requests.
   func results<Value: Sendable>(of work: @escaping @Sendable (Element) async -> Value?) async -> [Element: Value] {
     let concurrencyMax = 16
     return await withTaskGroup(of: (Element, Value?).self) { group in

@@ -3,17 +3,20 @@ import QuartetClient
 import QuartetJSON
 import QuartetModel
 
-// A Binary need not name a patient, so the guard and the access log take its patients from the documents that use it.
+// A FHIR Binary need not refer to a patient. The restricted-record check and the access log therefore take its patients
+// from the documents that use it, which are found through the index rows defined here.
 
 extension IndexEntries {
-  /// More rows would not fit into a document's transaction. A Binary that no row leads to is guarded anyway.
+  /// The maximum number of Binaries indexed per document. More rows would not fit into its transaction. A Binary that
+  /// no indexed document uses is still protected, because its patient counts as unknown.
   private static let attachmentsMax: Int = 64
-  /// Operations write these all day, and they have no attachments.
+  /// Resource types that are not scanned for attachments, because they are written very often and have none.
   private static let typesWithoutAttachments: Set<String> = [R4.Encounter.type, R4.Slot.type, R4.Location.type]
 
-  /// The rows that lead from each Binary that a resource uses to that resource.
+  /// Returns the index rows that map each Binary used by a resource back to that resource.
   ///
-  /// A Binary has such a row to itself. Without that, an earlier release stored it, and documents may lack theirs.
+  /// A Binary also gets a row that points to itself. If that row is missing, an earlier release stored the Binary, and
+  /// the documents that use it may not be indexed.
   func attachments(_ type: String, _ id: ResourceID, _ json: JSONValue) -> [IndexEntry] {
     guard !Self.typesWithoutAttachments.contains(type), R4.Task(json: json)?.kind == nil else { return [] }
     let binaries: [ResourceID] = type == "Binary" ? [id] : json.binaries.sorted()
@@ -24,7 +27,8 @@ extension IndexEntries {
 }
 
 extension JSONValue {
-  /// The Binaries that references and attachments name. An id that was made here counts behind any server's address.
+  /// The ids of the Binaries in this value's references and attachment URLs. An absolute URL counts if Quartet
+  /// generated its id, whichever server it names.
   fileprivate var binaries: Set<ResourceID> {
     var found: Set<ResourceID> = []
     for part in array ?? members?.map(\.value) ?? [] where part.string == nil { found.formUnion(part.binaries) }
@@ -36,7 +40,8 @@ extension JSONValue {
 }
 
 extension EncounterStore {
-  /// Returns whom the documents that use a Binary are about. `everybody` stands for a patient who is unknown.
+  /// Returns the patients and encounters of a Binary and of the documents that use it. In the result, `everybody`
+  /// represents an unknown patient.
   func subjects(ofBinary binary: StoredVersion, _ clock: Deadline) async throws(EncounterError) -> [Access.Subject] {
     let id: ResourceID = binary.name.id
     let unknown: Access.Subject = .everybody(id.home ?? .england)
@@ -46,7 +51,7 @@ extension EncounterStore {
     var reader = RecordReader(copies) { clock.rest }
     var ranges: [Nation: [KeyRange]] = [:]
     for nation in Nation.allCases {
-      // In a nation that has its own Binary under an imported id, documents mean that one.
+      // Skip a nation that has its own Binary with the same imported id, because its documents refer to that one.
       if nation != id.home, !id.isMadeHere, try await reader.rows([Keys.head("Binary", id)], of: nation)[0] != nil {
         continue
       }

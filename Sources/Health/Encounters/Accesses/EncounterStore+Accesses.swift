@@ -11,10 +11,9 @@ extension EncounterStore {
 
   /// Lists who has read or written a person's data in all four nations, the latest first.
   ///
-  /// It covers merged records, others that are certainly the person's, and those of calls that were linked to them.
-  /// The operation `archive` stands for the entries of an archived call.
-  ///
-  /// - Parameter patient: the id ``Access/everybody`` stands for the reads of lists.
+  /// The list covers the person's merged records, unmerged records that are certainly theirs, and the records created
+  /// for calls that were later linked to them. An archived call appears as one entry with the operation `archive`.
+  /// - Parameter patient: pass the id ``Access/everybody`` to get the reads of multi-patient lists.
   public func accesses(to patient: ResourceID, limit: Int = 100, timeout: Interval = .seconds(5))
     async throws(EncounterError) -> [RecordedAccess]
   {
@@ -31,7 +30,8 @@ extension EncounterStore {
     return Array((all.accesses + all.archivings).sorted { $0.at > $1.at }.prefix(limit))
   }
 
-  /// Returns a patient's entries latest first. Without a patient they come nation by nation, as they were stored.
+  /// Returns one page of the access log. If the query names a patient, the latest entry comes first. Otherwise entries
+  /// are grouped by nation, in the order in which they were stored.
   package func accesses(
     matching query: AccessQuery, after cursor: String?, limit: Int, without silent: [Nation] = [], timeout: Interval
   ) async throws(EncounterError) -> AccessPage {
@@ -46,13 +46,14 @@ extension EncounterStore {
         in: Nation.allCases, since: query.from, timeout: timeout)
     }
     guard query.patient != nil else { return page }
-    // The record of a command's or library's write has only the name that its caller has stated.
+    // Fill in missing certificate names from the rows' history. The record of a write by a command or the library holds
+    // only the user name that the caller claimed.
     let listed = page.accesses
     let writers = await Set(listed.indices.filter { listed[$0].certificate == nil }).results { place in
       try? await firstWriter(of: listed[place], timeout / 2)
     }
     for (place, writer) in writers { page.accesses[place].certificate = writer }
-    // The index has a paper form under the time that the form states.
+    // Sort again: the index orders a request from a paper form by the time on the form, not by when it was entered.
     page.accesses.sort { ($0.at, $0.request.hex) > ($1.at, $1.request.hex) }
     return page
   }
@@ -68,12 +69,14 @@ extension EncounterStore {
 
   // MARK: By patient
 
+  /// The Patient records and calls whose access log entries belong to one person.
   private struct LoggedPerson {
     var records: Set<ResourceID> = []
     var possible: [ResourceID] = []
     var calls: Set<ResourceID> = []
     var archived: [ResourceID: RecordedAccess] = [:]
-    /// Those to whom the person's calls belonged before a link. The entries of that time stand under them.
+    /// The patients that this person's calls referred to before they were relinked. Log entries from that time are
+    /// indexed under these ids.
     var formerPatients: Set<ResourceID> = []
 
     func has(_ access: RecordedAccess) -> Bool {
@@ -88,7 +91,7 @@ extension EncounterStore {
     var person = LoggedPerson(possible: related.filter { !$0.isCertain && !$0.isCaller }.map(\.record.id))
     for id in [located] + related.filter(\.isCertain).map(\.record.id) {
       var search = try await RecordSearch(self, id, scanning: []) { timeout }
-      // A link may leave the record that was made with the call unmerged.
+      // Include the Patient record that was created with each call, because linking the call may have left it unmerged.
       let calls = try await search.encounters(limit: .max).map(\.encounter)
       person.records.formUnion(search.ids + (try await RecordReader(self) { timeout }.callers(of: calls)))
       person.calls.formUnion(calls)
@@ -101,7 +104,8 @@ extension EncounterStore {
     return person
   }
 
-  /// The cursor is the end of the last index key that was looked at: a time and a request.
+  /// Returns one page of a patient's entries. The cursor is the suffix (time and request id) of the last index key
+  /// examined.
   private func listAccesses(
     of patient: ResourceID, _ query: AccessQuery, after cursor: String?, limit: Int, _ timeout: Interval
   ) async throws(EncounterError) -> AccessPage {
@@ -127,7 +131,8 @@ extension EncounterStore {
             access.certificate = try await firstWriter(of: access, timeout)
           }
           if query.admits(access) {
-            // One request may have a line in two nations, and a cursor cannot stand between them.
+            // Stop at the limit, unless this row has the same cursor as the previous one. A request can have audit rows
+            // in two nations, and the next page could not resume between them.
             guard page.accesses.count < limit || line.cursor == page.next else { return page }
             page.accesses.append(access)
           }
@@ -163,7 +168,8 @@ extension EncounterStore {
     return lines.filter { $0.cursor >= last }
   }
 
-  /// Archiving may have rewritten the record, but not its line.
+  /// Returns the name in the certificate that first wrote the request record. Falls back to the audit index row,
+  /// because archiving may have rewritten the record but does not rewrite that row.
   private func firstWriter(of access: RecordedAccess, _ timeout: Interval) async throws(EncounterError) -> String? {
     guard access.isRecalled.value != true else { return nil }
     for key in [Keys.request(access.request), access.line] {
@@ -177,7 +183,8 @@ extension EncounterStore {
 
   // MARK: By time
 
-  /// A keyspace keeps its rows in the order of their revisions, so the entries of all releases need no second index.
+  /// Returns one page of entries across all patients, by scanning the audit rows in revision order. A keyspace already
+  /// stores rows in that order, so no time index is needed, even for entries from earlier releases.
   private func scanAccesses(
     _ query: AccessQuery, after cursor: String?, limit: Int, without silent: [Nation], _ timeout: Interval
   ) async throws(EncounterError) -> AccessPage {
@@ -203,7 +210,8 @@ extension EncounterStore {
         let page = try await reading { () async throws(QuartetError) in
           try await source.changes(changes, options: options).page
         }
-        // A key rotation writes each row again. That copy counts once compaction has removed the first.
+        // Key rotation rewrites every row. To list each entry once, use a rewritten row only if compaction has removed
+        // the original.
         let rows = page.rows.filter { $0.version == 1 || $0.value != nil && $0.revision <= page.compacted }
         let read = try await accesses(at: rows.map(\.key), in: nation, timeout)
         for row in rows {
@@ -240,7 +248,8 @@ extension EncounterStore {
         found[line] = access
       }
     }
-    // A desk can mark its own record as recalled, but cannot write the row that confirms it.
+    // Verify each "recalled from the archive" flag against the request's first-writer row. A service could forge the
+    // flag in its own record, but has no permission to write that row.
     let recalled = Array(found.values.filter { $0.isRecalled.value == true })
     let writers = try? await RecordReader(self) { timeout }.rows(
       recalled.map { Keys.firstWriter(of: $0.request) }, of: nation)

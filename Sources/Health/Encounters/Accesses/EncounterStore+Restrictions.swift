@@ -6,10 +6,11 @@ package enum Restriction: Hashable, Sendable {
   case unrestricted
   /// The records could not be read in time.
   case unchecked
-  /// It names the records that have the label. A corrupt record counts too, or corrupting it would lift the guard.
+  /// Restricted by the security label on the given Patient records. A corrupt record also counts as restricted, because
+  /// otherwise corrupting it would lift the restriction.
   case restricted(by: [ResourceID])
 
-  /// Returns the strictest.
+  /// Combines several results into the strictest of them.
   package init(_ all: some Sequence<Restriction>) {
     self = all.reduce(.unrestricted) { strictest, next in
       switch (strictest, next) {
@@ -24,10 +25,12 @@ package enum Restriction: Hashable, Sendable {
 }
 
 extension EncounterStore {
-  /// Tells whose data is restricted, by a label on any record that is or may be that person's.
+  /// Determines for each subject whether its data is restricted. It is if any Patient record that is, or may be, that
+  /// person's has a restricting security label.
   ///
-  /// Related records are looked for in a silent nation's last copy, so that its outage does not close everybody's
-  /// data. For the person's own record, an old copy can show a restriction, but not that there is none.
+  /// For an unreachable nation, related records are searched with stale reads, so that its outage does not block access
+  /// to everybody's data. If the person's own record is in that nation, a stale read can prove a restriction but cannot
+  /// rule one out, so the result is at best `unchecked`.
   package func restrictions(of subjects: Set<Access.Subject>, timeout: Interval) async -> [Access.Subject: Restriction]
   {
     guard !subjects.isEmpty else { return [:] }
@@ -37,7 +40,7 @@ extension EncounterStore {
     let named = await subjects.results { subject in
       await copies.checking { (store) async throws(EncounterError) in try await store.records(of: subject, clock) }
     }
-    // Many resources of an answer are one person's.
+    // Check each distinct patient once, because many subjects resolve to the same patient.
     let labelled = await Set(
       named.values.flatMap(\.records).map { Access.Subject.patient($0, near: $0.home ?? .england) }
     )
@@ -79,7 +82,7 @@ extension EncounterStore {
     }
   }
 
-  /// Returns the stored records that a subject stands for, with their homes.
+  /// Resolves a subject to the ids of its stored Patient records. Each id includes its home nation.
   private func records(of subject: Access.Subject, _ clock: Deadline) async throws(EncounterError) -> [ResourceID] {
     var reader = RecordReader(self) { clock.rest }
     switch subject {
@@ -100,7 +103,8 @@ extension EncounterStore {
     var reader = RecordReader(self) { clock.rest }
     guard let record = try await reader.patient(id) else { return [] }
     var people = [record]
-    // A link may leave the record that was made with a call unmerged. It still holds what the caller said.
+    // If this record was created with a call, also check the patient that the call is linked to. Linking may leave this
+    // record unmerged, and it still holds details that the caller gave about that patient.
     if id.isMadeHere, let request = try await firstRequest(of: R4.Patient.type, id, clock) {
       let call = ResourceID(home: record.nation, request: request, role: "encounter")
       for other in try await records(of: .encounter(call, near: record.nation), clock) where other != id {
@@ -109,7 +113,8 @@ extension EncounterStore {
     }
     for person in people {
       let survivor = try await reader.person(of: person)
-      // A merged record cannot be amended, so its label is lifted on the one that took its place.
+      // A merged record cannot be amended, so ignore its label if the surviving record explicitly lifts the
+      // restriction.
       let deciding = survivor.resource.deniedAlerts.contains(.restricted) ? [survivor] : [person, survivor]
       if deciding.contains(where: { $0.resource.alerts.contains(.restricted) }) { return [survivor.id] }
       let search = try await RecordSearch(self, survivor.id, withRelated: true, having: .restricted, scanning: []) {
@@ -122,7 +127,8 @@ extension EncounterStore {
 }
 
 extension R4.Patient {
-  /// Whether this version drops the label of `earlier`, or a detail by which records are related to that one.
+  /// Returns true if replacing `earlier` with this version could lift a restriction: by clearing the security label, or
+  /// by changing a detail that is used to match related records.
   package func mayLiftRestriction(of earlier: R4.Patient) -> Bool {
     let hasLabel = earlier.alerts.contains(.restricted)
     if hasLabel, !alerts.contains(.restricted), deniedAlerts.contains(.restricted) { return true }
@@ -131,7 +137,7 @@ extension R4.Patient {
       [\.given, \.family, \.birthDate, \.gender, \.postcode]
     return details.contains { old[keyPath: $0] != nil && old[keyPath: $0] != new[keyPath: $0] }
       || !Set(earlier.numbers.map(\.number)).isSubset(of: numbers.map(\.number))
-      // Two verified numbers that differ set records apart.
+      // A new verified number counts too, because records with different verified numbers are treated as unrelated.
       || !Set(PersonIdentity(patient: json).verified).isSubset(of: PersonIdentity(patient: earlier.json).verified)
   }
 }

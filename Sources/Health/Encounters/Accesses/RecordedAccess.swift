@@ -4,12 +4,12 @@ import QuartetJSON
 /// One read of a patient's data, or one request that wrote about the patient.
 public struct RecordedAccess: Hashable, Sendable {
   public var request: Identifier
-  /// For a paper form it is when that was typed in.
+  /// The time of the access. For a request from a paper form, this is when the form was entered.
   public var at: Instant
-  /// It is `read`, `refused`, or the name of an operation.
+  /// `read`, `refused`, or the name of the write operation.
   public var operation: String
   public var agent: Agent
-  /// The record under which it was noted.
+  /// The Patient record under which the access was logged.
   public var patient: ResourceID
   public var nation: Nation
   /// What was shown, or the resources that were written.
@@ -17,17 +17,18 @@ public struct RecordedAccess: Hashable, Sendable {
   public var purpose: String?
   /// The reason for which a restricted record was opened.
   public var breakGlass: String?
-  /// Whether nobody could tell if the record was restricted.
+  /// True if it could not be determined whether the patient's record was restricted.
   public var isUnchecked: Bool
-  /// Whether the request took the label of a restricted patient away.
+  /// True if the request removed the security label from a restricted patient.
   public var liftsRestriction: Bool
   /// The name in the certificate of the server or program that reached the cluster, if that is known.
   public var certificate: String?
 
   var encounter: ResourceID?
-  /// Its row in the patient's index.
+  /// The key of this entry in the patient's audit index.
   let line: Key
-  /// Whether ``certificate`` has come from the archive, so that the stamps of its rows do not count.
+  /// True if the entry was recalled from the archive. ``certificate`` then comes from the archive too, because the
+  /// rows' own metadata identifies the recall job instead of the original writer.
   var isRecalled = Uncompared<Bool>()
 
   private static let refusal: String = "refused"
@@ -35,7 +36,7 @@ public struct RecordedAccess: Hashable, Sendable {
   public var isRead: Bool { operation == Access.operation }
   public var isRefused: Bool { operation == Self.refusal }
 
-  /// Returns nil unless the call is a stub.
+  /// Creates the placeholder entry for an archived call. Returns nil if `call` is not an archive stub.
   init?(archivingOf call: StoredVersion, patient: ResourceID) {
     guard R4.Encounter(json: call.json)?.archiveFile != nil, let nation = call.name.id.home else { return nil }
     let record: RequestRecord = RequestRecord(

@@ -12,7 +12,7 @@ extension R4 {
       self.json = json
     }
 
-    /// A new one, to be recorded. What else is known may be put into ``json``.
+    /// Creates an allergy to pass to ``RecordAllergy``. Add any further details to ``json``.
     ///
     /// - Parameters:
     ///   - substance: usually a code of dm+d or SNOMED CT. Prescriptions are compared with it.
@@ -27,10 +27,10 @@ extension R4 {
     public var patient: ResourceID? { referenced("patient", Patient.type) }
     public var encounter: ResourceID? { referenced("encounter", Encounter.type) }
 
-    /// Whether a prescriber must be told of it. Without a status it counts as active.
+    /// True if prescribers must be warned of this allergy. An allergy without a status counts as active.
     public var isActive: Bool { ending == nil && !statesAbsence }
 
-    /// The status by which it has ended, if it has.
+    /// The status code that marks the allergy as ended, or nil if it has not ended.
     var ending: String? {
       let verification: Set<String> = json["verificationStatus"]?.codes ?? []
       if let status = ["entered-in-error", "refuted"].first(where: verification.contains) { return status }
@@ -43,7 +43,8 @@ extension R4 {
       "716186003", "409137002", "429625007", "428607008", "716184000", "160244002",
     ]
 
-    /// Only a whole text counts, because "NKDA, but latex" names an allergy.
+    /// Free texts that mean "no known allergy". The whole text must match, because "NKDA, but latex" does name an
+    /// allergy.
     private static let absenceTexts: Set<String> = [
       "nka", "nkda", "none", "none known", "nil known", "no known allergy", "no known allergies",
       "no known drug allergies",
@@ -54,7 +55,7 @@ extension R4 {
       if codes.isEmpty, json["reaction"] == nil, let text = json["code"]?["text"]?.string {
         return Self.absenceTexts.contains(Self.words(text).joined(separator: " "))
       }
-      // Words that name a substance count more than such a code.
+      // Trust a "no known allergy" code only if the text agrees with it, since the text may name a substance.
       let words = json["code"]?["text"]?.string?.lowercased() ?? "no "
       let wordsAgree = ["no ", "none", "nil", "nka", "nkda"].contains(where: words.hasPrefix)
       return !codes.isEmpty && codes.isSubset(of: Self.absences) && json["reaction"] == nil && wordsAgree
@@ -65,7 +66,8 @@ extension R4 {
       ([json["code"]] + (json["reaction"]?.array ?? []).map { $0["substance"] }).compactMap(\.self)
     }
 
-    /// Whether a medicine has a substance's code, or its name within its own. Quartet knows no classes or ingredients.
+    /// Returns true if the medicine shares a code with one of the allergy's substances, or its name contains a
+    /// substance's name. Drug classes and ingredients are not considered.
     func isTo(_ medicine: JSONValue) -> Bool {
       let names = medicine.names.map(Self.words)
       return substances.contains { substance in
@@ -88,12 +90,13 @@ extension JSONValue {
   /// The codes of a CodeableConcept, in any system.
   var codes: Set<String> { Set(codings.compactMap { $0["code"]?.string }) }
 
-  /// Compares two CodeableConcepts.
+  /// Returns true if two CodeableConcepts have a code or a name in common.
   func sharesCodeOrName(with other: JSONValue) -> Bool {
     !systemsAndCodes.isDisjoint(with: other.systemsAndCodes) || !names.isDisjoint(with: other.names)
   }
 
-  /// The codes of dm+d are those of SNOMED CT, so both count as one system. So does a code without a system.
+  /// The concept's [system, code] pairs, normalised for comparison. dm+d codes are SNOMED CT codes, so those two
+  /// systems and a missing system are all treated as the same.
   fileprivate var systemsAndCodes: Set<[String]> {
     Set(
       codings.compactMap { coding in
@@ -111,6 +114,6 @@ extension JSONValue {
 }
 
 extension PatientRecord {
-  /// The person's allergies, with those that have ended. ``R4/AllergyIntolerance/isActive`` tells them apart.
+  /// The person's allergies, including ended ones. Use ``R4/AllergyIntolerance/isActive`` to distinguish them.
   public var allergies: [R4.AllergyIntolerance] { resources.compactMap { R4.AllergyIntolerance(json: $0.json) } }
 }

@@ -1,12 +1,13 @@
 import QuartetJSON
 
-/// Records an allergy or intolerance. It is at home with its encounter, or else with its patient.
+/// Records an allergy or intolerance. It is stored in its encounter's nation or, without an encounter, in the
+/// patient's.
 public struct RecordAllergy: EncounterOperation {
   public static let name = "recordAllergy"
   public var patient: ResourceID
-  /// It is active unless it says otherwise.
+  /// The allergy to record. Its clinical status defaults to active, unless it is refuted or entered in error.
   public var allergy: R4.AllergyIntolerance
-  /// The encounter in which it became known.
+  /// The encounter in which the allergy became known.
   public var encounter: ResourceID?
 
   public init(_ allergy: R4.AllergyIntolerance, of patient: ResourceID, in encounter: ResourceID? = nil) {
@@ -49,7 +50,7 @@ public struct EndAllergy: EncounterOperation {
     case resolved
     /// A test has shown that the patient does not react.
     case refuted
-    /// It should never have been recorded for this patient.
+    /// The allergy was recorded for this patient by mistake.
     case enteredInError = "entered-in-error"
   }
 

@@ -6,7 +6,7 @@ extension RecordEntry {
     R4.AllergyIntolerance(json: resource.json).flatMap { $0.isActive ? $0 : nil }
   }
 
-  /// It is nil unless the resource is an active allergy.
+  /// A `possible-allergy` warning about this resource, or nil if the resource is not an active allergy.
   var possibleAllergyWarning: EncounterWarning? {
     activeAllergy == nil ? nil : warning(.possibleAllergy, Self.possibleAllergyText)
   }
@@ -36,7 +36,8 @@ extension EncounterWarning {
 }
 
 extension EncounterStore {
-  /// Names the substances in warnings that come from a request's record, with the rights of whoever repeats it.
+  /// Fills in the substance names of allergy warnings that were replayed from a request record. The allergies are read
+  /// again, with the permissions of the caller who is retrying the request.
   func readSubstances(of warnings: inout [EncounterWarning], near nation: Nation, _ clock: Deadline) async {
     let places = warnings.indices.filter { warnings[$0].substance != nil && warnings[$0].owner.value == nil }
     guard !places.isEmpty else { return }

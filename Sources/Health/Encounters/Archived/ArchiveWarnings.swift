@@ -29,7 +29,7 @@ extension EncounterWarning {
 }
 
 extension R4.Encounter {
-  /// Says that this is only a stub, if it is.
+  /// An `archived` warning if this encounter is the stub of an archived call. Otherwise empty.
   package var archiveWarnings: [EncounterWarning] {
     guard archiveFile != nil, let id = ResourceID(json["id"]?.string ?? "") else { return [] }
     return EncounterWarning.archived([id])
@@ -41,8 +41,8 @@ extension R4.Encounter {
 }
 
 extension EncounterStore {
-  /// Returns a warning if lists of these nations that span patients may lack archived entries: a pharmacy's items, a
-  /// clinic's slots and appointments, and the access log.
+  /// Returns a warning if archiving may have removed entries from multi-patient lists in these nations. Such lists are
+  /// a pharmacy's items, a clinic's slots and appointments, and the access log.
   ///
   /// - Parameter start: how far back the list reaches, or nil if it has no limit.
   public func archiveWarnings(in nations: [Nation], since start: Instant? = nil, timeout: Interval = .seconds(5))
@@ -57,7 +57,8 @@ extension EncounterStore {
     ]
   }
 
-  /// A desk can overwrite the time, but cannot delete the row.
+  /// Returns each nation's archive horizon: the time before which data may have been archived. A service can overwrite
+  /// the horizon row but cannot delete it, so an unparsable value is treated as the current time.
   private func archiveHorizons(of nations: Set<Nation>, _ timeout: Interval) async throws(EncounterError) -> [Nation:
     Instant]
   {
@@ -66,7 +67,8 @@ extension EncounterStore {
       do throws(QuartetError) {
         return try await store(of: nation).get([Keys.archiveHorizon], options: ReadOptions(timeout: timeout)).value[0]
       } catch {
-        // A custom role that was made for an earlier release must keep its lists.
+        // Ignore a permission error, so that lists keep working for custom roles that were defined for an earlier
+        // release.
         guard error.code == .unauthorised else { throw error }
         return nil
       }
@@ -78,7 +80,7 @@ extension EncounterStore {
     }
   }
 
-  /// Names those of the calls that are archived. Their ids must tell their homes.
+  /// Returns a warning that lists the archived calls among `calls`. Each id must include its home nation.
   package func archiveWarnings(about calls: [ResourceID], timeout: Interval) async throws(EncounterError)
     -> [EncounterWarning]
   {
@@ -99,7 +101,8 @@ extension EncounterStore {
     return zip(ids, rows).filter { $1?.json.flatMap { R4.Encounter(json: $0) }?.archiveFile != nil }.map(\.0)
   }
 
-  /// An archived part leaves no trace under its own id, so `not-found` can only say that it may be archived.
+  /// Adds a hint to a `not-found` error that the resource may be archived. This cannot be known for certain, because an
+  /// archived resource of a call leaves nothing behind under its own id.
   package func mentioningArchive(in error: EncounterError, timeout: Interval) async -> EncounterError {
     guard error.code == .notFound, let missing = error.about.first.flatMap({ LocalReference($0) }),
       ArchivedParts.types.contains(missing.type),
@@ -113,8 +116,10 @@ extension EncounterStore {
 }
 
 extension StoreResources: CheckedFirst {
-  /// An import fills its transactions, so it has no room for conditions on calls. A part that comes at the very moment
-  /// of the archiving stays in the cluster.
+  /// Rejects resources that belong to an archived call or reuse the id of an archived resource.
+  ///
+  /// This is checked before the transaction, because an import's transactions are too full for conditions on the calls.
+  /// A resource that arrives just as its call is being archived therefore stays in the cluster.
   func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
   {
     let ids: [Key] = resources.compactMap { json in
@@ -127,7 +132,8 @@ extension StoreResources: CheckedFirst {
     let calls: [ResourceID] = resources.filter { ArchivedParts.includes($0, isImported: true) }
       .compactMap(\.encounterReferred).filter { !given.contains($0.text) }
     let abroad: [ResourceID] = calls.filter { $0.home ?? nation != nation }
-    // Another nation's outage must not stop the import. Its call's part then stays in the cluster too.
+    // Ignore read failures for calls in other nations, so that an outage there does not stop the import. The resource
+    // is then stored even if its call is archived.
     if !abroad.isEmpty, let warning = try? await store.archiveWarnings(about: abroad, timeout: clock.rest / 4).first {
       throw .archived(warning.about)
     }

@@ -1,7 +1,8 @@
 import QuartetBase
 package import QuartetJSON
 
-/// Which resources leave the cluster with their call. All others may matter for later care.
+/// Defines which resources are archived with their call. All others stay in the cluster, because they may matter for
+/// later care.
 package enum ArchivedParts {
   package static let types: Set<String> = [
     "Appointment", "CarePlan", "Communication", "Condition", "Location", "MedicationDispense", "MedicationRequest",
@@ -16,8 +17,9 @@ package enum ArchivedParts {
       let isLasting: Bool = !statuses.isDisjoint(with: ["active", "recurrence", "relapse"])
       return !categories.contains("problem-list-item") && (!isLasting || categories.contains("encounter-diagnosis"))
     case "CarePlan", "MedicationRequest", "ServiceRequest":
-      // A call's own stay active for ever, but another system's are still in force. Its places stay too, and only the
-      // request tells the guard whose they are.
+      // Resources that a call created keep the status `active` for ever, so archive them regardless. Keep an imported
+      // one if it is still in force. Also keep it if it refers to a patient's Locations: those stay in the cluster, and
+      // the restricted-record check needs this resource to find their patient.
       let isInForce: Bool = ["active", "on-hold"].contains(resource["status"]?.string)
       return !isImported || !isInForce && resource.patientPlaces.isEmpty
     case let type: return types.contains(type ?? "")
@@ -34,10 +36,11 @@ package enum OpenWork: String, Sendable {
   case item = "active-prescription"
   case move = "unfinished-handover"
 
-  /// A paper prescription may never be reported as dispensed.
+  /// An open prescription item stops blocking this long after its last change, unless it is still valid. A limit is
+  /// needed because a paper prescription may never be reported as dispensed.
   private static let itemSeconds: Int64 = 365 * 86_400
 
-  /// Returns nil if nobody waits for anything because of this resource.
+  /// Classifies a resource. Returns nil if it does not represent open work.
   package init?(in resource: JSONValue, changed: Instant, now: Instant) {
     func isAhead(_ time: JSONValue?) -> Bool { PartialDateTime(time?.string).latest ?? now > now }
     if R4.Task(json: resource)?.intent ?? resource.ownIntent != nil {

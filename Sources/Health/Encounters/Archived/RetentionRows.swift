@@ -1,20 +1,21 @@
 package import QuartetBase
 package import QuartetJSON
 
-/// The operations that retention jobs write into request records.
+/// The operation names that archive and erase jobs write into request records.
 package enum RetentionOperation {
-  /// Writes a stub.
+  /// The operation that replaces an archived call with its stub.
   package static let archive: String = "archive"
-  /// Its result has `patient`, `reason` and the counts of what was erased.
+  /// The operation that erases a patient. Its result holds `patient`, `reason` and counts of what was erased.
   package static let erase: String = "erasePatient"
-  /// Replaces a record whose repeat nothing else would refuse. Earlier releases quote it in `request-reused`.
+  /// Marks a tombstone, which replaces a request record if nothing else would stop a retry from running again. Earlier
+  /// releases show this text in their `request-reused` error.
   package static let tombstone: String = "archived or erased"
 }
 
-/// The value of ``Keys/archiving(_:)``.
+/// Records an unfinished move of a call to or from the archive. It is stored under ``Keys/archiving(_:)``.
 package struct ArchiveMove: Sendable {
   package let file: String
-  /// What may be half moved, as the checker names it: `Type/id` and `request/ID`.
+  /// The resources and requests that may be partly moved, in the checker's notation: `Type/id` and `request/ID`.
   package let names: [String]
 
   package init(file: String, names: [String]) {
@@ -33,7 +34,8 @@ package struct ArchiveMove: Sendable {
 }
 
 extension EncounterStore {
-  /// Whether a resource would still belong to its call's patient without the call's history.
+  /// Returns true if `part` refers to the same person as the call's current version, or has no patient reference. Such
+  /// a resource can be attributed to the right patient without the call's earlier versions.
   package func namesPatient(
     of call: R4.Encounter, in home: Nation, _ part: JSONValue, in nation: Nation, timeout: Interval
   )

@@ -4,20 +4,21 @@ import QuartetJSON
 extension R4.Encounter {
   package static let archiveTagSystem: String = "https://quartet.example/CodeSystem/archive-file"
   private static let subsettedTagSystem: String = "http://terminology.hl7.org/CodeSystem/v3-ObservationValue"
-  /// Conditional creates need the identifiers, or they would store the call again.
+  /// The fields that an archived call's stub keeps. Without `identifier`, a FHIR conditional create would store the
+  /// call again.
   private static let stubMembers: Set<String> = [
     "resourceType", "id", "identifier", "status", "class", "subject", "period", "priority", "serviceProvider", "partOf",
   ]
 
-  /// The file that holds the call, if this is only its stub.
+  /// The name of the archive file that holds the call, or nil if this encounter is not an archive stub.
   public var archiveFile: String? {
     guard status?.isTerminal == true else { return nil }
     return json.archiveTags.first?["code"]?.string
   }
 
-  /// Returns what stays in the cluster when the call is archived.
-  ///
-  /// - Parameter caller: the record that was made with the call. Its allergies are found through the stub.
+  /// Returns the stub: the reduced encounter that stays in the cluster when the call is archived.
+  /// - Parameter caller: the Patient record that was created with the call. The stub refers to it, so that its
+  ///   allergies can still be found.
   package func stub(naming file: String, caller: ResourceID?) -> R4.Encounter {
     var stub: R4.Encounter = self
     stub.json = .object((json.members ?? []).filter { Self.stubMembers.contains($0.name) })

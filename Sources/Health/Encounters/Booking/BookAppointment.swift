@@ -6,7 +6,7 @@ public struct BookAppointment: EncounterOperation {
   public var slot: ResourceID
   public var encounter: ResourceID?
   public var patient: ResourceID?
-  /// What else is known; status, slot, times and participants are filled in.
+  /// Further details of the appointment. The operation fills in its status, slot, times and participants.
   public var appointment: R4.Appointment
   /// Set it to true to book although the record says that the patient has died.
   public var despiteDeath: Bool?
@@ -63,7 +63,7 @@ public struct BookAppointment: EncounterOperation {
     return made
   }
 
-  /// Makes the patient a participant, unless the caller has done so. It refuses another patient.
+  /// Adds the patient as a participant if the draft does not list them. Throws if the draft lists a different patient.
   private func setPatient(
     _ id: ResourceID, in draft: inout R4.Appointment, _ view: inout DecisionView
   ) throws(DecisionStop) {
@@ -73,7 +73,7 @@ public struct BookAppointment: EncounterOperation {
     for (place, participant) in participants.enumerated() {
       guard let actor = participant["actor"], StatedPatient(actor, in: draft.json).meansPatient else { continue }
       let path = "Appointment.participant[\(place)]"
-      // Each may cost a read.
+      // Limit the number of patient references, because validating each one may need a read.
       count += 1
       try view.require(count <= 8, path, "a booking is for one patient: name the patient once")
       guard participant["status"] != "declined" else { throw .refused(.forbidding("\(path).status")) }
@@ -88,7 +88,8 @@ public struct BookAppointment: EncounterOperation {
 }
 
 extension BookAppointment: Advised {
-  /// It looks in the slot's nation alone, so that no other can hold a booking up.
+  /// Warns if the call already has a booking. Only the slot's nation is searched, so that an outage elsewhere cannot
+  /// delay the booking.
   func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice {
     guard let home, let call = encounter ?? appointment.encounter,
       let others = try? await store.resources(R4.Appointment.self, of: call, in: home, Deadline(clock.rest / 2))
@@ -100,12 +101,13 @@ extension BookAppointment: Advised {
 }
 
 extension R4.Appointment {
-  /// The member by which an appointment says that it must not take place.
+  /// The name of the field that says this appointment must not take place, or nil if there is none.
   fileprivate var forbiddingMember: String? {
     status == .cancelled || status == .enteredInError || status == .noshow ? "status" : nil
   }
 
-  /// The first encounter in `supportingInformation` is the booking's own. Others may follow it.
+  /// Puts the encounter first in `supportingInformation`, which marks it as the booking's own. Other encounters may
+  /// follow. Throws if encounters are listed but this one is not among them.
   fileprivate mutating func setEncounter(_ id: ResourceID) throws(DecisionStop) {
     let stated = json["supportingInformation"]?.array ?? []
     let named = stated.compactMap { StatedTarget($0) }.filter { $0.type == R4.Encounter.type }.map(\.id)
@@ -120,7 +122,7 @@ extension R4.Appointment {
   }
 }
 
-/// The patient will not come, or has left unseen. The slot is free again.
+/// Cancels an appointment and frees its slot, because the patient will not come or has left without being seen.
 public struct CancelAppointment: EncounterOperation {
   public static let name = "cancelAppointment"
   public var appointment: ResourceID
@@ -139,7 +141,7 @@ public struct CancelAppointment: EncounterOperation {
   }
 }
 
-/// The patient has come, has been seen, or has not come; the slot stays used.
+/// Records that the patient has arrived, has been seen, or did not attend. The slot stays busy.
 public struct MarkAttendance: EncounterOperation {
   public static let name = "markAttendance"
   public enum Attendance: String, Hashable, Sendable, CaseIterable, Encodable { case arrived, fulfilled, noShow }
@@ -191,7 +193,7 @@ extension DecisionView {
     try update(slot, free)
   }
 
-  /// The appointment ends in `status`, and its slot is free.
+  /// Ends the appointment with `status`, and frees its slot.
   mutating func cancel(
     _ loaded: Loaded<R4.Appointment>, _ status: AppointmentStatus, because reason: String
   ) throws(DecisionStop) -> VersionedID {
@@ -209,7 +211,7 @@ extension DecisionView {
     return (loaded, try next(LifeCycles.appointment, loaded.resource.status, event, of: loaded.reference))
   }
 
-  /// A booked appointment in a slot.
+  /// Returns `draft` as a booked appointment with the slot's reference and times.
   func booked(_ draft: R4.Appointment, in slot: Loaded<R4.Slot>) -> R4.Appointment {
     var appointment = draft
     appointment.json.setIntent(nil)
@@ -217,7 +219,7 @@ extension DecisionView {
     if draft.slot != slot.id || draft.json["slot"]?.array?.count != 1 {
       appointment.json.setMember("slot", to: [.reference(R4.Slot.type, slot.id)])
     }
-    // The caller may have written the same moment in another zone.
+    // Copy the slot's times, but keep the caller's text if it is the same instant, perhaps in another time zone.
     for member in ["start", "end"] {
       let time = slot.resource.json[member]
       if time?.instant == nil || draft.json[member]?.instant != time?.instant {

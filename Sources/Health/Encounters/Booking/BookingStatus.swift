@@ -5,7 +5,7 @@ public enum AppointmentStatus: String, Hashable, Sendable, CaseIterable, Encodab
   case checkedIn = "checked-in"
   case waitlist
 
-  /// Whether the slot is taken by it, or was used up.
+  /// True if an appointment with this status occupies its slot, or has already used it.
   public var holdsSlot: Bool {
     switch self {
     case .booked, .arrived, .checkedIn, .fulfilled, .noshow: true
@@ -28,7 +28,7 @@ public enum SlotStatus: String, Hashable, Sendable, CaseIterable, Encodable {
 
 public enum SlotEvent: String, Hashable, Sendable, CaseIterable, Encodable {
   case book
-  /// Its appointment was cancelled.
+  /// The slot's appointment was cancelled.
   case free
 }
 

@@ -1,5 +1,5 @@
-/// Moves a booking to another slot of the same nation, in one transaction. To a slot elsewhere
-/// ``EncounterStore/rebook(_:to:as:)`` goes in two.
+/// Moves a booking to another slot of the same nation, in one transaction. For a slot in another nation, use
+/// ``EncounterStore/rebook(_:to:as:)``.
 public struct RebookAppointment: EncounterOperation {
   public static let name = "rebookAppointment"
   public var appointment: ResourceID
@@ -30,9 +30,11 @@ public struct RebookAppointment: EncounterOperation {
 }
 
 extension EncounterStore {
-  /// Moves a booking to another slot. Between slots of two nations the new one is booked before the old is cancelled:
-  /// both are held for a moment. Should the old one have changed meanwhile, the request is given up, and the new one is
-  /// cancelled again. Should the caller die half way, ``settle(_:by:at:timeout:)`` does either.
+  /// Moves a booking to another slot.
+  ///
+  /// Across nations, the new slot is booked before the old booking is cancelled, so both are held briefly. If the old
+  /// booking can no longer be cancelled, the request is aborted and the new booking is cancelled instead. If the caller
+  /// crashes midway, ``settle(_:by:at:timeout:)`` completes the request or rolls it back.
   ///
   /// - Returns: the new appointment and the cancelled one.
   public func rebook(
@@ -54,8 +56,8 @@ extension EncounterStore {
   }
 }
 
-/// What takes the place of a booking in another nation: the same in another nation's slot. Its arguments are ids alone,
-/// so that a retry after the old booking was cancelled is the same request.
+/// The prepare step of a rebooking across nations: copies the booking into a slot of the destination nation. Its
+/// arguments are only ids, so that a retry is recognised as the same request even after the old booking was cancelled.
 package struct TakeOverBooking: EncounterOperation {
   package static let name = "takeOverBooking"
   package var origin: ResourceID
@@ -82,11 +84,12 @@ package struct TakeOverBooking: EncounterOperation {
   }
 }
 
-/// The old booking ends, once the new one stands.
+/// The final step of a rebooking across nations: cancels the old booking, provided that the new one still holds its
+/// slot.
 package struct GiveBackBooking: EncounterOperation {
   package static let name = "giveBackBooking"
   package var appointment: ResourceID
-  /// The booking that took its place.
+  /// The new booking, which replaces `appointment`.
   package var successor: ResourceID
   package var reason: String
 

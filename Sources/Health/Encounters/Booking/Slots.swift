@@ -1,20 +1,20 @@
 import QuartetClient
 import QuartetModel
 
-/// Opens times for booking: a schedule, and its slots, which are free. A slot that overlaps another of its
-/// schedule is refused (`duplicate`).
+/// Publishes free slots in a new or existing schedule. Fails with `duplicate` if a slot overlaps one that the schedule
+/// already has.
 public struct PublishSlots: EncounterOperation {
   public static let name = "publishSlots"
-  /// Slots in one request at most.
+  /// The maximum number of slots in one request.
   public static let slotsMax = 24
   public var nation: Nation
   public var schedule: Plan
   public var times: [SlotTimes]
 
   public enum Plan: Hashable, Sendable, Encodable {
-    /// One that is on record.
+    /// A schedule that is already stored.
     case existing(ResourceID)
-    /// One made with the slots.
+    /// A schedule to create together with the slots.
     case new(R4.Schedule)
   }
 
@@ -62,7 +62,8 @@ public struct PublishSlots: EncounterOperation {
     return Written(written)
   }
 
-  /// Two requests at once both pass ``check(in:_:_:)``. If their slots begin together, this row refuses the second.
+  /// Reserves a start time in the schedule by writing a row for it. Two concurrent requests can both pass
+  /// ``check(in:_:_:)``. If their slots start at the same time, this row makes the second one fail.
   private func reserve(
     _ start: Instant, of schedule: ResourceID, for slot: ResourceID, _ view: inout DecisionView
   ) throws(DecisionStop) {
@@ -90,7 +91,7 @@ extension PublishSlots: CheckedFirst {
       let plan = try await store.bodies(R4.Schedule.type, [id], near: nation, clock)[id],
       let service = keyPart(R4.Schedule(json: plan)?.dosService)
     else { return }
-    // Slots are found by their start, and none is taken to last longer than a day.
+    // Slots are indexed by start time, so search from a day earlier. This assumes that no slot lasts longer than a day.
     let near = try await store.slots(
       ofService: service, at: nation, from: first.adding(seconds: -86_400), before: last, status: nil, limit: .max,
       timeout: clock.rest)
@@ -101,7 +102,7 @@ extension PublishSlots: CheckedFirst {
       slots[other].flatMap { R4.Slot(json: $0) }.map { $0.schedule == id && $0.isOffered } ?? false
     }
     guard let other else { return }
-    // A repeat meets its own slots.
+    // A retry overlaps the slots that its first attempt created, so throw only if the request has no record yet.
     let record = try await store.reading { () async throws(QuartetError) in
       try await store.store(of: nation).get(Keys.request(request.id), options: clock.reading).value
     }
@@ -140,7 +141,7 @@ public struct WithdrawSlot: EncounterOperation {
 }
 
 extension R4.Slot {
-  /// Whether it is free or booked, and not withdrawn.
+  /// True unless the slot was withdrawn or entered in error.
   var isOffered: Bool { status != .busyUnavailable && status != .enteredInError }
 }
 
@@ -156,7 +157,7 @@ extension IndexEntries {
   }
 }
 
-/// A slot as a search shows it.
+/// One result of a slot search.
 public struct SlotFound: Hashable, Sendable {
   public var slot: ResourceID
   public var start: Instant

@@ -1,54 +1,18 @@
 import QuartetBase
 import QuartetJSON
 
-/// A request that takes transactions in two nations, step by step: what is to be done next, until it is decided. A value
-/// without clock, randomness, input or output, so that tests and the simulator stop it after each step.
-///
-/// `O` is what the request begins with, at home here; `C` is what takes its place, at home elsewhere. All steps have ids that
-/// follow from the request's, so that any client may carry out any of them at any time, with one effect.
-///
-/// | step | where | what it does | a task is then in the list of | and can be claimed |
-/// |---|---|---|---|---|
-/// | - | | | here | here |
-/// | mark | here | writes the intent into `O` | here, as being handed over | here, after a minute |
-/// | prepare | there | makes `C`, which the hand-over holds | both, as being handed over | here, after a minute |
-/// | end | here | ends `O` in favour of `C`: the request is decided | there | there |
-/// | free | there | frees `C` also for clients that do not know of hand-overs | there | there |
-///
-/// `C` can be claimed exactly when `O` names it as its successor. That is written once, in the same transaction that ends `O`
-/// and only while `O` holds this request's intent. A claim on `O` takes the intent out. So never both can be claimed.
-///
-/// The way back is "give up" here, in place of the end and under the same id, and then "undo" there. Only one of end and
-/// give up ever happens.
-///
-/// | what comes between | what becomes of it |
-/// |---|---|
-/// | The caller dies, at any step | A client that meets `O` or `C` after a minute goes on from the intent in it, or gives up. |
-/// | Two complete it at once | Each step has one record: the second finds what the first did. |
-/// | One completes it, another takes it back | End and give up use the same id: the second finds the first's record, and goes that way. |
-/// | `O` is claimed, stood down or ended meanwhile | The end is refused, the request is given up, `C` is undone. |
-/// | `O` becomes more urgent, or the patient moves | `C` learns it from the ended `O` when it is freed or claimed. |
-/// | The other nation does not answer | `O` stays in its list; after a minute it can be claimed, and a list takes it back. If that nation is away, a claim takes it back at once. |
-/// | A cut keeps the end from the other nation | Neither can be claimed until the cut ends. The caller is warned. |
-/// | This nation does not answer | `C` is listed and held until it does: `O` may have been claimed. |
-/// | `C` is stood down before it is free | No ambulance is needed there; unless `O` has ended by then it waits here. |
-/// | A late copy of mark | Its record is there, or it marks `O` for a minute, and that is settled like any other. |
-/// | A late copy of prepare | Its record is there; give up leaves one, so that nothing is made for a request that has ended. |
-/// | A late copy of end | Refused: its record is there, or the intent is not. |
-/// | The version before sends the same request | It finds the records of prepare and end, under the same ids. What it leaves out is the last step. |
-///
-/// Bookings and records of patients go the same way without the last step: the old slot is held until the new one is booked,
-/// and the duplicate is active until the record that stays names it.
+/// PLACEHOLDER
 struct BorderCrossing: Sendable {
+  /// The next action that the driver of this state machine must take.
   enum Demand: Sendable {
-    /// Answer with ``BorderCrossing/learn(_:)``.
+    /// Run this operation, and pass its result to ``BorderCrossing/learn(_:)``.
     case perform(any EncounterOperation, as: Request)
     case done(Swift.Result<Decided, EncounterError>)
   }
 
-  /// What a step gave.
+  /// The result of one step.
   struct Step: Sendable {
-    /// Nil of a step that wrote no resource.
+    /// The resource version that the step returned, or nil if it wrote no resource.
     var version: VersionedID?
     var revision: Revision?
     var isRepeat: Bool
@@ -61,33 +25,34 @@ struct BorderCrossing: Sendable {
     }
   }
 
-  /// The request was carried out.
+  /// The result of a request that has committed.
   struct Decided: Sendable {
     var made: VersionedID
     var ended: VersionedID
-    /// Of the last step elsewhere.
+    /// The revision of the last step in the destination nation.
     var revision: Revision?
     var isRepeat: Bool
-    /// Those of the steps that made the one and ended the other.
+    /// The warnings of the prepare and end steps.
     var warnings: [EncounterWarning]
   }
 
   enum Beginning: Sendable {
-    /// By its caller: with the mark.
+    /// The original caller starts the request, with the mark step.
     case new
-    /// The intent was found.
+    /// A client has found the stored intent, and resumes with the prepare step.
     case marked
-    /// The intent was found, and is to be given up.
+    /// A client has found the stored intent, and rolls the request back.
     case takingBack
   }
 
   private enum Phase {
     case marking, preparing, ending, freeing(Decided)
-    /// Because of this.
+    /// Aborting the request in the origin nation, because of this error.
     case givingUp(EncounterError)
-    /// The request was decided meanwhile, or its id stands for something else.
+    /// Retrying the end step, because the abort found the request id already used. Either the request has committed in
+    /// the meantime, or the id belongs to a different request.
     case endingAgain(EncounterError)
-    /// What is made elsewhere must not come to be, if it has not.
+    /// Using up the prepare step's id, so that a delayed prepare cannot create anything in the destination nation.
     case forgoing(EncounterError)
     case undoing(EncounterError)
   }
@@ -96,13 +61,14 @@ struct BorderCrossing: Sendable {
   private let request: Request
   private var phase: Phase
   private(set) var demand: Demand
-  /// What was made elsewhere; nil while it is not known whether it was.
+  /// The result of the prepare step, or nil while it is unknown whether that step has run.
   private var made: Step?
 
-  /// The nation that the request leads to.
+  /// The nation to which the task, booking or record is moving.
   var destination: Nation { plan.nation }
 
-  /// Whether the demand is in vain without that nation. A mark would hold the origin, and be carried out much later.
+  /// True if the next step should not be attempted while the destination nation is unreachable. That includes the mark
+  /// step, which would lock the original resource for a request that completes much later.
   var needsDestination: Bool {
     switch phase {
     case .marking, .preparing, .freeing, .forgoing, .undoing: true
@@ -131,7 +97,8 @@ struct BorderCrossing: Sendable {
     }
   }
 
-  /// The step under the request's own id. The version that the caller expects was that before the mark.
+  /// Returns the request for the end or give-up step, which run under the caller's own request id. It drops the
+  /// expected version, which referred to the resource before the mark step changed it.
   private static func whole(_ request: Request) -> Request {
     var whole = request
     whole.expectedVersion = nil
@@ -155,7 +122,7 @@ struct BorderCrossing: Sendable {
       decided.made = step.version ?? decided.made
       decided.revision = step.revision
       demand = .done(.success(decided))
-    // It is decided all the same, and who claims it frees it.
+    // The request has committed even though this step failed. Whoever claims the new task will unlock it.
     case (.freeing(var decided), .failure(let error)):
       if error.mayPass { decided.warnings.append(.notConfirmed(decided.made.id, by: destination)) }
       demand = .done(.success(decided))
@@ -170,7 +137,7 @@ struct BorderCrossing: Sendable {
     case (.givingUp(let refusal), .failure(let error)):
       guard error.code == .requestReused else { return stop(error) }
       go(.endingAgain(refusal), plan.end(inFavourOf: successor), as: Self.whole(request))
-    // The request was carried out in other words: what was made stands.
+    // The request id may have committed with different arguments, so do not undo the prepare step.
     case (.endingAgain, .failure(let error)): stop(error)
 
     case (.forgoing(let reason), .success): demand = .done(.failure(reason))
@@ -178,7 +145,7 @@ struct BorderCrossing: Sendable {
       if error.code == .requestReused { undo(reason) } else { stop(error) }
     case (.undoing(let reason), .success): demand = .done(.failure(reason))
     case (.undoing(let reason), .failure(let error)):
-      // It has ended already, or gone on: the refusal is what the caller has to know.
+      // If the undo is refused, the new resource has already ended or progressed. Report the original error instead.
       if error.isFinal { demand = .done(.failure(reason)) } else { stop(error) }
     }
   }
@@ -191,7 +158,8 @@ struct BorderCrossing: Sendable {
     phase = next
     var request = request
     switch next {
-    // A restore may have cut the request in two. Its resources would stay held for ever if these steps were refused.
+    // Run these steps even if a restore from backup has marked them as undone. The restore may have kept only half of
+    // the request, and without these steps its resources would stay locked for ever.
     case .givingUp, .forgoing, .undoing, .freeing: request.replacesUndone = true
     case .marking, .preparing, .ending, .endingAgain: break
     }
@@ -215,7 +183,8 @@ struct BorderCrossing: Sendable {
     go(.undoing(reason), plan.undo(successor), as: request.step(plan.labels.undo))
   }
 
-  /// Nothing that may pass leaves the request as it was: "not applied" would be untrue.
+  /// Ends the request with an error. A transient error is reported with an unknown outcome instead of "not applied",
+  /// because earlier steps have already changed something.
   private mutating func stop(_ error: EncounterError) {
     guard error.mayPass else {
       demand = .done(.failure(error))
@@ -233,9 +202,9 @@ struct BorderCrossing: Sendable {
 }
 
 extension EncounterError {
-  /// Whether the same request may come to another end when it is sent again, though nothing else has changed.
+  /// True if the error is transient, so that an identical retry may succeed.
   var mayPass: Bool { code == .unavailable || code == .deadline }
 
-  /// Whether it was decided against, so that the same request sent again comes to the same end unless something changes.
+  /// True if the request was definitely refused, so that a retry fails the same way unless the data changes.
   var isFinal: Bool { outcome == .notApplied && !mayPass }
 }

@@ -1,32 +1,33 @@
 import QuartetBase
 import QuartetJSON
 
-/// What a request over a border is to do: its arguments and its id. It stands in the resource that the request begins with,
-/// so that any client can complete the request, or take it back.
+/// The id and arguments of a request that spans two nations. The intent is stored in the resource that is being moved,
+/// so that any client can complete the request or roll it back.
 ///
-/// Which step is next it does not say. Each step has an id that follows from the request's and a record of its own, so that
-/// all of them may be sent again.
+/// It does not record progress. Each step is idempotent under an id derived from the request's, so a client can simply
+/// send all steps again.
 struct BorderIntent: Hashable, Sendable {
   var request: Identifier
-  /// When it began, by the cluster's time.
+  /// The cluster time at which the request began.
   var since: Instant
-  /// What is to end, with its home.
+  /// The resource that is being replaced. The id includes its home nation.
   var origin: ResourceID
-  /// Where what takes its place is at home.
+  /// The destination nation, which stores the replacement.
   var nation: Nation
   /// The code of a service, or the id of a slot or a record.
   var target: String
   var reason: String
 
-  /// Seconds that a request has to itself. After them another client may complete it or take it back.
+  /// The number of seconds that the original caller has to finish. After that, another client may complete the request
+  /// or roll it back.
   static let patience: Int64 = 60
   static let url = Vocabulary.extensionBase + "intent"
 
   func isDue(at: Instant) -> Bool { at >= since.adding(seconds: Self.patience) }
 
-  // MARK: In a resource
+  // MARK: FHIR encoding
 
-  /// Extensions within an extension.
+  /// The intent encoded as the sub-extensions of a FHIR extension.
   var parts: [JSONValue] {
     var texts = [("request", request.hex), ("origin", Self.place(origin.text, origin.home))]
     texts.append(("target", Self.place(target, nation)))
@@ -36,7 +37,7 @@ struct BorderIntent: Hashable, Sendable {
     ]
   }
 
-  /// Nil when the extension holds none.
+  /// Decodes an intent from a FHIR extension. Returns nil if a required part is missing or malformed.
   init?(_ parts: JSONValue) {
     func text(_ name: String) -> String? { parts.extension(name)?["valueString"]?.string }
     guard let request = text("request").flatMap({ Identifier($0) }),
@@ -71,9 +72,10 @@ struct BorderIntent: Hashable, Sendable {
 extension BorderIntent {
   private static let prefix = "hand-over from "
 
-  /// Who holds a task while it is handed over, for lists and for desks that would claim it.
+  /// The name shown as the holder of a task's claim during a handover, in lists and to dispatchers who try to claim it.
   var holder: String { Self.prefix + (origin.home.map { "\($0)" } ?? "?") + " to \(nation)/\(target)" }
 
-  /// Any desk can claim under such a name. Only the intent in the task proves a hand-over.
+  /// Returns true if a claim holder's name looks like a handover's. This is only a hint, because any dispatcher can
+  /// claim under such a name. The intent in the task is the proof.
   static func mayBeHolder(_ text: String) -> Bool { text.hasPrefix(prefix) }
 }

@@ -1,12 +1,13 @@
 import QuartetBase
 
-/// What a request over a border does, transaction by transaction.
+/// Supplies the operation for each step of a request that spans two nations. See ``BorderCrossing`` for the protocol.
 enum BorderPlan: Sendable {
   case task(ResourceID, to: Service, reason: String)
   case booking(ResourceID, to: ResourceID, reason: String)
   case record(ResourceID, into: ResourceID)
 
-  /// What an intent asks for that was found in a resource of `type`; nil when it makes no sense there.
+  /// Rebuilds the plan from an intent found in a resource of `type`. Returns nil if the intent is invalid for that
+  /// type.
   init?(_ type: String, _ intent: BorderIntent) {
     switch type {
     case R4.Task.type:
@@ -24,7 +25,7 @@ enum BorderPlan: Sendable {
 
   // MARK: The steps, in order
 
-  /// At the origin: writes the intent down.
+  /// Step 1, in the origin nation: stores the intent in the original resource.
   func mark(_ request: Identifier) -> any EncounterOperation {
     switch self {
     case .task(let task, let service, let reason):
@@ -39,7 +40,7 @@ enum BorderPlan: Sendable {
     }
   }
 
-  /// Elsewhere: makes what is to take the place.
+  /// Step 2, in the destination nation: creates or prepares the replacement.
   func prepare(_ request: Identifier) -> any EncounterOperation {
     switch self {
     case .task(let task, let service, let reason):
@@ -49,7 +50,7 @@ enum BorderPlan: Sendable {
     }
   }
 
-  /// At the origin, under the request's own id: ends what was there. This decides the request.
+  /// Step 3, in the origin nation and under the request's own id: ends the original resource. This is the commit point.
   func end(inFavourOf made: ResourceID) -> any EncounterOperation {
     switch self {
     case .task(let task, _, let reason): HandOverTask(task: task, successor: made, reason: reason)
@@ -58,14 +59,15 @@ enum BorderPlan: Sendable {
     }
   }
 
-  /// Elsewhere: frees what took the place for everybody. Nil where it is free from the start.
+  /// Step 4, in the destination nation: unlocks the new task for all clients. Returns nil for bookings and patient
+  /// records, whose replacements are not locked.
   func free(_ made: ResourceID) -> (any EncounterOperation)? {
     if case .task = self { ReceiveTask(task: made) } else { nil }
   }
 
-  // MARK: The way back
+  // MARK: Rollback
 
-  /// At the origin, under the request's own id, instead of the end.
+  /// Aborts the request in the origin nation. It runs under the request's own id, in place of the end step.
   var giveUp: any EncounterOperation {
     switch self {
     case .task(let task, _, _): GiveUp<R4.Task>(subject: task)
@@ -74,7 +76,7 @@ enum BorderPlan: Sendable {
     }
   }
 
-  /// Elsewhere: ends what was made there.
+  /// Reverses the prepare step in the destination nation.
   func undo(_ made: ResourceID) -> any EncounterOperation {
     switch self {
     case .task: StandDown(made, reason: "the task was not handed over")
@@ -85,8 +87,8 @@ enum BorderPlan: Sendable {
 
   // MARK: Names
 
-  /// Of the steps elsewhere, from which their ids are made. They never change: a request that another version of this library
-  /// left half done is found by them.
+  /// The labels from which the request ids of the prepare and undo steps are derived. They must never change, because
+  /// they are needed to resume a request that another version of this library left unfinished.
   var labels: (prepare: String, undo: String) {
     switch self {
     case .task: ("take-over", "stand-down")
@@ -95,7 +97,7 @@ enum BorderPlan: Sendable {
     }
   }
 
-  /// Where the steps elsewhere are.
+  /// The destination nation.
   var nation: Nation {
     switch self {
     case .task(_, let service, _): service.nation
@@ -104,7 +106,7 @@ enum BorderPlan: Sendable {
     }
   }
 
-  /// What ``prepare(_:)`` makes, or has made, under this id.
+  /// Returns the id of the replacement resource, given the request id of the ``prepare(_:)`` step.
   func made(by step: Identifier) -> ResourceID {
     switch self {
     case .task: ResourceID(home: nation, request: step, role: "task")

@@ -1,30 +1,31 @@
 import QuartetBase
 import QuartetJSON
 
-/// A resource that a request over a border may begin with, and that holds its intent until the request is decided.
+/// A resource that a request can replace with one in another nation. It stores the request's ``BorderIntent`` until the
+/// request commits or aborts.
 protocol BorderSubject: R4Resource {
-  /// The operation that ends it in favour of what takes its place.
+  /// The name of the operation that ends this resource in favour of its replacement.
   static var ending: String { get }
-  /// Whether a second request may put its intent in the place of a first that is due. Only where what the first made in the
-  /// other nation holds the intent too: else nothing would lead to it.
+  /// True if the replacement in the other nation stores a copy of the intent. Only then may a second request overwrite
+  /// an expired intent, because otherwise the first request's replacement could never be found and cleaned up.
   static var isIntentKeptElsewhere: Bool { get }
-  /// The resource, if it may end so.
+  /// Loads the resource, and throws if its state does not allow it to be replaced.
   static func leaving(_ id: ResourceID, _ view: inout DecisionView) throws(DecisionStop) -> Loaded<Self>
 
   var intent: BorderIntent? { get }
   mutating func begin(_ intent: BorderIntent, at: Instant)
-  /// Takes the intent out: all is as it was before.
+  /// Removes the intent, which returns the resource to its state before the request.
   mutating func dropIntent(at: Instant)
 }
 
-/// The first transaction of a request over a border: at the origin, it writes down what is to be done. Nothing ends by it.
+/// The first step of a request that spans two nations: stores the intent in the original resource, without ending it.
 struct MarkIntent<Subject: BorderSubject>: EncounterOperation {
   static var name: String { "mark\(Subject.type)" }
   var subject: ResourceID
   var nation: Nation
   var target: String
   var reason: String
-  /// The id of the whole request.
+  /// The id of the overall request, as opposed to that of this step.
   var request: String
 
   var home: Nation? { subject.home }
@@ -48,8 +49,8 @@ struct MarkIntent<Subject: BorderSubject>: EncounterOperation {
     return try view.update(loaded, marked)
   }
 
-  /// Whether the request was carried out or given up before, perhaps by a version of this library that marked nothing. Then
-  /// the steps that follow find their records.
+  /// Returns true if the request has already committed or aborted, perhaps in a library version that had no mark step.
+  /// No intent is needed then, because the following steps will find their request records.
   private func isDecided(_ view: inout DecisionView, _ whole: Identifier) throws(DecisionStop) -> Bool {
     guard let bytes = try view.fresh(Keys.request(whole)) else { return false }
     guard let record = RequestRecord(bytes, request: whole, home: view.home) else {
@@ -67,11 +68,11 @@ struct MarkIntent<Subject: BorderSubject>: EncounterOperation {
   }
 }
 
-/// Instead of the transaction that decides a request over a border: the request's id is used up, so that no copy of it can
-/// end anything any more, and the resource is as it was before the request.
+/// Aborts a request that spans two nations, and removes its intent from the resource. It runs under the same request id
+/// as the committing step, so that a delayed copy of that step can no longer succeed.
 struct GiveUp<Subject: BorderSubject>: EncounterOperation {
   static var name: String { "giveUp\(Subject.type)" }
-  /// What would have ended.
+  /// The original resource, which the request would have replaced.
   var subject: ResourceID
 
   var home: Nation? { subject.home }
@@ -87,7 +88,7 @@ struct GiveUp<Subject: BorderSubject>: EncounterOperation {
   }
 }
 
-/// Uses up the id of a step that was not carried out, so that a copy of it on its way cannot be either. Changes nothing.
+/// A no-op that uses up the request id of a step that has not run, so that a delayed copy of the step is refused.
 struct ForgoStep: EncounterOperation {
   static let name = "forgoStep"
   var nation: Nation
@@ -107,7 +108,8 @@ extension R4.Task: BorderSubject {
     try view.dispatch(id, .handOver).loaded
   }
 
-  /// It stands in the claim on the task: a claim that follows, by whatever version of this library, ends the hand-over.
+  /// A task stores the intent inside its claim. Any later claim therefore cancels the handover, even one made by a
+  /// library version that does not know about intents.
   var intent: BorderIntent? { lease.flatMap { $0.isHeld ? $0.intent : nil } }
 
   mutating func begin(_ intent: BorderIntent, at: Instant) {
@@ -153,7 +155,7 @@ extension R4.Patient: BorderSubject {
 }
 
 extension JSONValue {
-  /// Not that of a resource of which this is a copy.
+  /// The intent stored in this resource. Nil if there is none, or if it was copied along from another resource.
   var ownIntent: BorderIntent? {
     let intent = self.extension(BorderIntent.url).flatMap { BorderIntent($0) }
     return intent?.origin.text == self["id"]?.string ? intent : nil

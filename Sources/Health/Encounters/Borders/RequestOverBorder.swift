@@ -19,9 +19,9 @@ package struct RequestOverBorder: RequestOnItsWay {
   }
 
   package enum Beginning: Sendable {
-    /// As its caller sends it.
+    /// The original caller starts the request.
     case new
-    /// As another client settles it that has found it half done.
+    /// Another client has found the request unfinished, and resumes it.
     case found
     case takingBack
   }
@@ -32,7 +32,7 @@ package struct RequestOverBorder: RequestOnItsWay {
   package private(set) var isBetweenSteps = false
   private let then: (ResourceID) -> Void
 
-  /// - Parameter then: told what was made elsewhere.
+  /// - Parameter then: called on success with the id of the replacement resource in the destination nation.
   package init(
     _ wish: Wish, from beginning: Beginning = .new, as request: Request, then: @escaping (ResourceID) -> Void = { _ in }
   ) {
@@ -47,13 +47,13 @@ package struct RequestOverBorder: RequestOnItsWay {
     begin()
   }
 
-  /// Every id under which the wish may leave a record.
+  /// Returns every request id under which a step of this request may store a record.
   package static func requests(of wish: Wish, as request: Request) -> [Identifier] {
     let labels = wish.plan.labels
     return [request.id] + ["mark", labels.prepare, "free", labels.undo].map { request.step($0).id }
   }
 
-  /// What takes the place of the origin, whether it is there yet or not.
+  /// Returns the id of the replacement resource, whether or not it has been created yet.
   package static func made(by wish: Wish, as request: Request) -> ResourceID {
     wish.plan.made(by: request.step(wish.plan.labels.prepare).id)
   }

@@ -1,35 +1,31 @@
 public import QuartetBase
 
-/// A request over a border whose caller is still at it, or died half way.
+/// An incomplete request that spans two nations. Its caller is either still working on it or has crashed.
 public struct Unfinished: Hashable, Sendable {
-  /// Of the resource in which it was found.
+  /// The type of the resource in which the request's intent was found.
   public var type: String
   public var id: ResourceID
   let intent: BorderIntent
 
-  /// The id under which its caller sent it.
+  /// The request id that the original caller used.
   public var request: Identifier { intent.request }
-  /// When it began, by the cluster's time.
+  /// The cluster time at which the request began.
   public var since: Instant { intent.since }
-  /// Whether another client may settle it: after a minute.
+  /// Returns true once the request is a minute old, when another client may complete it or roll it back.
   public func isDue(at: Instant) -> Bool { intent.isDue(at: at) }
 }
 
-/// What became of a request that was half done.
+/// The outcome of settling an unfinished request.
 public enum Settlement: Hashable, Sendable {
   case completed
-  /// All is as it was before the request.
+  /// The request was rolled back.
   case takenBack
 }
 
 extension EncounterStore {
-  /// Completes a request over a border that another process left half done, or takes it back where something has changed
-  /// since. The request's own caller may send it again all the same, before and after.
-  ///
+  /// Completes a cross-nation request that another process left unfinished, or rolls it back if a change since then
+  /// prevents that. The original caller can safely retry the request before or after this.
   /// - Parameters:
-  ///   - agent: who settles it, for the audit.
-  ///   - at: by the clock of the one who settles; it counts where nodes of an earlier version do not tell the cluster's time.
-  /// - Throws: `unavailable` or `deadline` while one of the nations does not answer: all stays as it is.
   @discardableResult
   public func settle(
     _ left: Unfinished, by agent: Agent, at: Instant, timeout: Interval = .seconds(5)
@@ -37,10 +33,9 @@ extension EncounterStore {
     try await settle(left, from: .marked, by: agent, at: at, within: Deadline(timeout))
   }
 
-  /// Settles what stands in a list of tasks and is due. A task that was to leave is taken back when the other nation does not
-  /// answer within a third of the time, so that a desk here can have it.
-  ///
-  /// - Returns: whether anything was due, so that the list may be another now.
+  /// Completes or rolls back the overdue handovers in a list of tasks. An outgoing handover is rolled back if the other
+  /// nation does not answer within a third of the remaining time, so that a local dispatcher can claim the task.
+  /// - Returns: true if any handover was overdue, in which case the list may be out of date.
   public func settleHandOvers(
     in list: [QueueItem], by agent: Agent, at: Instant, timeout: Interval = .seconds(5)
   ) async -> Bool {
@@ -61,9 +56,10 @@ extension EncounterStore {
     return wasDue
   }
 
-  /// Before a desk claims a task: if it was left half way over a border, the nation that claims it gets it. The hand-over is
-  /// taken back where it began, and completed where it leads. The other nation has a third of the time to answer; the claim
-  /// itself tells whether the task can be had.
+  /// Settles a task's unfinished handover in favour of the nation that wants to claim it. Call this before claiming.
+  ///
+  /// The handover is rolled back if `task` is the original, and completed if it is the replacement. This may take a
+  /// third of the timeout. Failures are ignored, because the claim itself reports whether the task is available.
   public func settleHandOver(
     of task: ResourceID, by agent: Agent, at: Instant, timeout: Interval = .seconds(5)
   ) async {
@@ -71,7 +67,8 @@ extension EncounterStore {
     guard let left = try? await unfinished(R4.Task.self, task, timeout: clock.rest) else { return }
     guard let at = await now(orElse: at, of: left.id.home, within: clock) else { return }
     if !left.isDue(at: at) {
-      // A patient must not wait out the minute for a nation that is away.
+      // The handover is not yet overdue. Roll it back early only if the destination is known to be partitioned, so that
+      // the patient does not wait a minute for nothing.
       let patience = min(clock.rest, AbsenceWatch.timeoutMax)
       guard left.intent.origin == task, await isAway(left.intent.nation, before: patience) else { return }
     }
@@ -79,7 +76,7 @@ extension EncounterStore {
     _ = try? await settle(left, from: beginning, by: agent, at: at, within: Deadline(clock.rest / 3))
   }
 
-  /// What is half done with a resource; nil when nothing is.
+  /// Returns the unfinished cross-nation request stored in a resource, or nil if there is none.
   func unfinished<Subject: BorderSubject>(
     _ type: Subject.Type, _ id: ResourceID, timeout: Interval
   ) async throws(EncounterError) -> Unfinished? {

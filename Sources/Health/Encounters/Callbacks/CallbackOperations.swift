@@ -4,13 +4,13 @@
 public struct RequestCallback: EncounterOperation {
   public static let name = "requestCallback"
   public var encounter: ResourceID
-  /// Whose queue; of the encounter's own nation.
+  /// The service whose queue gets the callback. It must be in the encounter's nation.
   public var provider: Service
   public var priority: Priority
-  /// When the call is due; nil: by the priority's target from the request's time.
+  /// When the callback is due. If nil, the priority's target time is added to the time of the request.
   public var due: Instant?
 
-  /// A callback that is due later has a wrong month or year.
+  /// How far ahead a callback may be due. A later time is assumed to have a mistyped month or year.
   fileprivate static let dueSecondsMax: Int64 = 27 * 86_400
   fileprivate static let borderAdvice: String =
     "a callback stays in the nation that took its call: have the other service take a new call for the patient"
@@ -49,14 +49,15 @@ public struct RequestCallback: EncounterOperation {
     task.setPriority(priority, rank: rank)
     task.setClock(start: min(view.at, view.now), deadline: deadline)
     let made = try view.createInMinute(task, role: "task")
-    // A clinician's call beside an ambulance need not be as urgent as that.
+    // Skip the warning if the triage asked for an ambulance, because an additional callback may be less urgent than
+    // that.
     if loaded.resource.triage?.isAmbulance == false { view.warnIfBelowTriage(rank, of: loaded.resource, task: made.id) }
     return Arranged(encounter: unchanged, made: ["task": made])
   }
 }
 
 extension DecisionView {
-  /// Makes a callback more urgent and sooner due. It never does the opposite.
+  /// Raises a callback's priority and brings its deadline forward. Never lowers the priority or postpones the deadline.
   mutating func raiseCallback(
     _ task: Loaded<R4.Task>, to priority: Priority, rank: Int, deadline: Instant?
   ) throws(DecisionStop) -> VersionedID {
@@ -77,7 +78,7 @@ extension RequestCallback: FollowedUp {
   }
 }
 
-/// A clinician takes a callback for some time, as ``ClaimTask`` does a task.
+/// Claims a callback for one clinician for a limited time, as ``ClaimTask`` does for an ambulance task.
 public struct ClaimCallback: EncounterOperation {
   public static let name = "claimCallback"
   public var callback: ResourceID
@@ -97,7 +98,7 @@ public struct ClaimCallback: EncounterOperation {
   }
 }
 
-/// Records that the call was made. It is refused if another claim has followed the caller's.
+/// Records that the callback was made. Fails if the claim `lease` has been superseded by a later one.
 public struct CompleteCallback: EncounterOperation {
   public static let name = "completeCallback"
   public var callback: ResourceID
@@ -122,7 +123,7 @@ public struct CompleteCallback: EncounterOperation {
   }
 }
 
-/// Nobody answered: to be tried again. Once it is due, the callback returns to its place in the queue.
+/// Requeues an unanswered callback for another attempt at `due`. From then on it is listed in its original position.
 public struct PutBackCallback: EncounterOperation {
   public static let name = "putBackCallback"
   public var callback: ResourceID
@@ -190,7 +191,7 @@ extension MoveCallback: FollowedUp {
   }
 }
 
-/// It is needed no more.
+/// Cancels a callback that is no longer needed.
 public struct CancelCallback: EncounterOperation {
   public static let name = "cancelCallback"
   public var callback: ResourceID

@@ -40,8 +40,9 @@ extension R4.Task {
 }
 
 extension [QueueItem] {
-  /// Returns a callback queue, given in the order of its keys, with each callback that is due again in its original
-  /// place. The key keeps the time of the next attempt, because released programs rely on that.
+  /// Takes a callback queue in key order, and moves each requeued callback whose next attempt is due back to its
+  /// original position. This is done on read because released clients expect the key to hold the time of the next
+  /// attempt.
   package func withRetriesInPlace(at now: Instant) -> [QueueItem] {
     var queue: [QueueItem] = []
     for var item in self {
@@ -75,7 +76,8 @@ extension EncounterStore {
     return Array(items.withRetriesInPlace(at: time).prefix(limit))
   }
 
-  /// Reads to the end of the rank in which the limit falls, because its last callback may belong first.
+  /// Returns the callback queue in key order, with the time of the read. Reading continues past `limit` to the end of
+  /// that priority rank, because a requeued callback at the end of the rank may have to move to its front.
   package func callbacksInKeyOrder(of provider: Service, atLeast limit: Int, timeout: Interval)
     async throws(EncounterError) -> (items: [QueueItem], time: Instant)
   {

@@ -1,23 +1,23 @@
 public import QuartetBase
 package import QuartetJSON
 
-/// Records what was learnt during a live call. Its tasks keep their places in their queues, and feeds report them as
-/// changed. What is nil or blank stays as it is.
+/// Updates the details of an open call. Its tasks keep their queue positions, and feeds report them as changed. A nil
+/// or blank argument leaves the stored value unchanged.
 public struct AmendEncounter: EncounterOperation {
   public static let name = "amendEncounter"
   public static let textBytesMax: Int = 2_000
-  /// Each version of the encounter holds all its notes.
+  /// The maximum number of notes on a call. It is limited because every version of the encounter repeats all notes.
   public static let notesMax: Int = 100
 
   public var encounter: ResourceID
-  /// It replaces `reasonCode`.
+  /// The new complaint, which replaces the encounter's `reasonCode`.
   public var complaint: String?
   /// Where the patient is now, for every open task. It replaces the whole address.
   public var location: R4.Location?
   public var telephone: String?
-  /// It is added to the earlier ones.
+  /// A note to append to the call's existing notes.
   public var note: String?
-  /// A danger is added to the earlier ones, and `safe` ends them all.
+  /// A report on safety at the scene. A danger is added to the known dangers, and `safe` clears them all.
   public var scene: SceneSafety?
   /// The complaint as CodeableConcepts.
   package var reasons: [JSONValue]?
@@ -67,7 +67,8 @@ public struct AmendEncounter: EncounterOperation {
       call.addNote(note, by: view.request.agent.user, at: view.at)
     }
     guard call != loaded.resource else {
-      // An earlier amendment with the same content may not have reached them.
+      // Nothing has changed, but still flag the tasks that were handed to another nation for synchronisation. An
+      // earlier, identical amendment may not have reached them.
       try view.nameHandedOverTasks(of: encounter)
       return arranged
     }
@@ -77,7 +78,8 @@ public struct AmendEncounter: EncounterOperation {
     return arranged
   }
 
-  /// A paper form fills gaps, but replaces nothing that may be newer than itself.
+  /// Applies the complaint, telephone number and scene report. A paper form that is older than the stored call can add
+  /// missing values, but does not overwrite existing ones.
   private func replaceFacts(in call: inout R4.Encounter, of loaded: Loaded<R4.Encounter>, _ view: inout DecisionView)
     throws(DecisionStop)
   {
