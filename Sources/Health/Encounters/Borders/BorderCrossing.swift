@@ -1,7 +1,48 @@
 import QuartetBase
 import QuartetJSON
 
-/// PLACEHOLDER
+/// The state machine of a request that needs transactions in two nations (a saga), such as the handover of a task.
+/// It uses no clock, randomness or I/O, so that tests and the simulator can stop it after each step.
+///
+/// `O` is the original resource, in the origin nation. `C` is its replacement, in the destination nation. Each step's
+/// request id is derived from the overall request's, so any client may run any step at any time, and it takes effect
+/// only once.
+///
+/// | step | runs in | action | the task is then listed in | and can be claimed in |
+/// |---|---|---|---|---|
+/// | - | | | origin | origin |
+/// | mark | origin | stores the intent in `O` | origin, as being handed over | origin, after a minute |
+/// | prepare | destination | creates `C`, locked | both, as being handed over | origin, after a minute |
+/// | end | origin | ends `O` in favour of `C`: the commit point | destination | destination |
+/// | free | destination | unlocks `C`, also for clients that predate handovers | destination | destination |
+///
+/// Invariant: `O` and `C` are never both claimable. `C` can be claimed exactly when `O` names it as its successor. The
+/// successor is written once, in the transaction that ends `O`, and only while `O` holds this request's intent. A claim
+/// on `O` removes the intent.
+///
+/// To roll back, "give up" runs in the origin nation, and then "undo" in the destination. Give up uses the same request
+/// id as end, so only one of the two can succeed.
+///
+/// Failures and races are handled as follows:
+///
+/// - The caller crashes: after a minute, a client that sees `O` or `C` resumes from the intent in it, or gives up.
+/// - Two clients complete the request at once: the second finds the first's request record for each step.
+/// - One client completes while another rolls back: the second finds the first's record, and follows its decision.
+/// - `O` is claimed, stood down or ended meanwhile: end is refused, the request is given up, and `C` is undone.
+/// - `O` becomes more urgent, or the patient moves: `C` copies that from the ended `O` when it is freed or claimed.
+/// - The destination does not answer: `O` stays listed. After a minute it can be claimed, and listing the queue rolls
+///   the handover back. If the destination is known to be partitioned, a claim rolls it back at once.
+/// - A partition hides the end step from the destination: neither can be claimed until it heals. The caller is warned.
+/// - The origin does not answer: `C` stays listed and locked until it does, because `O` may have been claimed.
+/// - `C` is stood down before it is freed: the destination sends no ambulance. `O` stays queued unless it has ended.
+/// - A delayed mark arrives: it finds its record, or it marks `O` for a minute and is settled like any other handover.
+/// - A delayed prepare arrives: it finds a record, because a rollback writes one too, and so creates nothing.
+/// - A delayed end arrives: it has no effect, because its record exists or the intent is gone.
+/// - A client that predates intents sends the same request: it finds the records of prepare and end under the same
+///   ids, and omits only the free step.
+///
+/// Bookings and patient merges use the same steps without free. The old slot is held until the new one is booked, and
+/// a duplicate patient record stays active until the surviving record refers to it.
 struct BorderCrossing: Sendable {
   /// The next action that the driver of this state machine must take.
   enum Demand: Sendable {

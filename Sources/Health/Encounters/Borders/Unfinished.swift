@@ -25,7 +25,11 @@ public enum Settlement: Hashable, Sendable {
 extension EncounterStore {
   /// Completes a cross-nation request that another process left unfinished, or rolls it back if a change since then
   /// prevents that. The original caller can safely retry the request before or after this.
+  ///
   /// - Parameters:
+  ///   - agent: the user to record in the audit trail.
+  ///   - at: the caller's clock time. It is used only if the nodes are too old a version to report the cluster time.
+  /// - Throws: `unavailable` or `deadline` if either nation does not answer. The request then stays unfinished.
   @discardableResult
   public func settle(
     _ left: Unfinished, by agent: Agent, at: Instant, timeout: Interval = .seconds(5)
