@@ -1,4 +1,4 @@
-/// How this program was compiled. Package.swift decides.
+/// Whether this program was compiled with full optimisation. Package.swift sets the flags.
 package enum Build {
   #if DEBUG || QUARTET_PARTLY_OPTIMISED
     package static let isOptimised: Bool = false

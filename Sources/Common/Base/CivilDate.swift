@@ -1,4 +1,4 @@
-/// A day of the Gregorian calendar, from the year 1 on. It knows no clock and no time zone.
+/// A date in the Gregorian calendar, from the year 1 on, without a time of day or a time zone.
 package struct CivilDate: Hashable, Sendable, CustomStringConvertible {
   package let year: Int
   package let month: Int
@@ -13,7 +13,8 @@ package struct CivilDate: Hashable, Sendable, CustomStringConvertible {
     self.day = day
   }
 
-  /// Years are counted from March here, so that the leap day is the last of its year and months follow one linear rule.
+  /// Converts a day count to a date. The arithmetic starts each year in March, so that the leap day comes last and one
+  /// linear formula gives the start of every month.
   package init(daysSince1970 days: Int) {
     let sinceEra = days + 719_468
     let era = (sinceEra < 0 ? sinceEra - 146_096 : sinceEra) / 146_097
@@ -40,7 +41,7 @@ package struct CivilDate: Hashable, Sendable, CustomStringConvertible {
     return [31, isLeap ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31][month - 1]
   }
 
-  /// `2026-01-10`.
+  /// The date in ISO 8601 form, such as `2026-01-10`.
   package var description: String {
     "\(padded(Int64(max(year, 0)), 4))-\(padded(Int64(month), 2))-\(padded(Int64(day), 2))"
   }
@@ -48,12 +49,12 @@ package struct CivilDate: Hashable, Sendable, CustomStringConvertible {
 
 /// Times as text, in UTC.
 package enum UTCText {
-  /// `2026-12-21T05:01:48Z`.
+  /// Formats a time as `2026-12-21T05:01:48Z`.
   package static func time(_ time: WallTime) -> String {
     Self.time(milliseconds: time.milliseconds, showsFraction: false)
   }
 
-  /// `2026-12-21T05:01:48Z`, or `2026-12-21T05:01:48.250Z` with the fraction.
+  /// Formats a time as `2026-12-21T05:01:48Z`, or as `2026-12-21T05:01:48.250Z` if `showsFraction` is set.
   package static func time(milliseconds: Int64, showsFraction: Bool) -> String {
     let (day, clock, fraction) = parts(milliseconds: milliseconds)
     return "\(day)T\(clock)\(showsFraction ? ".\(padded(fraction, 3))" : "")Z"
@@ -68,7 +69,7 @@ package enum UTCText {
   }
 }
 
-/// Returns a number that is not negative, with zeros before it.
+/// Formats a non-negative number with leading zeros, so that it has at least `width` digits.
 package func padded(_ number: Int64, _ width: Int) -> String {
   precondition(number >= 0, "a negative number in a key or a time")
   let text = String(number)

@@ -1,12 +1,12 @@
-/// The text of a TCP address, taken apart: `10.1.3.2:7400`, `[fd00::2]:7400` or `wales-1.example:7400`.
+/// A parsed TCP address, such as `10.1.3.2:7400`, `[fd00::2]:7400` or `wales-1.example:7400`.
 ///
-/// Settings, commands and sockets share it, so that an address which a file may hold can also be dialled.
+/// Settings, commands and sockets all use this parser, so any address that a settings file accepts can also be dialled.
 package struct HostAndPort: Hashable, Sendable {
-  /// Without the brackets of an IPv6 address.
+  /// The host name or IP address. An IPv6 address has no brackets here.
   package let host: String
   package let port: UInt16
 
-  /// Returns nil if the text is no such address.
+  /// Returns nil if the text is not a valid `HOST:PORT`.
   package init?(_ text: String) {
     guard let colon = text.utf8.lastIndex(of: UInt8(ascii: ":")) else { return nil }
     let digits = text.utf8[colon...].dropFirst()
@@ -23,7 +23,7 @@ package struct HostAndPort: Hashable, Sendable {
   /// Whether the resolver has to be asked for this host. `localhost` always means 127.0.0.1.
   package static func isName(_ host: String) -> Bool { host != "localhost" && isDomain(host) }
 
-  /// Whether the host is an address that never leaves this machine. A name is none, whatever it looks like.
+  /// True for `localhost` and loopback IP addresses. Any other host name gives false, even one that begins with `127.`.
   package static func isLoopback(_ host: String) -> Bool {
     // A listener on [::] sees its IPv4 connections with the prefix ::ffff:.
     host == "localhost" || host == "::1" || host.hasPrefix("::ffff:127.") || (host.hasPrefix("127.") && isIPv4(host))
@@ -31,11 +31,11 @@ package struct HostAndPort: Hashable, Sendable {
 
   package var isName: Bool { Self.isName(host) }
   package var isLoopback: Bool { Self.isLoopback(host) }
-  /// Whether a listener with this address takes connections at all addresses of its machine.
+  /// True for the wildcard addresses, which make a listener accept connections on all interfaces.
   package var isWildcard: Bool { host == "0.0.0.0" || host == "::" }
 
-  /// `_` is allowed because containers have such names. The resolver reads `10.1.3` and `0x7f.1` as IP addresses, so
-  /// a name does not end with a number.
+  /// Validates a domain name. `_` is allowed because container names use it. The last label must not be a number,
+  /// because the resolver would read `10.1.3` or `0x7f.1` as an IP address.
   private static func isDomain(_ host: String) -> Bool {
     let name = host.utf8.dropLast(host.utf8.last == UInt8(ascii: ".") ? 1 : 0)
     let labels = name.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
@@ -57,7 +57,7 @@ package struct HostAndPort: Hashable, Sendable {
   private static func isIPv6(_ host: String) -> Bool {
     var groups = host.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
     if let last = groups.last, isIPv4(last) { groups.replaceSubrange((groups.count - 1)..., with: ["0", "0"]) }
-    // An empty group stands for the one `::`. At either end of the text, `::` leaves two of them.
+    // After the split, `::` shows as one empty group, or as two at either end of the text. Drop the extra one.
     if host.hasPrefix("::") { groups.removeFirst() } else if host.hasPrefix(":") { return false }
     if host.hasSuffix("::") { groups.removeLast() } else if host.hasSuffix(":") { return false }
     let gaps = groups.count(where: \.isEmpty)

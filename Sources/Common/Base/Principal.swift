@@ -1,4 +1,5 @@
-/// The name by which grants and the record of writers know somebody: `SUPPLIER/KIND/NAME`, as in `b/service/booking`.
+/// An authenticated caller's name: `SUPPLIER/KIND/NAME`, as in `b/service/booking`. Roles are granted to this name, and
+/// writes are attributed to it.
 public struct Principal: Hashable, Sendable, CustomStringConvertible {
   public enum Kind: String, Hashable, Sendable, CaseIterable {
     case node
@@ -16,7 +17,7 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
   /// The most bytes that a whole name can have.
   public static let bytesMax = 512
 
-  /// Returns nil for any other form.
+  /// Returns nil unless the text has the form `SUPPLIER/KIND/NAME`.
   public init?(_ text: String) {
     let parts = text.lowercased().split(separator: "/", omittingEmptySubsequences: false)
     guard text.utf8.count <= Self.bytesMax, parts.count == 3, parts.allSatisfy(Self.isPart),
@@ -31,7 +32,7 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
     description = "\(supplier)/\(kind.rawValue)/\(name.lowercased())"
   }
 
-  /// How a supplier's name stands in principals and host names: in lower case, with `--` for a dot.
+  /// Returns a supplier's name as it appears in principals and host names: in lower case, with `--` for each dot.
   public static func label(ofSupplier supplier: String) -> String {
     supplier.lowercased().split(separator: ".", omittingEmptySubsequences: false).joined(separator: "--")
   }

@@ -1,6 +1,6 @@
-/// Durations and sizes as people write them.
+/// Formats durations and sizes for people to read.
 package enum Quantities {
-  /// `250ms`, `1.5s`, `12s`, `3m`, `4h`, `5d`.
+  /// Formats a duration in a suitable unit: `250ms`, `1.5s`, `12s`, `3m`, `4h`, `5d`.
   package static func text(_ interval: Interval) -> String {
     let milliseconds = interval.milliseconds
     switch milliseconds {
@@ -15,13 +15,13 @@ package enum Quantities {
     }
   }
 
-  /// Seconds to the millisecond: `14.203s`.
+  /// Formats a duration in seconds with three decimals: `14.203s`.
   package static func exact(_ interval: Interval) -> String {
     let fraction = "\(interval.milliseconds % 1_000)"
     return "\(interval.milliseconds / 1_000)." + String(repeating: "0", count: 3 - fraction.utf8.count) + fraction + "s"
   }
 
-  /// `12 B`, `3.4 KiB`, `120 MiB`.
+  /// Formats a size in binary units: `12 B`, `3.4 KiB`, `120 MiB`.
   package static func bytes(_ count: UInt64) -> String {
     let units = ["B", "KiB", "MiB", "GiB", "TiB"]
     var unit = 0

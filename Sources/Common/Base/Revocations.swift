@@ -1,8 +1,9 @@
-/// The certificates that are refused although they are valid.
+/// The cluster's revocation list: certificates that are rejected even though their chain is valid.
 public struct Revocations: Hashable, Sendable {
-  /// The SHA-256 of the public keys of certificates and authorities.
+  /// The SHA-256 hashes of the revoked public keys, of both leaf certificates and authorities.
   public var keys: Set<Digest>
-  /// Principals and suppliers' labels. Each is accepted only with one of its listed keys, or below such an authority.
+  /// Revocations by name. Maps a principal, or a supplier's label, to the key hashes that are still accepted for it. A
+  /// principal must have one of those keys. A supplier's certificates must come from an authority that has one.
   public var names: [String: Set<Digest>]
 
   public init(keys: Set<Digest> = [], names: [String: Set<Digest>] = [:]) {

@@ -1,10 +1,11 @@
 import CQuartetOpenSSL
 
-/// OpenSSL's AES-256-SIV (RFC 5297). It needs no random numbers, so equal inputs give equal bytes.
+/// OpenSSL's AES-256-SIV (RFC 5297). It is deterministic: it takes no nonce, so equal inputs give equal ciphertexts.
 package struct SIVCipher: Sendable {
   package static let keyBytes: Int = 64
   private static let tagBytes: Int = 16
-  /// The first use of OpenSSL decides whether it frees its tables at the exit, while other threads may still use TLS.
+  /// Initialises OpenSSL without its exit handler, which would free its tables while other threads may still use TLS.
+  /// The option only takes effect on the first use of OpenSSL.
   package static let isPrepared: Bool = OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil) == 1
   /// OpenSSL lets threads share a fetched cipher. It is nil if the library's configuration lacks it.
   nonisolated(unsafe) private static let algorithm: OpaquePointer? =
@@ -19,7 +20,7 @@ package struct SIVCipher: Sendable {
     self.key = key
   }
 
-  /// Returns the tag, and behind it the encrypted text.
+  /// Returns the authentication tag followed by the ciphertext.
   ///
   /// OpenSSL 3.0 fails on an empty text, and has ignored empty associated data (CVE-2023-2975). So neither may be empty.
   package func encrypt(_ text: [UInt8], associated: [UInt8]) -> [UInt8] {
@@ -40,7 +41,8 @@ package struct SIVCipher: Sendable {
     return sealed
   }
 
-  /// Returns nil unless this key has made these bytes with this associated data.
+  /// Returns the plaintext, or nil if authentication fails because the key, the ciphertext or the associated data is
+  /// wrong.
   package func decrypt(_ sealed: [UInt8], associated: [UInt8]) -> [UInt8]? {
     precondition(!associated.isEmpty, "an empty input")
     guard sealed.count > Self.tagBytes else { return nil }
@@ -59,7 +61,7 @@ package struct SIVCipher: Sendable {
           && EVP_DecryptFinal_ex(context, target + output.count, &count) == 1
       }
     }
-    // TLS on this thread must not find an error that is none of its own.
+    // Clear OpenSSL's per-thread error queue, so that a later TLS call on this thread does not pick up this failure.
     if !isGenuine { ERR_clear_error() }
     return isGenuine ? text : nil
   }

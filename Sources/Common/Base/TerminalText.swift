@@ -1,8 +1,8 @@
-/// Escapes the characters that would steer a terminal, forge a line or reorder what a person reads.
+/// Escapes control characters, which could send commands to a terminal, forge a log line or reorder displayed text.
 ///
 /// Stored text comes from suppliers and from other nodes. Commands and logs pass everything that they print through here.
 package enum TerminalText {
-  /// Returns the text with each such character written as `\n`, `\x1b` or `\u009b`, except those in `kept`.
+  /// Returns the text with each control character escaped, as in `\n`, `\x1b` or `\u009b`, except those in `kept`.
   package static func escaped(_ text: String, keeping kept: [Unicode.Scalar] = []) -> String {
     replacing(in: text, keeping: kept) { scalar in
       switch scalar {
@@ -14,9 +14,11 @@ package enum TerminalText {
     }
   }
 
-  /// Returns JSON of the same value. JSON itself demands escapes only below U+0020.
+  /// Escapes the control characters in serialised JSON without changing its value. JSON itself only requires escapes
+  /// below U+0020.
   package static func escaped(json: [UInt8]) -> [UInt8] {
-    // These are the first bytes of the remaining characters. Most documents have none and need no copy.
+    // Fast path: in UTF-8, every control character above U+0020 starts with one of these bytes. Most documents have
+    // none and need no copy.
     guard json.contains(where: { $0 == 0x7F || $0 == 0xC2 || $0 == 0xD8 || $0 == 0xE2 }) else { return json }
     let text = String(decoding: json, as: UTF8.self)
     return Array(replacing(in: text, keeping: ["\n", "\r", "\t"]) { "\\u" + hex($0, digits: 4) }.utf8)

@@ -1,7 +1,7 @@
-/// Small files that people write with an editor, or paste from a web page or a word processor.
+/// Decodes and checks small text files that people write in an editor, or paste from a web page or a word processor.
 package enum TypedText {
-  /// Decodes UTF-8, UTF-16 or UTF-32, drops a byte order mark, and ends all lines with a line feed. What cannot be
-  /// decoded becomes U+FFFD.
+  /// Decodes UTF-8, UTF-16 or UTF-32, drops a byte order mark, and converts all line endings to line feeds. Invalid
+  /// bytes become U+FFFD.
   package static func decode(_ bytes: [UInt8]) -> String {
     var text = String.UnicodeScalarView()
     var previous: Unicode.Scalar?
@@ -16,7 +16,8 @@ package enum TypedText {
     return String(text)
   }
 
-  /// Without a byte order mark, the zeros of the first character tell the encoding: these files begin with ASCII.
+  /// Detects the encoding and decodes the bytes. These files begin with an ASCII character, so without a byte order
+  /// mark the position of its zero bytes reveals the encoding.
   private static func inItsEncoding(_ bytes: [UInt8]) -> String {
     func units<Unit: FixedWidthInteger>(isBigEndian: Bool) -> [Unit] {
       let width = Unit.bitWidth / 8
@@ -36,13 +37,13 @@ package enum TypedText {
     }
   }
 
-  /// Whether it shows as a blank or not at all: also no-break and zero-width spaces, and marks of direction.
+  /// True for whitespace and invisible characters, including no-break spaces, zero-width spaces and direction marks.
   package static func isBlank(_ scalar: Unicode.Scalar) -> Bool {
     scalar.properties.isWhitespace || scalar.properties.generalCategory == .format
   }
 
-  /// Names the first character that is not printable ASCII, such as `a curly quote (U+201C)`. Returns nil if there is
-  /// none. The character itself is not shown, because it may be invisible or steer a terminal.
+  /// Describes the first character that is not printable ASCII, such as `a curly quote (U+201C)`, or returns nil if
+  /// there is none. The character itself is left out, because it may be invisible or a terminal control code.
   package static func oddCharacter(in scalars: some Sequence<Unicode.Scalar>) -> String? {
     guard let odd = scalars.first(where: { !(" "..."~").contains($0) && $0 != "\t" && $0 != "\n" }) else { return nil }
     let digits = String(odd.value, radix: 16, uppercase: true)
@@ -58,7 +59,8 @@ package enum TypedText {
     }
   }
 
-  /// Names what only a shell would replace in a path. Returns nil if there is no such thing.
+  /// Describes the shell syntax in a path, a leading `~` or a variable, for an error message. Returns nil if there is
+  /// none.
   package static func shellNotation(in path: String) -> String? {
     if path.utf8.first == UInt8(ascii: "~") { return "'~'" }
     let hasVariable = zip(path, path.dropFirst()).contains { $0 == "$" && ($1.isLetter || "_{(".contains($1)) }

@@ -1,9 +1,9 @@
 import Synchronization
 
-/// The body of an answer that is sent in pieces. One task sends them. The connection ends with the stream.
+/// A streamed HTTP response body. A single task sends its chunks, and the connection closes when the stream ends.
 public final class HTTPStream: Sendable {
   private struct State {
-    /// The piece that the server has yet to take.
+    /// The chunk that is waiting for the server thread to pick it up.
     var piece: [UInt8]?
     var sender: CheckedContinuation<Bool, Never>?
     var isFinished = false
@@ -32,7 +32,7 @@ public final class HTTPStream: Sendable {
     }
   }
 
-  /// Runs `body` in a task of its own, which is cancelled when the peer goes. The stream ends when `body` returns.
+  /// Runs `body` in a new task, which is cancelled if the peer disconnects. The stream ends when `body` returns.
   public func run(_ body: @escaping @Sendable () async -> Void) {
     let task = Task {
       await body()
@@ -55,7 +55,7 @@ public final class HTTPStream: Sendable {
 
   func take() -> (piece: [UInt8]?, isFinished: Bool) { state.withLock { ($0.piece.take(), $0.isFinished) } }
 
-  /// Lets the sender go on, if its piece has been taken.
+  /// Resumes the task that is waiting in `send`, if the server has picked up its chunk.
   func noteRoom() { state.withLock { $0.piece == nil ? $0.sender.take() : nil }?.resume(returning: true) }
 
   func close() {

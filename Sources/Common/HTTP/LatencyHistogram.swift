@@ -1,13 +1,13 @@
 package import QuartetBase
 
-/// Durations, counted in the buckets that all of Quartet's histograms share.
+/// A Prometheus histogram of durations. All of Quartet's histograms use the same buckets.
 package struct LatencyHistogram: Sendable {
-  /// Upper bounds in seconds, from a local read to a caller's timeout.
+  /// The buckets' upper bounds in seconds. They range from the latency of a local read to a caller's timeout.
   private static let bounds: [Double] = [
     0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
   ]
 
-  /// The last one counts what exceeds every bound.
+  /// One count for each bound, and a last one for durations above all bounds.
   private var buckets: [UInt64] = Array(repeating: 0, count: bounds.count + 1)
   private var sum: Double = 0
 
@@ -19,7 +19,7 @@ package struct LatencyHistogram: Sendable {
     sum += seconds
   }
 
-  /// Adds its samples to the family that `text` has begun.
+  /// Appends the histogram's samples to the current metric family of `text`.
   package func write(_ labels: PrometheusText.Labels = [:], to text: inout PrometheusText) {
     var count: UInt64 = 0
     for (bound, bucket) in zip(Self.bounds.map { "\($0)" } + ["+Inf"], buckets) {

@@ -2,7 +2,8 @@ package import QuartetBase
 package import QuartetNetwork
 
 extension PrometheusText {
-  /// Each caller has its own sample, so that an alert can ignore a certificate whose successor another server has seen.
+  /// Writes a gauge with the expiry times of callers' certificates. There is one sample per caller, so that an alert
+  /// can ignore an old certificate once another server has seen its replacement.
   package mutating func write(expiriesOf callers: [SeenCertificates.Holder], at now: WallTime) {
     let watched = callers.filter { caller in
       caller.warning(at: now) != nil || !caller.identity.chain.contains { $0.validity.isShortAndYoung(at: now) }

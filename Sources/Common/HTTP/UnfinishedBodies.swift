@@ -1,15 +1,16 @@
 import QuartetBase
 
-/// Counts the bodies that have not come to their end, by who sends them. Only the server's thread uses it.
+/// Counts partly received request bodies per sender, to enforce limits on their number and size. Only the server's
+/// thread uses it.
 final class UnfinishedBodies {
   enum Sender: Hashable {
-    /// The server cannot tell its callers apart, so only the bound on all of them together holds.
+    /// Used when the server cannot identify its callers. Only the limit on the total applies.
     case anyone
     case unproven
     case proven(Principal)
   }
 
-  /// What one connection holds.
+  /// The partly received body of one connection.
   struct Body {
     let sender: Sender
     var bytes: Int
@@ -44,7 +45,7 @@ final class UnfinishedBodies {
     bytes -= body.bytes
   }
 
-  /// Returns why a body that was added may not stay, or nil if it may.
+  /// Checks the limits after `add`. Returns the error with which to reject the body, or nil if it is within them.
   func refusal(of body: Body) -> HTTPRefusal? {
     guard let own = held[body.sender] else { return nil }
     let isSmall = body.bytes <= limits.smallAnswerBytes

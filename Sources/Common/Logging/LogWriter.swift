@@ -30,7 +30,7 @@ package struct LogWriter: Sendable {
 
   /// - Parameters:
   ///   - source: the name of the node or server.
-  ///   - journalStream: the device and inode of the stream to the journal. A redirected child inherits that variable,
+  /// - journalStream: overrides `JOURNAL_STREAM`, which holds the device and inode of the stream to the journal.
   ///     so systemd.exec(5) asks programs to compare it with their own stream.
   package init(source: String, isJSON: Bool, descriptor: Int32 = 2, journalStream: String? = nil) {
     self.source = source
@@ -45,10 +45,11 @@ package struct LogWriter: Sendable {
     // The journal takes the priority from this prefix, and removes it.
     let prefix: String = isJournal ? "<\(line.level.rawValue)>" : ""
     let bytes: [UInt8] = Array(prefix.utf8) + format(line) + [0x0A]
-    // Event loops write too, so a full pipe or a halted terminal must cost the line rather than block the server.
+    // Drop the line if the output is not writable. Event loops log too, so a full pipe or a paused terminal must not
+    // block them.
     var target = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
     guard poll(&target, 1, 0) != 0 else { return }
-    // A single write keeps the lines of different threads apart.
+    // Use a single write, so that lines from different threads do not interleave.
     bytes.withUnsafeBytes { _ = Glibc.write(descriptor, $0.baseAddress, $0.count) }
   }
 

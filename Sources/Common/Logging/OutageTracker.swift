@@ -8,9 +8,10 @@ package struct OutageTracker<Subject: Hashable & Sendable>: Sendable {
     var isLogged: Bool = false
   }
 
-  /// An election or a redial takes less, and is no outage.
+  /// How long a failure must last before it is logged. An election or a reconnect takes less, and is not an outage.
   private static var grace: Interval { .seconds(2) }
-  /// What has not worked yet gets longer, because the machines of a cluster do not start at the same moment.
+  /// The longer grace period for a subject that has not worked yet, because a cluster's machines start at different
+  /// times.
   private static var startupGrace: Interval { .seconds(15) }
 
   private var states: [Subject: State] = [:]

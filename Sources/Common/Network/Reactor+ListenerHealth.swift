@@ -1,15 +1,19 @@
 package import QuartetBase
 
-/// Tells a listener that is busy from one that cannot take connections. Both look the same to a client that waits.
+/// Distinguishes a listener that is busy with TLS handshakes from one that cannot accept connections at all. Both look
+/// the same to a waiting client.
 extension Reactor {
-  /// A handshake takes milliseconds to compute, so one that is with the thread for this long has been queuing.
+  /// A handshake step takes milliseconds to compute, so one that has been on the handshake thread for this long was
+  /// queued.
   private static let queuingTime: Interval = .milliseconds(100)
-  /// Fewer handshakes than this also occur when nodes start. Clients fail over more slowly while a node is busy, so
-  /// such a short queue counts only briefly, and only once it is slow enough to make the peers' probes late.
+  /// The number of handshakes in progress from which the queue counts as long.
+  ///
+  /// Shorter queues are normal when nodes start, and clients fail over more slowly while a node is marked busy. So a
+  /// short queue marks the listener busy only briefly, and only if it is slow enough to delay the peers' health probes.
   private static let manyHandshakes: Int = 16
   private static let shortQueueTime: Interval = .milliseconds(500)
   private static let observationPeriod: Interval = .seconds(2)
-  /// So many waiting steps make a queue that a new client is told of.
+  /// The number of queued handshake steps from which `signalQueuing` sends new clients a sign of life.
   private static let longQueue: Int = 8
   /// The type of a TLS record with handshake messages (RFC 8446 §5.1).
   private static let handshakeRecord: UInt8 = 22
@@ -19,7 +23,7 @@ extension Reactor {
     now < listeners[listener]?.busyUntil ?? .zero
   }
 
-  /// Whether handshakes wait for their thread, and it finishes none.
+  /// True if handshake steps are queued, but the handshake thread has finished none during the observation period.
   package var areHandshakesStuck: Bool {
     now - lastHandshakeStep >= Self.observationPeriod && hasStep(waitingFor: Self.observationPeriod)
   }
@@ -27,10 +31,11 @@ extension Reactor {
   /// When the listener last lacked a descriptor or memory to accept a connection.
   package func lastExhaustion(of listener: ListenerID) -> Moment? { listeners[listener]?.lastExhausted }
 
-  /// Shows a client whose handshake must queue that this process is alive.
+  /// Sends a sign of life to a client whose handshake has to wait in a long queue.
   ///
-  /// The kernel accepts connections for a frozen process too, so without a sign every client would soon dial further
-  /// nodes. TLS has no message for that. But a ServerHello always begins with the same byte, which can go ahead of it.
+  /// The kernel accepts connections for a frozen process too, so a client that hears nothing would soon dial other
+  /// nodes. TLS has no "please wait" message. But a ServerHello record always starts with the same byte, so that byte
+  /// is sent early.
   func signalQueuing(_ connection: Connection, _ link: TLSLink, firstByte: UInt8) {
     guard link.listener != nil, firstByte == Self.handshakeRecord, !areHandshakesStuck,
       handshaking.count(where: { $0.tls?.isAway == true }) >= Self.longQueue
@@ -41,7 +46,8 @@ extension Reactor {
 
   func noteStep(of link: TLSLink, completes: Bool) {
     guard let listener = link.listener, let count = listeners[listener]?.handshakeCount else { return }
-    // Near the limit, the queue is in the kernel's backlog, where its age cannot be seen.
+    // Near the handshake limit, new connections queue in the kernel's accept backlog, where their wait cannot be
+    // measured. So treat the listener as busy.
     let hasBacklog = completes && count >= handshakesMax * 3 / 4
     let isLong = count >= Self.manyHandshakes
     let limit = isLong ? Self.queuingTime : Self.shortQueueTime

@@ -1,18 +1,22 @@
 import Glibc
 import QuartetBase
 
-/// Carries one connection inside others, unopened. A relay splices two connections. Each end splices its outer
-/// connection to a socket pair, whose other socket is then an ordinary connection with its own TLS.
+/// Tunnels a connection through a relay, which cannot read it.
+///
+/// To splice two connections is to copy bytes between them in both directions. The relay splices its connections to the
+/// two endpoints. Each endpoint splices its outer connection to one end of a socket pair, and uses the other end as an
+/// ordinary connection with its own TLS.
 extension Reactor {
-  /// What all splices together copy in one turn, so that they cannot hold up the handler's own work.
+  /// The byte budget of all splices for one event loop iteration, so that they cannot starve the handler's own work.
   static let splicedBytesPerTurn: Int = 512 << 10
-  /// A spliced connection is not read while more than this waits for its partner.
+  /// Back-pressure: reading from a spliced connection pauses while its partner has more than this many bytes to send.
   static let spliceBacklogMax: Int = 128 << 10
-  /// For connections that are only spliced. The bound is well above the backlog and one turn's reading.
+  /// Options for connections that are only spliced. The output limit is well above `spliceBacklogMax` plus the bytes
+  /// read in one event loop iteration.
   package static let spliceOptions = ConnectionOptions(outputBytesMax: 8 << 20)
 
-  /// From now on, what arrives on one connection is sent on the other, including what is unread. When one ends, so does
-  /// the other. The handler gets no more bytes of either.
+  /// Forwards all input of each connection to the other, including bytes that are already buffered. When one closes, so
+  /// does the other. The handler receives no more bytes from either.
   package func splice(_ one: ConnectionID, _ other: ConnectionID) {
     for (id, partner) in [(one, other), (other, one)] {
       guard let connection = find(id), isOpen(id) else {
@@ -20,13 +24,14 @@ extension Reactor {
         continue
       }
       connection.partner = partner
-      // Nobody else watches it, so a machine that has vanished would keep it open for ever.
+      // Time out unacknowledged data. Nothing else monitors a spliced connection, so it would stay open for ever if the
+      // other machine vanished.
       if connection.descriptor >= 0 { Socket.setUnacknowledgedMax(connection.descriptor, .seconds(20)) }
       noteReadable(connection)
     }
   }
 
-  /// Makes a connection to the far end of the tunnel `outer`. It is reported like one that was dialled.
+  /// Opens a connection through the tunnel `outer`. The handler gets the same events as for a dialled connection.
   package func connect(through outer: ConnectionID, options: ConnectionOptions, tls: TLSOptions?) -> ConnectionID {
     if let tls, (try? prepareHandshakes(tls)) == nil { close(outer) }
     guard let (inner, peer) = openInside(outer, options, state: .connecting) else { return failedConnection(ENOTCONN) }
@@ -41,7 +46,8 @@ extension Reactor {
     admit(inner, from: peer, on: id)
   }
 
-  /// Closes `outer` if it fails.
+  /// Splices `outer` to a new socket pair, and returns the inner connection with the peer's address. Closes `outer` on
+  /// failure.
   private func openInside(
     _ outer: ConnectionID, _ options: ConnectionOptions, state: Connection.State
   ) -> (Connection, Address)? {
@@ -57,7 +63,7 @@ extension Reactor {
 
   func forward(_ connection: Connection, to partner: ConnectionID) {
     guard spliceBudget > 0 || connection.endReason != nil else {
-      // It goes first in the next turn, and is not read until then.
+      // The copy budget is used up. Forward the buffered bytes in the next loop iteration, and read no more until then.
       connection.isShownFirst = true
       noteWritable(connection)
       return noteReadable(connection)

@@ -1,8 +1,8 @@
 import Glibc
 
-/// Keys are never written over, not even by two commands at once.
+/// File operations for keys. They never overwrite an existing file, even if two commands race.
 extension LocalFiles {
-  /// Makes a file that only its owner can read, in one step. Fails if there is one.
+  /// Atomically creates a file that only its owner can read. Throws if the file exists.
   package static func createSecret(_ path: String, with bytes: [UInt8]) throws(FileProblem) {
     let beside = "\(path).\(UInt64.random(in: 0...UInt64.max))"
     defer { unlink(beside) }

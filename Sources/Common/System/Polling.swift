@@ -2,9 +2,9 @@ import Glibc
 package import QuartetBase
 import QuartetNetwork
 
-/// Waits for something that sends no signal, by looking again after each pause.
+/// Waits for a condition by checking it at intervals.
 ///
-/// Every function looks at least once, and gives up only after a look that ended at or after the deadline.
+/// Every function checks at least once, and gives up only after a check that ended at or after the deadline.
 package enum Polling {
   /// Returns the first value that `probe` gives, or nil if it gives none in time.
   package static func first<Value>(
@@ -45,7 +45,7 @@ package enum Polling {
     if !succeeded, let failure { throw failure }
   }
 
-  /// Returns whether `isDone` came true in time. It blocks the thread, so it is not for tasks.
+  /// Returns whether `isDone` became true in time. This blocks the thread, so do not call it from async code.
   package static func block(until deadline: Moment, every pause: Interval, _ isDone: () -> Bool) -> Bool {
     while !isDone() {
       guard Clock.now() < deadline else { return false }

@@ -11,7 +11,8 @@ extension JSONValue {
     "Appointment.end", "Appointment.participant.actor", "Appointment.participant.type",
   ]
 
-  /// Returns the least valid resource of this type and id. Of its content only required statuses and times are left.
+  /// Returns a minimal valid resource with the same type and id, and with its content masked. Required elements such as
+  /// statuses and times keep their values.
   package func maskedResource(meta: JSONValue) -> JSONValue {
     let name = JSONValue.object(present: ["resourceType": self["resourceType"], "id": self["id"], "meta": meta])
     let required = Schema.r4.place(self["resourceType"]?.string ?? "").map(maskedMembers)
@@ -41,7 +42,8 @@ extension JSONValue {
     }
   }
 
-  /// Common clients refuse a required element that has only an extension, so it gets a value where it can.
+  /// Returns the value to show for a required primitive element, or nil if its type has no placeholder. A value is
+  /// given where possible, because common FHIR clients reject a required element that has only an extension.
   private func masked(_ kind: Primitive) -> JSONValue? {
     switch kind {
     case .string, .markdown, .code, .id, .uri, .url, .canonical: "masked"
@@ -50,7 +52,8 @@ extension JSONValue {
     }
   }
 
-  /// These concepts must have a code of their value set.
+  /// An AllergyIntolerance status reduced to its code, or nil for any other value. These statuses cannot be masked,
+  /// because FHIR requires a code from their value set.
   private var allergyStatus: JSONValue? {
     let prefix = "http://terminology.hl7.org/CodeSystem/allergyintolerance-"
     return self["coding"]?.array?.first { $0["system"]?.string?.hasPrefix(prefix) == true }

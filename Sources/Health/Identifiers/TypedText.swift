@@ -1,5 +1,5 @@
-/// The bytes of an identifier as it was typed or copied, in one form: each blank is a space, each dash a hyphen. Blanks
-/// at the ends and marks that have no width are left out.
+/// Normalises a typed or pasted identifier. Unicode spaces become ASCII spaces, and dashes become hyphens. Leading and
+/// trailing whitespace and zero-width characters are removed.
 func trimmed(_ text: String) -> ArraySlice<UInt8> {
   let bytes = text.utf8.allSatisfy { $0 < 0x80 } ? Array(text.utf8) : plain(text)
   func isSpace(_ byte: UInt8) -> Bool { byte == 0x20 || (0x09...0x0D).contains(byte) }

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Each caller has a share of the unfinished bodies")
 struct UnfinishedBodyTests {
-  /// A request whose body is still coming.
+  /// An HTTP request whose body has not been sent completely.
   private struct Upload {
     let socket: PlainSocket
     private let deadline: Moment = Clock.now() + .seconds(20)

@@ -7,7 +7,8 @@ import Testing
 
 /// No test here asks the system's resolver.
 @Suite("Host names") struct HostNameTests {
-  /// A resolver that gives these answers one after another, and then the last for ever. nil hangs until the test ends.
+  /// A stub resolver that returns these answers in order, and then repeats the last. A nil answer blocks until the test
+  /// ends.
   private final class Answers: Sendable {
     private let left: Mutex<[Resolver.Answer?]>
     let gate = BlockingQueue<Void>()
@@ -89,7 +90,7 @@ import Testing
     var sockets: [Int32] = []
     defer { for socket in sockets { close(socket) } }
     let result = try dial([Self.found("127.0.0.2", "127.0.0.1")]) { port in
-      // A listener whose backlog is full drops further attempts.
+      // Make 127.0.0.2 unresponsive: once a listener's backlog is full, the kernel drops further connection attempts.
       let (listener, address) = try Socket.listen(on: Address(host: "127.0.0.2", port: port), backlog: 0)
       sockets = [listener] + (0..<4).map { _ in Socket.dial(address) }
     }
@@ -105,7 +106,7 @@ import Testing
 
   @Test("Where only loopback is allowed, what a name resolves to counts")
   func loopbackOnly() throws {
-    // Linux takes 0.0.0.0 for this machine, so that dial would succeed.
+    // Linux routes 0.0.0.0 to this machine, so the first dial would succeed if the loopback check did not stop it.
     let result = try dial(
       [Self.found("0.0.0.0"), Self.found("0.0.0.0", "127.0.0.1")], options: .roomy.loopbackOnly(if: true))
     #expect(result.connected == [false, true])

@@ -8,7 +8,7 @@ struct SeenCertificatesTests {
 
   private func day(_ number: Int) -> WallTime { WallTime(milliseconds: Int64(number) * 86_400_000) }
 
-  /// Notes a certificate of 90 days under an authority and a root.
+  /// Records a handshake by `name` with a 90-day certificate that expires on day `until`.
   private func show(_ name: String, until: Int, authorityUntil: Int = 700) throws {
     let parts = name.split(separator: "/", maxSplits: 1)
     let chain = [(until - 90, until), (0, authorityUntil), (0, 3_650)].map { from, until in

@@ -23,7 +23,7 @@ import Testing
       default: reactor.pauseReading(id)
       }
     }
-    // Without back-pressure, these turns would overflow a spliced connection.
+    // Keep the receiver paused for 2,000 loop iterations. Without back-pressure, a spliced connection would overflow.
     script.onTurn = { now in
       guard script.turns > 2_000, script.accepted.count == 3 else { return now }
       reactor.resumeReading(script.accepted[2])

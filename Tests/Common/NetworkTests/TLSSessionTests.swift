@@ -5,7 +5,7 @@ import Testing
 @testable import QuartetNetwork
 
 @Suite struct TLSSessionTests {
-  /// A session with what it has read, and how it failed.
+  /// One end of a test connection: its TLS session, the bytes it has decrypted, and its error, if any.
   private final class End {
     let session: TLSSession
     var isEstablished = false

@@ -16,7 +16,7 @@ struct TestAuthority {
     issuer = Issuer(try self.root.authority(of: host, .key(key), validity), key: key)
   }
 
-  /// - Parameter names: the certificate's alternative names, if they are not to be the name that `path` gives.
+  /// - Parameter names: overrides the certificate's alternative names. The default is the URI for `path`.
   func options(
     _ path: String = "service/booking", names: [String]? = nil, _ validity: Validity = Validity(days: 10),
     trusting: Issuer? = nil

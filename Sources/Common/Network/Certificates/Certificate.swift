@@ -32,7 +32,7 @@ package final class Certificate: @unchecked Sendable {
     return found
   }
 
-  /// The certificates of a holder's file: its own, then its authorities.
+  /// Reads a certificate chain from a PEM file. The leaf certificate must come first, followed by its authorities.
   package static func chain(in file: SmallFile) throws(TLSError) -> [Certificate] {
     let chain = try all(in: file)
     if chain[0].isAuthority, let own = chain.first(where: { !$0.isAuthority }) {
@@ -44,8 +44,10 @@ package final class Certificate: @unchecked Sendable {
 
   package var pem: [UInt8] { OpenSSL.written { PEM_write_bio_X509($0, pointer) } }
 
-  /// SHA-256 of the public key (SubjectPublicKeyInfo): what a revocation names. A hash of the whole certificate would
-  /// not do. Its holder can turn an ECDSA signature into a second valid one, which changes that hash.
+  /// The SHA-256 of the public key (SubjectPublicKeyInfo), which identifies the certificate in revocations.
+  ///
+  /// A hash of the whole certificate would be unsafe: its holder can turn an ECDSA signature into a second valid one,
+  /// which changes that hash.
   package var keyHash: Digest { Digest(of: OpenSSL.written { i2d_X509_PUBKEY_bio($0, X509_get_X509_PUBKEY(pointer)) }) }
 
   package var validity: Validity {
@@ -60,7 +62,7 @@ package final class Certificate: @unchecked Sendable {
     return X509_verify(pointer, X509_get0_pubkey(issuer.pointer)) == 1
   }
 
-  /// nil unless it has exactly one URI, and that is a name of ours.
+  /// The holder's name. Nil unless the certificate has exactly one URI, and that URI is a valid ``TLSName``.
   package var name: TLSName? {
     let uris = uris
     return uris.count == 1 ? TLSName(uri: uris[0]) : nil
@@ -69,11 +71,11 @@ package final class Certificate: @unchecked Sendable {
   /// The URIs among the subject's alternative names.
   package var uris: [String] { alternativeNames(of: [GEN_URI]) }
 
-  /// The second URI of an authority whose persons may steer the cluster.
+  /// An authority's certificate has this second URI if the persons it certifies are cluster administrators.
   static let administratorsMark = "urn:quartet:administrators"
   package var certifiesAdministrators: Bool { uris.contains(Self.administratorsMark) }
 
-  /// The IP addresses and DNS names among them.
+  /// The IP addresses and DNS names among the subject's alternative names.
   package var addresses: [String] { alternativeNames(of: [GEN_IPADD, GEN_DNS]) }
 
   /// The hosts to which an authority's name constraint limits URIs. Empty if it has no such limit.
@@ -86,7 +88,7 @@ package final class Certificate: @unchecked Sendable {
     }
   }
 
-  /// What messages call it.
+  /// A description of the certificate for use in messages.
   package var title: String {
     if let name { return "the certificate of \(name)" }
     guard isAuthority else { return "the certificate" }
@@ -107,7 +109,7 @@ package final class Certificate: @unchecked Sendable {
     let string = value.assumingMemoryBound(to: ASN1_STRING.self)
     let bytes = Array(UnsafeBufferPointer(start: ASN1_STRING_get0_data(string), count: Int(ASN1_STRING_length(string))))
     if type == GEN_IPADD { return bytes.count == 4 || bytes.count == 16 ? IPNetwork.text(of: bytes) : nil }
-    // The text comes from outside and goes to logs and terminals.
+    // Replace unprintable bytes, because this text is untrusted and ends up in logs and terminals.
     return String(decoding: bytes.map { (0x21...0x7E).contains($0) ? $0 : UInt8(ascii: "?") }, as: UTF8.self)
   }
 

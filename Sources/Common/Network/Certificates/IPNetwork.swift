@@ -1,11 +1,12 @@
 import Glibc
 
-/// A range of IP addresses to which an authority is limited.
+/// A CIDR range, used in the name constraints that limit which IP addresses an authority may certify.
 package struct IPNetwork {
   private let address: [UInt8]
   private let mask: [UInt8]
 
-  /// Reads `10.1.0.0/16` or `fd00::/8`. It clears the bits beyond the prefix: with them, Java matches no address.
+  /// Parses `10.1.0.0/16` or `fd00::/8`. Clears the host bits, because Java matches no address against a name
+  /// constraint that has them set.
   package init?(_ text: String) {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
     guard parts.count == 2, let bytes = Self.bytes(of: parts[0]), let length = Int(parts[1]),
@@ -25,7 +26,7 @@ package struct IPNetwork {
     return inet_pton(text.contains(":") ? AF_INET6 : AF_INET, text, &bytes) == 1 ? bytes : nil
   }
 
-  /// - Parameter bytes: 4 or 16.
+  /// Formats an IPv4 address (4 bytes) or an IPv6 address (16 bytes).
   static func text(of bytes: [UInt8]) -> String {
     var text = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
     inet_ntop(bytes.count == 4 ? AF_INET : AF_INET6, bytes, &text, socklen_t(text.count))

@@ -1,17 +1,17 @@
 import CQuartetTLS
 import QuartetBase
 
-/// A root or an authority with its key: it signs certificates.
+/// A root or intermediate certificate authority, with the private key that it signs certificates with.
 package struct Issuer: Sendable {
   package let certificate: Certificate
   package let key: PrivateKey
 
-  /// Whose key is certified.
+  /// The source of a new certificate's public key.
   package enum Subject: Sendable {
     case key(PrivateKey)
     /// A signing request. Its key, subject and key identifier are taken, but no other extension.
     case request(SmallFile)
-    /// The key and subject of a certificate that is renewed. The private key may be with its holder alone.
+    /// An existing certificate to renew. Its public key and subject are reused, so its private key is not needed.
     case holder(Certificate)
   }
 
@@ -22,19 +22,19 @@ package struct Issuer: Sendable {
     self.key = key
   }
 
-  /// Makes the root of a cluster.
+  /// Creates a cluster's self-signed root certificate, with a new key.
   package init(rootOf cluster: String, _ validity: Validity) throws(TLSError) {
     key = try PrivateKey()
     certificate = try Self.draft("root of \(cluster)", .key(key), validity)
     try sign(certificate, Self.signing(host: cluster, depth: 1))
   }
 
-  /// The cluster of a root; supplier and cluster of an authority.
+  /// The host in the issuer's URI: `CLUSTER` for a root, and `SUPPLIER.CLUSTER` for an authority.
   package var host: String? {
     certificate.uris.first.flatMap { $0.hasPrefix(TLSName.scheme) ? String($0.dropFirst(TLSName.scheme.count)) : nil }
   }
 
-  /// Certifies an authority that may issue names of `host` alone.
+  /// Issues the certificate of an intermediate authority, which is constrained to URIs with the given `host`.
   /// - Parameters:
   ///   - permitting: further name constraints, as `DNS:example.net` or `IP:10.1.0.0/255.255.0.0`.
   ///   - previous: the certificate that is renewed. Its constraints are kept if `permitting` is empty, and its key
@@ -88,7 +88,7 @@ package struct Issuer: Sendable {
     return made
   }
 
-  /// A certificate is of no use after its issuer has expired, so it does not claim to be.
+  /// Caps the validity at the issuer's own expiry, after which the certificate could not be verified anyway.
   private func bounded(_ validity: Validity) -> Validity {
     let end = min(validity.until.milliseconds, certificate.validity.until.milliseconds)
     return Validity(from: validity.from, until: WallTime(milliseconds: end))
@@ -102,7 +102,8 @@ package struct Issuer: Sendable {
     ]
   }
 
-  /// - Parameter title: the common name. It has a blank, or OpenSSL would judge it as a DNS name.
+  /// Creates an unsigned certificate.
+  /// - Parameter title: the common name. It must contain a space, or OpenSSL would check it as a DNS name.
   static func draft(_ title: String, _ subject: Subject, _ validity: Validity) throws(TLSError) -> Certificate {
     let made = Certificate(owning: OpenSSL.allocated(X509_new()))
     let serial = BN_new()
@@ -115,7 +116,7 @@ package struct Issuer: Sendable {
     try OpenSSL.require(from != nil && until != nil, "the dates cannot be set")
     switch subject {
     case .key(let key):
-      // RFC 5280 allows a common name 64 characters.
+      // RFC 5280 limits a common name to 64 characters.
       let named = X509_NAME_add_entry_by_txt(
         X509_get_subject_name(made.pointer), "CN", V_ASN1_UTF8STRING, String(title.prefix(64)), -1, -1, 0)
       try OpenSSL.require(named == 1 && X509_set_pubkey(made.pointer, key.pointer) == 1, "the key cannot be used")
@@ -138,7 +139,8 @@ package struct Issuer: Sendable {
     return made
   }
 
-  /// What an authority has issued names it by its key identifier, so that must stay (RFC 5280 §4.2.1.2).
+  /// Copies the subject key identifier, if there is one. Certificates refer to their authority by this identifier, so
+  /// it must survive the authority's renewal (RFC 5280 §4.2.1.2).
   private static func copyKeyIdentifier(from extensions: OpaquePointer?, to made: Certificate) throws(TLSError) {
     guard let found = X509V3_get_d2i(extensions, NID_subject_key_identifier, nil, nil) else { return }
     defer { ASN1_OCTET_STRING_free(found.assumingMemoryBound(to: ASN1_OCTET_STRING.self)) }

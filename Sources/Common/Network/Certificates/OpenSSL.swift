@@ -1,14 +1,14 @@
 import CQuartetTLS
 
-/// What all calls to OpenSSL share.
+/// Helpers for calling OpenSSL: initialisation, errors and memory buffers.
 enum OpenSSL {
-  /// To be called before anything else of OpenSSL.
+  /// Initialises OpenSSL. Call this before any other OpenSSL function.
   static func prepare() { precondition(isPrepared, "OpenSSL cannot be initialised") }
 
-  // By default OpenSSL frees its tables when the process exits, while other threads may be in a handshake.
+  // Disable OpenSSL's exit handler. It would free OpenSSL's tables while other threads may still be in a handshake.
   private static let isPrepared = OPENSSL_init_ssl(UInt64(OPENSSL_INIT_NO_ATEXIT), nil) == 1
 
-  /// Takes the errors of this thread, and returns the words of the first.
+  /// Clears this thread's error queue, and returns the message of its first error.
   static func takeError() -> String {
     defer { ERR_clear_error() }
     return ERR_reason_error_string(ERR_get_error()).map { String(cString: $0) } ?? "OpenSSL gives no reason"
@@ -18,13 +18,13 @@ enum OpenSSL {
     guard holds else { throw TLSError("\(what): \(takeError())") }
   }
 
-  /// The result of a call that fails only when memory is used up.
+  /// Unwraps the result of a call that can only fail by running out of memory.
   static func allocated<Pointer>(_ pointer: Pointer?) -> Pointer {
     guard let pointer else { preconditionFailure("OpenSSL has no memory") }
     return pointer
   }
 
-  /// Lends `body` a BIO that holds `bytes`.
+  /// Calls `body` with a temporary memory BIO that contains `bytes`.
   static func reading<Result>(_ bytes: [UInt8], _ body: (OpaquePointer) -> Result) -> Result {
     prepare()
     ERR_clear_error()
@@ -37,7 +37,7 @@ enum OpenSSL {
     return body(source)
   }
 
-  /// What `body` writes to a BIO.
+  /// Calls `body` with an empty memory BIO, and returns the bytes that it wrote.
   static func written(_ body: (OpaquePointer) -> Int32) -> [UInt8] {
     let target = allocated(BIO_new(BIO_s_mem()))
     defer { BIO_free(target) }
@@ -52,7 +52,7 @@ enum OpenSSL {
     (0..<max(0, OPENSSL_sk_num(stack))).compactMap { OPENSSL_sk_value(stack, $0) }
   }
 
-  /// Without it OpenSSL asks for a password on the terminal.
+  /// A password callback that always fails. Without one, OpenSSL would prompt on the terminal.
   static let noPassword:
     @convention(c) (UnsafeMutablePointer<CChar>?, Int32, Int32, UnsafeMutableRawPointer?) -> Int32 = { _, _, _, _ in -1
     }

@@ -18,13 +18,13 @@ package struct Recipients: Sendable {
     }
   }
 
-  /// For a writer that also reads its files.
+  /// Encrypts to the public half of `key`, for a program that also decrypts the files it writes.
   package init(key: PrivateKey) throws(TLSError) {
     certificates = [try Self.makePair(key: key).certificate]
     guard Self.parameters(for: certificates[0]) != nil else { throw TLSError("the key must be an EC or RSA key") }
   }
 
-  /// Makes a certificate that nobody vouches for, and a key unless one is given.
+  /// Creates a self-signed certificate for `key`, or for a new key if none is given.
   package static func makePair(key: PrivateKey? = nil) throws(TLSError) -> (key: PrivateKey, certificate: Certificate) {
     let key = if let key { key } else { try PrivateKey() }
     let now = Clock.wall()
@@ -36,7 +36,8 @@ package struct Recipients: Sendable {
 
   package var keyHashes: [Digest] { certificates.map(\.keyHash) }
 
-  /// OpenSSL's defaults are SHA-1 and the padding of PKCS #1 v1.5.
+  /// Returns the options that override OpenSSL's defaults, which are SHA-1 and PKCS #1 v1.5 padding. Returns nil for an
+  /// unsupported key type.
   private static func parameters(for certificate: Certificate) -> KeyValuePairs<String, String>? {
     switch X509_get0_pubkey(certificate.pointer).map({ EVP_PKEY_get_base_id($0) }) {
     case EVP_PKEY_EC: ["ecdh_kdf_md": "sha256"]
@@ -66,10 +67,11 @@ package struct Recipients: Sendable {
 }
 
 extension PrivateKey {
-  /// The same as ``Certificate/keyHash`` of its certificates.
+  /// The SHA-256 of the public key. It equals ``Certificate/keyHash`` of any certificate for this key.
   package var keyHash: Digest { Digest(of: OpenSSL.written { i2d_PUBKEY_bio($0, pointer) }) }
 
-  /// Returns nil unless the whole message has passed its check. OpenSSL hands out bytes before that.
+  /// Decrypts a CMS message, or returns nil on failure. OpenSSL outputs plaintext before it has authenticated the whole
+  /// message, so that output is discarded if authentication fails.
   package func decrypt(_ encrypted: [UInt8]) -> [UInt8]? {
     guard EnvelopeCheck.hasExpectedCipher(encrypted) else { return nil }
     let message = OpenSSL.reading(encrypted) { d2i_CMS_bio($0, nil) }

@@ -1,9 +1,12 @@
 import CQuartetTLS
 import QuartetBase
 
-/// The roots of a cluster, and the rules by which a chain of certificates is judged.
+/// A cluster's root certificates, and the verification of certificate chains against them.
+///
+/// A leaf certificate must pass OpenSSL's checks, and come from an authority that the root has constrained to the
+/// leaf's supplier. So one supplier cannot issue certificates in the name of another.
 package final class TrustedRoots: @unchecked Sendable {
-  // Sendable because OpenSSL locks a store itself.
+  // Sendable because OpenSSL does its own locking of an X509_STORE.
   let store: OpaquePointer
   package let certificates: [Certificate]
 
@@ -34,8 +37,8 @@ package final class TrustedRoots: @unchecked Sendable {
 
   deinit { X509_STORE_free(store) }
 
-  /// Judges a certificate, followed by its authorities, as a handshake would.
-  /// - Returns: the chain up to and with its root.
+  /// Verifies a chain as a handshake would. The leaf certificate comes first, followed by its authorities.
+  /// - Returns: the verified chain, including its root.
   @discardableResult
   package func verify(_ chain: [Certificate], checksDates: Bool = true) throws(TLSError) -> [Certificate] {
     let context = OpenSSL.allocated(X509_STORE_CTX_new())
@@ -65,7 +68,7 @@ package final class TrustedRoots: @unchecked Sendable {
     }
   }
 
-  /// OpenSSL's part: signatures, dates, purposes and name constraints.
+  /// Runs OpenSSL's checks of signatures, dates, purposes and name constraints. Returns the verified chain.
   static func chain(verifying context: OpaquePointer) throws(Refusal) -> [Certificate] {
     X509_STORE_CTX_set_flags(context, UInt(X509_V_FLAG_X509_STRICT))
     X509_STORE_CTX_set_depth(context, 3)
@@ -75,14 +78,16 @@ package final class TrustedRoots: @unchecked Sendable {
     return OpenSSL.elements(of: X509_STORE_CTX_get0_chain(context)).map { Certificate(sharing: OpaquePointer($0)) }
   }
 
-  /// Our part: one name, under an authority that the root has limited to that name's supplier.
+  /// Runs Quartet's own checks on a verified chain, and returns the holder's identity. The leaf must have exactly one
+  /// name, and the root must have constrained its authority to that name's supplier.
   static func identity(of chain: [Certificate]) throws(Refusal) -> TLSIdentity {
     guard let name = chain[0].name, !chain[0].isAuthority else {
       throw Refusal(
         code: X509_V_ERR_INVALID_PURPOSE,
         reason: "the certificate must have exactly one URI, which names a node, a service or a person")
     }
-    // OpenSSL enforces a constraint only where there is one. One further down would be the supplier's own word.
+    // OpenSSL accepts a chain without name constraints, so require one here. It must be on the authority that the root
+    // signed, because the supplier itself controls any certificate below that.
     guard chain.count >= 3, chain[chain.count - 2].permittedHosts == [name.host] else {
       throw Refusal(
         code: X509_V_ERR_PERMITTED_VIOLATION,
@@ -97,7 +102,7 @@ package final class TrustedRoots: @unchecked Sendable {
     return identity
   }
 
-  /// What a handshake would learn from this chain, whatever its dates. It is nil if the chain would be refused.
+  /// Returns the identity that a handshake would get from this chain, ignoring its dates. Returns nil if it is invalid.
   package func holder(of chain: [Certificate]) -> TLSIdentity? {
     try? Self.identity(of: try verify(chain, checksDates: false))
   }
@@ -110,7 +115,7 @@ package final class TrustedRoots: @unchecked Sendable {
       let faulty = X509_STORE_CTX_get_current_cert(context).map { Certificate(sharing: $0) } ?? own
       let title = X509_STORE_CTX_get_error_depth(context) == 0 ? own.title : "\(faulty.title) above \(own.title)"
       let problem = faulty.validity.problem(at: Clock.wall()) ?? "is not valid now"
-      // The alert certificate_expired stands for both (RFC 8446 §6.2).
+      // The alert certificate_expired also covers a certificate that is not valid yet (RFC 8446 §6.2).
       return Refusal(code: X509_V_ERR_CERT_HAS_EXPIRED, reason: "\(title) \(problem), by the clock of this machine")
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
       X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE, X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN,

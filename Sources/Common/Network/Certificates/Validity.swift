@@ -13,29 +13,31 @@ package struct Validity: Hashable, Sendable {
     self.until = until
   }
 
-  /// Counted in days from now. The default begins yesterday, for machines whose clock is behind.
+  /// A period from `first` to `days`, both in days from now. By default it starts yesterday, to allow for slow clocks.
   package init(fromDay first: Int = -1, days: Int) {
     let now = Clock.wall().milliseconds
     from = WallTime(milliseconds: now + Int64(first) * Self.dayMilliseconds)
     until = WallTime(milliseconds: now + Int64(days) * Self.dayMilliseconds)
   }
 
-  /// The lifetime of a token, which works at once even if its issuer's clock is ahead of `now`.
+  /// The lifetime of a token. Its start is capped at `now`, because a token works at once even if its issuer's clock is
+  /// ahead.
   package init(issued: WallTime?, expires: WallTime, at now: WallTime) {
     from = WallTime(milliseconds: min(issued?.milliseconds ?? 0, now.milliseconds))
     until = expires
   }
 
-  /// When it was issued, if it begins a day before that, as ours do.
+  /// The time of issue, assuming that the certificate is backdated by one day, as Quartet's are.
   package var made: WallTime { WallTime(milliseconds: from.milliseconds + Self.dayMilliseconds) }
 
-  /// Why it is not valid at `now`, to follow the certificate's title.
+  /// Returns why the certificate is invalid at `now`, as a phrase such as "expired at …", or nil if it is valid.
   package func problem(at now: WallTime) -> String? {
     if now.milliseconds < from.milliseconds { return "is not valid before \(UTCText.time(from))" }
     return now.milliseconds >= until.milliseconds ? "expired at \(UTCText.time(until))" : nil
   }
 
-  /// The same, and also that it is in the last third of its lifetime and ends within 30 days.
+  /// Like ``problem(at:)``, but also warns if the certificate is in the last third of its lifetime and expires within
+  /// 30 days.
   package func warning(at now: WallTime) -> String? {
     if let problem = problem(at: now) { return problem }
     let remaining = until.milliseconds - now.milliseconds
@@ -45,18 +47,20 @@ package struct Validity: Hashable, Sendable {
     return "expires in \(left), at \(UTCText.time(until))"
   }
 
-  /// It ends within 30 days only because it is short-lived. Metrics leave it out, or it would alert all its life.
+  /// True for a short-lived certificate that expires within 30 days, but is not due for a warning yet. Expiry metrics
+  /// leave it out, because it would otherwise raise an alert for its whole lifetime.
   package func isShortAndYoung(at now: WallTime) -> Bool {
     until.milliseconds - now.milliseconds < Self.warningDays * Self.dayMilliseconds && warning(at: now) == nil
   }
 
-  /// One line stands for all warnings, because credentials that were made together are due together.
+  /// Condenses expiry warnings into one line, because credentials that were issued together also expire together.
   package static func summary(of warnings: [String]) -> String? {
     guard let first = warnings.first else { return nil }
     return warnings.count > 1 ? "\(first), and \(warnings.count - 1) more within \(warningDays) days" : first
   }
 
-  /// The warning about the first part of a holder's chain that is due. The root comes last in `chain`.
+  /// Returns the warning for the certificate in `chain` that expires soonest, among those that have one. The chain runs
+  /// from the leaf to the root.
   package static func warning(ofChain chain: [Validity], heldBy holder: String, at now: WallTime) -> String? {
     let soonestFirst = chain.enumerated().sorted {
       ($0.element.until.milliseconds, $0.offset) < ($1.element.until.milliseconds, $1.offset)

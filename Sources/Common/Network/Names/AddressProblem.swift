@@ -1,12 +1,13 @@
-/// Why there is no address to dial or to listen at.
+/// The reason why a host has no usable IP address to connect to or listen on.
 public enum AddressProblem: Error, Hashable, Sendable, CustomStringConvertible {
   /// The resolver says that the name has no address. Some resolvers also say so if no name server answers.
   case unknownName(String)
   /// The resolver has failed, or has not answered. The name may be right.
   case resolverFailed(name: String, reason: String)
-  /// ``ConnectionOptions/isLoopbackOnly`` forbids it. For a name, `resolved` is one of its addresses.
+  /// The host is not a loopback address, and ``ConnectionOptions/isLoopbackOnly`` is set. For a host name, `resolved`
+  /// is one of its addresses.
   case notLoopback(host: String, resolved: String? = nil)
-  /// No address of the name can be listened at. `resolved` is the first of them.
+  /// None of the name's addresses could be bound. `resolved` is the first of them.
   case cannotBind(name: String, resolved: String, NetworkError)
 
   public var description: String {

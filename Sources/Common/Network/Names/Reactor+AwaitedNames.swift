@@ -1,9 +1,9 @@
 import QuartetBase
 
-/// Is told the literal addresses at which a listener listens, or why it has none yet.
+/// A callback that receives the IP addresses that a listener has bound, or the reason why it has bound none yet.
 public typealias ListenReport = @Sendable (Result<[Address], AddressProblem>) -> Void
 
-/// The host name of a listener that has no socket yet.
+/// The state of a listener that is waiting for its host name to resolve to an address that it can bind.
 struct AwaitedName {
   let address: Address
   let backlog: Int32
@@ -12,8 +12,8 @@ struct AwaitedName {
   var due = Moment.zero
 }
 
-/// Listens at a host name as soon as it resolves to an address of this machine. After a move, the name may still lead
-/// to the old machine for a while.
+/// Binds a listener as soon as its host name resolves to an address of this machine, and retries until then. After a
+/// server has moved to another machine, DNS may still return the old address for a while.
 extension Reactor {
   private static let listenRetry = Interval.milliseconds(500)
 

@@ -1,13 +1,14 @@
 import Glibc
 import QuartetBase
 
-/// A connection to a host name, until one of its addresses has answered.
+/// The state of an outgoing connection to a host name, kept until one of its addresses accepts or all have failed.
 final class NameDial {
   let connection: Connection
   let name: Address
-  /// Which address is tried first. It moves on with each dial, because a machine may accept and be the wrong one.
+  /// Selects the address to try first. It rotates with each dial, because an address may accept connections and yet
+  /// belong to the wrong machine.
   let turn: Int
-  /// When to stop waiting for the resolver; nil when it is not awaited any more.
+  /// The deadline for the DNS lookup. Nil once the lookup has finished or timed out.
   var lookupEnd: Moment?
   /// When to try the next address, although the resolver or other attempts have not answered.
   var nextAttempt: Moment
@@ -28,15 +29,15 @@ final class NameDial {
   deinit { for attempt in attempts { _ = close(attempt.descriptor) } }
 }
 
-/// Dials a host name. Attempts at its addresses overlap, as in RFC 8305, so a silent address delays the next only a
-/// little. If the resolver is slow or fails, its last answer is tried.
+/// Connects to a host name. Attempts on its addresses overlap, as in RFC 8305 (Happy Eyeballs), so an unresponsive
+/// address delays the next only briefly. If the resolver is slow or fails, the cached addresses are tried.
 extension Reactor {
   private static let attemptDelay = Interval.milliseconds(250)
 
-  /// The literal address at which a host name was last reached or listened at; nil if there is none.
+  /// The IP address that was last connected to or bound for this host name, or nil if there is none.
   package func addressInUse(for name: Address) -> Address? { resolver.names[name.host]?.inUse?.with(port: name.port) }
 
-  /// One problem for each dial that has had no address to try, because the resolver has not answered yet.
+  /// An error for each pending dial that has not tried any address, because the resolver has not answered yet.
   package var unansweredLookups: [AddressProblem] {
     dials.filter(\.tried.isEmpty).map { .resolverFailed(name: $0.name.host, reason: "the resolver has not answered") }
   }
@@ -120,10 +121,11 @@ extension Reactor {
     return true
   }
 
-  /// A refusal says most: the machine is there. Often another address fails only because there is no IPv6.
+  /// Records the errno of a failed attempt. ECONNREFUSED is kept in preference to later errors, because it shows that
+  /// the machine is reachable. Other addresses often fail only because IPv6 is unavailable.
   private func note(_ code: Int32, of dial: NameDial) { if dial.code != ECONNREFUSED { dial.code = code } }
 
-  /// The socket of an attempt has connected, or has failed.
+  /// Handles a connection attempt whose socket has connected or failed.
   func finishAttempt(_ tag: UInt64) {
     for dial in dials {
       guard let place = dial.attempts.firstIndex(where: { $0.tag == tag }) else { continue }

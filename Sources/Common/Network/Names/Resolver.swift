@@ -1,31 +1,32 @@
 import Glibc
 import QuartetBase
 
-/// Asks the system's resolver for one reactor.
+/// Resolves host names for one reactor, without blocking it.
 ///
 /// `getaddrinfo` blocks and cannot be cancelled. So each name is looked up on a thread of its own, for which nothing
 /// waits. A name has one lookup at a time, which bounds the threads when the resolver hangs.
 struct Resolver {
-  /// Literal addresses, of which only the hosts count.
+  /// The result of a lookup: IP addresses, whose ports are ignored.
   typealias Answer = Result<[Address], AddressProblem>
 
   struct Name {
     /// When the lookup that is under way began.
     var asked: Moment?
-    /// The last addresses that were found. No failure erases them, so that links survive the loss of a name server.
-    /// That includes an unknown name: with `hosts: files dns myhostname`, glibc reports a lost name server as one.
+    /// The result of the last successful lookup. Failures do not clear it, so that reconnecting works during a DNS
+    /// outage. Even "unknown name" does not: with `hosts: files dns myhostname`, that is how glibc reports an
+    /// unreachable name server.
     var addresses: [Address] = []
-    /// Where a connection was last made or a listener bound.
+    /// The address that was last connected to or bound.
     var inUse: Address?
   }
 
   /// After this long, a lookup counts as failed. Its answer is still kept for the next dial.
   static let patience = Interval.seconds(4)
 
-  /// Tests replace it.
+  /// The blocking lookup function. Tests replace it with a stub.
   var lookUp: @Sendable (String) -> Answer = { Resolver.askSystem($0) }
   var names: [String: Name] = [:]
-  /// How often each address with a name was dialled.
+  /// The number of dials to each host name and port, used to rotate among its IP addresses.
   var dialCounts: [Address: Int] = [:]
   private let answers: Mailbox<(name: String, answer: Answer)>
 
@@ -43,7 +44,7 @@ struct Resolver {
     return now + Self.patience
   }
 
-  /// The lookups that have ended.
+  /// Returns the results of the lookups that have finished since the last call, and caches the addresses.
   mutating func takeAnswers() -> [(name: String, answer: Answer)] {
     guard !names.isEmpty else { return [] }
     let taken = answers.takeAll()
@@ -58,7 +59,8 @@ struct Resolver {
     .resolverFailed(name: name, reason: "the resolver has not answered within \(patience.milliseconds / 1_000) s")
   }
 
-  /// Blocks. `AI_ADDRCONFIG` is not set, because it hides loopback addresses on a machine that has no others.
+  /// Calls `getaddrinfo`, which blocks. `AI_ADDRCONFIG` is not set, because it hides loopback addresses on a machine
+  /// that has no others.
   static func askSystem(_ name: String) -> Answer {
     var hints = addrinfo()
     hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
@@ -82,12 +84,12 @@ struct Resolver {
 }
 
 extension Address {
-  /// The literal addresses that this one stands for. It blocks, so it must not be called on a reactor.
+  /// Resolves the host to IP addresses. This blocks, so it must not be called on a reactor.
   package func resolve() throws(AddressProblem) -> [Address] {
     isName ? try Resolver.askSystem(host).get().map { $0.with(port: port) } : [self]
   }
 
-  /// What a connection with these options may use of the addresses of this name.
+  /// Filters the resolved addresses to those that `options` allow, and gives them this port. Fails if none is left.
   func permitted(among found: [Address], _ options: ConnectionOptions) -> Resolver.Answer {
     let permitted = found.filter { $0.isLoopback || !options.isLoopbackOnly }.map { $0.with(port: port) }
     return permitted.isEmpty ? .failure(.notLoopback(host: host, resolved: found.first?.host)) : .success(permitted)

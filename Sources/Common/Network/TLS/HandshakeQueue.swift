@@ -1,8 +1,9 @@
-/// The order in which steps of handshakes are computed.
+/// The priority queue of TLS handshake steps that are waiting to be computed.
 ///
-/// In the order of arrival an overloaded node would begin every handshake and finish none in time, and all would come
-/// again. So those that are begun go first, and then the newest, whose client will still wait longest. A client that has
-/// outwaited the usual timeout is a patient one, and goes before the newest so that it does not starve.
+/// In FIFO order, an overloaded node would start every handshake and finish none in time, and all clients would retry.
+/// So after urgent steps, handshakes that have already started go first. New ones follow newest first, because that
+/// client has the most time left. A client that has waited beyond the usual timeout evidently has a longer one, and
+/// goes before the newest so that it does not starve.
 struct HandshakeQueue<Step> {
   private var urgent: [Step] = []
   private var begun: [Step] = []
@@ -18,7 +19,8 @@ struct HandshakeQueue<Step> {
     }
   }
 
-  /// Takes the next step. Steps of closed connections are dropped, also those whose turn would never come.
+  /// Removes and returns the next step. First drops all steps of closed connections, since some would never reach the
+  /// front of the queue.
   mutating func next(dropping isGone: (Step) -> Bool, isStarving: (Step) -> Bool) -> Step? {
     urgent.removeAll(where: isGone)
     begun.removeAll(where: isGone)

@@ -1,8 +1,10 @@
 import QuartetBase
 import Synchronization
 
-/// The thread that computes a reactor's handshakes. Each takes milliseconds, so a few hundred clients that connect at
-/// once would hold up the reactor for longer than followers wait for a leader. The sockets stay with the reactor.
+/// Computes a reactor's TLS handshakes on a separate thread. Socket I/O stays on the reactor.
+///
+/// Each handshake takes milliseconds. On the reactor, a few hundred clients that connect at once would delay heartbeats
+/// beyond the Raft election timeout.
 final class Handshakes {
   enum News: Sendable {
     /// A step was computed; true if it completed the handshake.
@@ -15,14 +17,15 @@ final class Handshakes {
     let connection: ConnectionID
     let link: TLSLink
     let received: [UInt8]
-    /// Clients of 0.5.0 give up after five seconds.
+    /// When this step starts to take priority over newer ones. Clients of 0.5.0 give up after five seconds, so a client
+    /// that is still connected by then has a longer timeout.
     let starvesAt: Moment = Clock.now() + .milliseconds(5_500)
 
     var isGone: Bool { link.isGone.load(ordering: .relaxed) }
   }
 
   private final class Waiting: Sendable {
-    /// A connection has one step here at most.
+    /// The queued steps, at most one per connection.
     let steps = Mutex(HandshakeQueue<Step>())
     /// Wakes the thread.
     let signal = BlockingQueue<Void>(capacity: 1)

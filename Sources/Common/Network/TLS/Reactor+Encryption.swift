@@ -2,11 +2,12 @@ import Glibc
 
 /// Reading and writing over TLS.
 extension Reactor {
-  /// Bytes that are encrypted ahead of the socket. A large answer must not hold up a turn.
+  /// The limit on encrypted bytes buffered for the socket, so that encrypting a large response cannot stall the event
+  /// loop.
   private static let sealedBytesMax = 256 << 10
   private static let receiveBytes = 32 << 10
 
-  /// Reads until nothing is ready or the round's share is used up; true in the latter case.
+  /// Reads and decrypts until the socket is drained or `roundBytesMax` is reached. Returns true in the latter case.
   func readEncrypted(_ connection: Connection, _ link: TLSLink) -> Bool {
     withUnsafeTemporaryAllocation(byteCount: Self.receiveBytes, alignment: 16) { memory in
       for _ in 0..<Self.roundBytesMax / Self.receiveBytes {
@@ -16,7 +17,8 @@ extension Reactor {
           decrypt(connection, link)
           if amount == memory.count, !connection.hasPeerEnded { continue }
         case .wouldBlock: break
-        // An end without close_notify cuts nothing off unnoticed: frames and HTTP requests tell their length.
+        // EOF without close_notify is safe to accept: frames and HTTP requests carry their length, so truncation is
+        // detected.
         case .ended: noteEnd(connection, .ended)
         case .failed(let code): noteEnd(connection, .broken(code: code))
         }
@@ -45,7 +47,8 @@ extension Reactor {
     bufferedOutput += link.sealed.count - before
   }
 
-  /// Encrypts and sends while the socket takes all, for a few rounds. What is moved counts in encrypted bytes.
+  /// Encrypts and sends output until the socket is full, for at most `roundsMax` rounds. The result counts encrypted
+  /// bytes.
   func sendEncrypted(_ connection: Connection, _ link: TLSLink) -> Socket.Transfer {
     var total = 0
     for _ in 0..<Self.roundsMax {
@@ -62,7 +65,7 @@ extension Reactor {
     return .moved(total)
   }
 
-  /// Returns false if the session fails.
+  /// Encrypts pending output into `link.sealed`, up to its size limit. Returns false if encryption fails.
   private func encrypt(_ connection: Connection, _ link: TLSLink) -> Bool {
     let before = connection.waiting
     defer { bufferedOutput += connection.waiting - before }

@@ -2,15 +2,19 @@ import Glibc
 package import QuartetBase
 import Synchronization
 
-/// From a socket to a connection whose other side is known.
+/// Drives TLS handshakes, which turn a connected socket into an authenticated connection. The handler is not told that
+/// a connection is open until its handshake has succeeded.
 extension Reactor {
-  /// Handshakes of one listener at a time. Further connections wait in the kernel's backlog, where probes queue
-  /// behind slow clients. Anybody can begin a handshake, so they get only a small part of the process's descriptors.
+  /// The limit on concurrent handshakes per listener. Further connections wait in the kernel's accept backlog, where
+  /// health probes would queue behind slow clients. But anybody can start a handshake, so the limit is only a small
+  /// fraction of the process's file descriptors.
   static var defaultHandshakesMax: Int { min(max(Int(getdtablesize()) / 16, 256), 1_024) }
-  /// At that limit, a connection that has sent no whole first message for so long makes room.
+  /// At the handshake limit, a connection that has not sent a complete ClientHello within this time is closed to make
+  /// room.
   private static let silenceMax = Interval.seconds(1)
 
-  /// Who is at the other side. nil in plaintext, without a certificate, and when the connection is gone.
+  /// The peer's verified identity. Nil if the connection is plaintext or closed, or if the peer presented no
+  /// certificate.
   public func identity(of id: ConnectionID) -> TLSIdentity? { find(id)?.tls?.identity }
 
   func prepareHandshakes(_ options: TLSOptions) throws(NetworkError) {
@@ -67,9 +71,10 @@ extension Reactor {
   func noteClosedInHandshake(_ connection: Connection, _ link: TLSLink, _ reason: CloseReason) {
     endHandshake(connection)
     link.isGone.store(true, ordering: .relaxed)
-    // A probe that only connects is no failure.
+    // Report no TLS failure for a local close, or for a client that connected and sent nothing, such as a TCP health
+    // check.
     guard reason != .local, reason != .stopped, link.hasReceived || link.listener == nil else { return }
-    // A side without TLS hangs up at once.
+    // A peer without TLS closes the connection at once. A later close points to a network problem instead.
     guard now - link.handshakeBegun < .milliseconds(1_500) else {
       return noteFailure(
         connection, TLSError("the handshake stalled and was broken off: check the MTU and packet loss"))
@@ -78,7 +83,7 @@ extension Reactor {
     noteFailure(connection, TLSError("the other side broke off the handshake\(hint)"))
   }
 
-  /// Takes what the thread of handshakes has computed, and applies revocations.
+  /// Processes the results from the handshake thread, and closes connections whose certificates have been revoked.
   func takeHandshakeNews() {
     guard let handshakes else { return }
     for news in handshakes.news.takeAll() {
@@ -111,7 +116,7 @@ extension Reactor {
       endHandshake(connection)
       connection.state = .open
       link.identity = link.session.identity
-      // It may have been revoked since its certificate was judged.
+      // Check again: the peer's certificate may have been revoked since the handshake thread verified it.
       closeIfRevoked(connection)
       guard connection.state == .open else { return }
       if let listener = link.listener {
@@ -124,7 +129,7 @@ extension Reactor {
     case .failure(let error):
       endHandshake(connection)
       noteFailure(connection, error)
-      // The alert must arrive: it tells the other side why.
+      // Flush before closing, so that the peer receives the TLS alert with the reason.
       beginFlushing(connection)
     }
   }
@@ -136,7 +141,8 @@ extension Reactor {
     cutOff(connection, error)
   }
 
-  /// When each unfinished handshake last advanced. One that waits for this side's own thread counts as advancing now.
+  /// The time at which each unfinished handshake last made progress. A handshake that is waiting for the local
+  /// handshake thread reports the current time.
   package var handshakeProgress: [(connection: ConnectionID, at: Moment, isAnswered: Bool)] {
     handshaking.compactMap { connection in
       connection.tls.map { (connection.id, $0.isAway ? now : min($0.handedOver, now), $0.hasReceived) }
@@ -153,14 +159,16 @@ extension Reactor {
     nextHandshakeCheck = now + Self.closingGrain
     for connection in handshaking {
       guard let link = connection.tls else { continue }
-      // When many clients connect at once, their machines are slow too, and one that is cut off only dials again.
+      // Give incoming handshakes longer. When many clients connect at once, their machines are slow too, and a client
+      // that is disconnected would only dial again.
       let timeout = handshakeTimeout * (link.listener != nil ? 4 : link.options.hasOwnTimeout ? 12 : 1)
       guard link.handshakeDeadline(timeout: timeout) <= now else { continue }
       cutOff(connection, TLSError("the handshake was not complete within \(timeout)"))
     }
   }
 
-  /// Of a plaintext connection that has ended: tells the handler if the other side asked for TLS.
+  /// Called when a dialled plaintext connection has ended. Reports a failure to the handler if the peer replied with
+  /// the alert that means "TLS required".
   func noteDemandForTLS(_ connection: Connection) {
     let alert = TLSAlert.notTLS
     guard connection.tls == nil, let peer = connection.dialled, connection.input.count == alert.count,

@@ -9,7 +9,8 @@ package final class SeenCertificates: Sendable {
 
     package var name: String { identity.name.principal.description }
 
-    /// Its certificate expired a week ago, and it has not been here since. Nobody misses it, so it does not warn.
+    /// True if the certificate expired over a week ago, and the holder has not been seen for a week. Such a holder is
+    /// presumed retired, and causes no warning.
     package func isGone(at now: WallTime) -> Bool {
       now.milliseconds - max(identity.expires.milliseconds, lastSeen.milliseconds) > 7 * 86_400_000
     }
@@ -19,7 +20,8 @@ package final class SeenCertificates: Sendable {
     }
   }
 
-  /// A supplier can make any number of names, so each has room of its own for its nodes, services and persons.
+  /// The scope of the `holdersMax` limit. A supplier can issue any number of names, so each supplier has separate
+  /// limits for its nodes, services and persons.
   private struct Group: Hashable {
     let supplier: String
     let kind: Principal.Kind
@@ -32,14 +34,15 @@ package final class SeenCertificates: Sendable {
     var overflowed: Set<Group> = []
   }
 
-  /// For each supplier and kind.
+  /// The maximum number of holders that are remembered for each supplier and kind of principal.
   package static let holdersMax: Int = 200
 
   private let state: Mutex<State> = Mutex(State())
 
   package init() {}
 
-  /// Call it after each handshake.
+  /// Records the certificate of a completed handshake. If its group is full, evicts a retired holder, or else the one
+  /// that expires last.
   package func note(_ identity: TLSIdentity, at now: WallTime) {
     let name = identity.name.principal
     let group = Group(name)
@@ -57,25 +60,28 @@ package final class SeenCertificates: Sendable {
     }
   }
 
-  /// A connection outlasts its certificate, and its holder needs the warning for as long.
+  /// Updates `lastSeen` for holders that are still connected. A connection can outlive its certificate, and the expiry
+  /// warning must last as long as the connection.
   package func noteConnected(_ names: some Sequence<Principal>, at now: WallTime) {
     state.withLock { state in
       for name in names { state.holders[Group(name)]?[name]?.lastSeen = now }
     }
   }
 
-  /// The soonest to expire comes first.
+  /// All remembered holders, ordered by expiry, soonest first.
   package var holders: [Holder] {
     state.withLock { $0.holders.values.flatMap(\.values) }.map { ($0.identity.expires.milliseconds, $0.name, $0) }
       .sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map(\.2)
   }
 
-  /// The prefixes, such as `a/person/`, of which some holders did not fit. Those that expire last were dropped.
+  /// The principal prefixes, such as `a/person/`, that exceeded `holdersMax`. Their holders that expire last were
+  /// evicted.
   package var overflowed: [String] {
     state.withLock { $0.overflowed.map { "\($0.supplier)/\($0.kind.rawValue)/" } }.sorted()
   }
 
-  /// The services and persons whose expiry would surprise somebody. Nodes watch their own certificates.
+  /// The services and persons to monitor for certificate expiry, excluding retired and revoked ones. Nodes monitor
+  /// their own certificates.
   package func callers(at now: WallTime, revocations: Revocations) -> [Holder] {
     holders.filter {
       $0.identity.name.kind != .node && !$0.isGone(at: now) && $0.identity.revocation(among: revocations) == nil

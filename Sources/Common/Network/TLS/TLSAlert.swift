@@ -1,11 +1,11 @@
 import CQuartetTLS
 
-/// Alerts (RFC 8446 §6) are all that one side learns of why the other refuses it.
+/// Interprets TLS alerts (RFC 8446 §6). An alert is the only explanation that a peer gives for rejecting a handshake.
 enum TLSAlert {
   /// The fatal alert protocol_version: the answer to a client that speaks plaintext.
   static let notTLS: [UInt8] = [21, 3, 3, 0, 2, 2, 70]
 
-  /// What an alert of the other side means for the holder of `chain`.
+  /// Turns an alert from the peer into an error. `chain` is this side's own certificate chain.
   static func error(_ alert: Int32, own chain: [Certificate]) -> TLSError {
     let why: String
     switch alert {

@@ -1,9 +1,9 @@
 public import QuartetBase
 import Synchronization
 
-/// The certificate, key and roots that are in force, and the keys that are revoked. Threads and reactors share it.
+/// A process's current certificate, key, trusted roots and revocation list. It is safe to share between threads.
 public final class TLSCredentials: Sendable {
-  /// Whom the own certificate names. A renewal cannot change it.
+  /// The name in this side's certificate. A renewal cannot change it.
   public let name: TLSName
   private let files: TLSFiles?
   private let state: Mutex<State>
@@ -43,7 +43,7 @@ public final class TLSCredentials: Sendable {
     }
   }
 
-  /// Reads the files. Whether the certificate is valid is left to the other side, whose clock and roots decide.
+  /// Loads the files without verifying the certificate. The peer does that, by its own clock and roots.
   public init(_ files: TLSFiles) throws(TLSError) {
     let contents = try Contents(files)
     let loaded = try contents.load()
@@ -52,7 +52,7 @@ public final class TLSCredentials: Sendable {
     state = Mutex(State(context: loaded.context, contents: contents))
   }
 
-  /// Without files, so without renewal.
+  /// Creates in-memory credentials. They have no files, so `reload()` does nothing.
   package init(_ context: TLSContext, name: TLSName) {
     files = nil
     self.name = name
@@ -82,7 +82,8 @@ public final class TLSCredentials: Sendable {
     return true
   }
 
-  /// Makes new handshakes show a certificate of any authority, as browsers need it. The roots for clients are those of `own`.
+  /// Makes new handshakes present a certificate from any authority, such as one that browsers trust. Client
+  /// certificates are verified against the roots of `own`.
   package func show(certificate: String, key: String, trustingAs own: TLSCredentials) throws(TLSError) {
     let (chain, secret) = (
       try Certificate.chain(in: try SmallFile(certificate)), try PrivateKey(try SmallFile(key, isSecret: true))
@@ -94,13 +95,13 @@ public final class TLSCredentials: Sendable {
     state.withLock { $0.context = context }
   }
 
-  /// Hashes of the keys that are refused.
+  /// The hashes of the revoked public keys.
   public var revoked: Set<Digest> {
     get { revocations.keys }
     set { revocations.keys = newValue }
   }
 
-  /// All that is refused. After a change each reactor closes those connections in its next turn.
+  /// The revoked keys and names. After a change, each reactor closes the affected connections in its next iteration.
   package var revocations: Revocations {
     get { state.withLock { $0.revocations } }
     set {

@@ -1,9 +1,9 @@
-/// Why TLS files cannot be used, or why TLS failed on a connection. It never holds bytes that were sent over one.
+/// An error in loading TLS files, or a TLS failure on a connection. It never contains data sent over the connection.
 public struct TLSError: Error, Hashable, Sendable, CustomStringConvertible {
   public let description: String
-  /// One side does not accept the other. Trying again with the same files will not help.
+  /// True if one side rejected the other. Retrying with the same certificates will not help.
   public let isRefusal: Bool
-  /// The other side has proved who it is, and calls this side's certificate revoked.
+  /// True if an authenticated peer reported that this side's certificate is revoked.
   package var isOwnRevoked = false
   /// Set if this side refuses the other because of a revocation.
   package var revokedPart: RevokedPart?

@@ -2,11 +2,11 @@ import Glibc
 
 /// The three PEM files that one side of a connection needs.
 public struct TLSFiles: Hashable, Sendable {
-  /// The cluster's root certificate. While the root is changed, it holds the old one and the new one.
+  /// The path of the cluster's root certificate. During a root rotation, the file holds both the old and the new root.
   public var root: String
-  /// The own certificate, followed by its authority's.
+  /// The path of the file with this side's certificate, followed by its authority's.
   public var certificate: String
-  /// The own private key. Only the file's owner and group may read it.
+  /// The path of this side's private key. Only the file's owner and group may read it.
   public var key: String
 
   /// - Parameters:
@@ -19,7 +19,7 @@ public struct TLSFiles: Hashable, Sendable {
     self.key = key ?? String(certificate.dropLast(certificate.hasSuffix(".pem") ? 4 : 0)) + ".key"
   }
 
-  /// What `QUARTET_TLS_CERTIFICATE`, `QUARTET_TLS_KEY` and `QUARTET_TLS_ROOT` name; nil without the first.
+  /// The paths in `QUARTET_TLS_CERTIFICATE`, `QUARTET_TLS_KEY` and `QUARTET_TLS_ROOT`. Nil if the first is not set.
   public static var environment: TLSFiles? {
     func variable(_ name: String) -> String? { getenv(name).flatMap { $0.pointee == 0 ? nil : String(cString: $0) } }
     return variable("QUARTET_TLS_CERTIFICATE").map {
@@ -27,7 +27,7 @@ public struct TLSFiles: Hashable, Sendable {
     }
   }
 
-  /// The same with relative paths taken from the directory of `file`.
+  /// Returns a copy with relative paths resolved against the directory of `file`.
   package func relative(toFile file: String) -> TLSFiles {
     let directory = file.lastIndex(of: "/").map { String(file[...$0]) } ?? ""
     func place(_ path: String) -> String { path.hasPrefix("/") ? path : directory + path }

@@ -5,11 +5,11 @@ public struct TLSIdentity: Hashable, Sendable {
   public let name: TLSName
   /// SHA-256 of the certificate's public key.
   public let keyHash: Digest
-  /// The same of each authority between the certificate and the root.
+  /// SHA-256 of the public key of each authority between the certificate and the root.
   public let authorityHashes: [Digest]
-  /// When the first certificate of the chain expires.
+  /// The earliest expiry time of any certificate in the chain.
   public let expires: WallTime
-  /// A person under an authority that the root has made for administrators.
+  /// True if the holder is a person whose authority is marked by the root as one for administrators.
   public let isAdministrator: Bool
   /// The certificate, its authorities and the root, in that order.
   package var chain: [Part] = []
@@ -32,12 +32,12 @@ public struct TLSIdentity: Hashable, Sendable {
     self.isAdministrator = isAdministrator
   }
 
-  /// Why it is refused; nil if it is not.
+  /// Returns a message if this certificate or its authority is revoked, and nil otherwise.
   package func revocation(among revocations: Revocations) -> String? {
     revocationError(among: revocations)?.description
   }
 
-  /// The same as an error that tells what is revoked.
+  /// Returns an error that says whether the certificate or its authority is revoked, or nil if neither is.
   package func revocationError(among revocations: Revocations) -> TLSError? {
     let isOfAuthority =
       !revocations.keys.isDisjoint(with: authorityHashes)

@@ -1,20 +1,20 @@
 import QuartetBase
 import Synchronization
 
-/// What a reactor keeps of a connection's TLS.
+/// A reactor's TLS state for one connection.
 final class TLSLink: @unchecked Sendable {
-  // Sendable because the thread of handshakes uses only `isGone` and, while `isAway` is set, `session`.
+  // Sendable because the handshake thread uses only `isGone` and, while `isAway` is set, `session`.
   lazy var session = TLSSession(options, isServer: listener != nil)
   let options: TLSOptions
   let peer: Address
-  /// nil of a connection that was dialled.
+  /// The listener that accepted the connection. Nil for an outgoing connection.
   let listener: ListenerID?
-  /// The connection is closed: its handshake need not be computed.
+  /// Set if the connection closes during the handshake, so that the handshake thread skips its queued step.
   let isGone = Atomic<Bool>(false)
 
   /// Encrypted bytes that wait for the socket.
   var sealed = OutputBuffer()
-  /// The session is with the thread of handshakes.
+  /// True while the handshake thread owns `session`.
   var isAway = false
   var handshakeBegun = Moment.never
   /// When the session last went to the handshake thread, or came back from it.
@@ -23,11 +23,11 @@ final class TLSLink: @unchecked Sendable {
   var timeAway: Interval = .zero
   var hasReceived = false
   var hasSent = false
-  /// The first byte of this side's answer was sent before the answer was computed.
+  /// True if the first byte of the ServerHello record was sent early, as a sign of life. See `signalQueuing`.
   var hasSentFirstByte = false
   /// Set when the handshake is complete, if the other side has shown a certificate.
   var identity: TLSIdentity?
-  /// The session must not be used any more.
+  /// Set after a TLS error. The session must not be used any more.
   var hasFailed = false
   var hasSentEnd = false
 
@@ -37,8 +37,8 @@ final class TLSLink: @unchecked Sendable {
     self.listener = listener
   }
 
-  /// When the handshake is given up. Up to half a minute in this side's own queue does not count, because the other side
-  /// would only dial again and lengthen that queue.
+  /// The time at which the handshake times out. Up to 30 seconds in the local handshake queue do not count, because a
+  /// disconnected peer would only dial again and lengthen that queue.
   func handshakeDeadline(timeout: Interval) -> Moment {
     let allowance: Interval = .seconds(30)
     return handshakeBegun + timeout + (isAway ? allowance : min(timeAway, allowance))

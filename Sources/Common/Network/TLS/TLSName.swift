@@ -1,6 +1,6 @@
 public import QuartetBase
 
-/// Whom a certificate names: one URI in the form of a SPIFFE ID, such as
+/// The name of a certificate's holder: a URI in the form of a SPIFFE ID, such as
 /// `spiffe://a.encounters.example/node/england/england-1`.
 public struct TLSName: Hashable, Sendable, CustomStringConvertible {
   public enum Kind: String, Hashable, Sendable {
@@ -9,19 +9,19 @@ public struct TLSName: Hashable, Sendable, CustomStringConvertible {
     case person
   }
 
-  /// The first part of the host, as ``label(ofSupplier:)`` writes it.
+  /// The first label of the URI's host, in the form that ``label(ofSupplier:)`` returns.
   public let supplier: String
-  /// The rest of the host.
+  /// The URI's host without its first label.
   public let cluster: String
   public let kind: Kind
-  /// Only nodes have one.
+  /// A node's nation. Nil for services and persons.
   public let nation: Nation?
   public let name: String
 
   static let scheme = "spiffe://"
 
-  /// Returns nil for any other form. Ports, user names and escapes are refused, so that OpenSSL's check of name
-  /// constraints sees the same host.
+  /// Parses a URI, or returns nil if it is malformed. Ports, user names and percent escapes are rejected, so that this
+  /// parser and OpenSSL's name constraint check agree on the host.
   public init?(uri: String) {
     guard uri.hasPrefix(Self.scheme) else { return nil }
     let parts = uri.dropFirst(Self.scheme.count).split(separator: "/", omittingEmptySubsequences: false).map(
@@ -48,22 +48,23 @@ public struct TLSName: Hashable, Sendable, CustomStringConvertible {
   package var authorityURI: String { Self.scheme + host }
   public var description: String { "\(kind) \(name) (\(nation.map { "\($0), " } ?? "")supplier \(supplier))" }
 
-  /// How a supplier's name stands in a host: in lower case, with `--` for a dot.
+  /// Returns a supplier's name as it appears in a host name: in lower case, with `--` for each dot.
   public static func label(ofSupplier supplier: String) -> String { Principal.label(ofSupplier: supplier) }
 
-  /// The name in grants and in the record of writers.
+  /// The name to which roles are granted and writes are attributed.
   public var principal: Principal {
     Principal(supplier: supplier, kind: kind == .node ? .node : kind == .person ? .person : .service, name: name)
   }
 
-  /// Why this is not the name of that node; nil if it is.
+  /// Returns an error message unless this name matches the given node, nation and supplier.
   package func mismatch(node: String, nation: String, supplier: String) -> String? {
     let label = Self.label(ofSupplier: supplier)
     if kind == .node, name == node, self.nation?.description == nation, self.supplier == label { return nil }
     return "the certificate is of \(self), not of node \(node) (\(nation), supplier \(label))"
   }
 
-  /// Why a text that ``isHost(_:)`` accepts is no proper domain name, which RFC 5280 and Java demand; nil if it is one.
+  /// Checks a text that passed ``isHost(_:)`` against the stricter domain name rules of RFC 5280 and Java. Returns the
+  /// problem, or nil if there is none.
   /// - Parameter isWhole: false if further labels follow it.
   package static func domainProblem(_ text: String, isWhole: Bool = true) -> String? {
     let labels = text.split(separator: ".")
@@ -73,7 +74,7 @@ public struct TLSName: Hashable, Sendable, CustomStringConvertible {
     return isWhole && labels.last?.first?.isNumber == true ? "its last label begins with a digit" : nil
   }
 
-  /// Whether it consists of lower-case letters, digits, `-` and `_`, with single dots between.
+  /// True if the text consists of dot-separated labels of lower-case letters, digits, `-` and `_`.
   package static func isHost(_ text: String) -> Bool {
     text.utf8.count <= 255
       && text.split(separator: ".", omittingEmptySubsequences: false).allSatisfy { part in

@@ -3,12 +3,13 @@ public struct TLSOptions: Sendable {
   public var credentials: TLSCredentials
   /// Whether a listener also accepts clients that show no certificate. One that is shown must be valid.
   public var allowsAnonymous: Bool
-  /// Whether these handshakes go before others that wait.
+  /// Whether these handshakes take priority in the handshake thread's queue.
   public var isUrgent: Bool
-  /// Whether the dialler ends a slow handshake itself, so that the reactor only sets a distant limit.
+  /// True if the caller times out slow handshakes itself. The reactor then applies a much longer timeout, as a
+  /// backstop.
   package var hasOwnTimeout: Bool = false
-  /// Why a valid name of this cluster is not wanted here; nil if it is. Called on the thread of handshakes. A dialled
-  /// server must be a node in any case.
+  /// An extra check of the peer's verified name. Returns a reason to reject the peer, or nil to accept it. It runs on
+  /// the handshake thread. Regardless of this check, a dialled server must be a node.
   public var objection: @Sendable (TLSName) -> String?
 
   public init(

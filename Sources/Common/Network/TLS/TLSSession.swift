@@ -12,8 +12,8 @@ final class TLSSession {
   private let options: TLSOptions
   private let isServer: Bool
 
-  /// The other side, once its certificate was accepted. It has proved that it has the key only when ``handshake()``
-  /// has returned true.
+  /// The peer's identity, set once its certificate is accepted. The peer has not proved possession of the private key
+  /// until ``handshake()`` returns true.
   private(set) var identity: TLSIdentity?
   private var refusal: TLSError?
   private var alert: Int32?
@@ -22,7 +22,8 @@ final class TLSSession {
   private var keyUpdates = 0
   private var plainBytes = 0
 
-  /// New keys are computed on the reactor. The other side may ask for this many, and one more for each MiB of data.
+  /// Limits TLS key updates, because they are computed on the reactor. The peer may request this many, plus one for
+  /// each MiB of data.
   private static let keyUpdatesMax = 64
 
   init(_ options: TLSOptions, isServer: Bool) {
@@ -49,7 +50,7 @@ final class TLSSession {
     precondition(taken == bytes.count, "OpenSSL has no memory")
   }
 
-  /// Appends what is to be sent. Every other call may leave something, also one that fails.
+  /// Moves pending outgoing TLS records to the end of `bytes`. Any other method may produce output, even if it throws.
   func takeOutput(into bytes: inout [UInt8]) {
     let count = BIO_ctrl_pending(outgoing)
     guard count > 0 else { return }
@@ -60,8 +61,8 @@ final class TLSSession {
 
   // MARK: Steps
 
-  /// Goes on as far as the received bytes allow, and returns whether the handshake is complete. A client's is
-  /// complete before the server has judged the client's certificate.
+  /// Advances the handshake as far as the received bytes allow, and returns whether it is complete. On a client, it
+  /// completes before the server has verified the client's certificate.
   func handshake() throws(TLSError) -> Bool {
     if let firstByte, firstByte != SSL3_RT_HANDSHAKE, firstByte != SSL3_RT_ALERT {
       BIO_write(outgoing, TLSAlert.notTLS, Int32(TLSAlert.notTLS.count))
@@ -74,8 +75,8 @@ final class TLSSession {
     return isComplete
   }
 
-  /// Decrypts all that was received: epoll does not report bytes that OpenSSL holds.
-  /// - Returns: whether the other side has ended.
+  /// Decrypts everything received so far, because epoll does not report bytes that are buffered inside OpenSSL.
+  /// - Returns: true if the peer has sent close_notify.
   func decrypt(into input: inout InputBuffer) throws(TLSError) -> Bool {
     ERR_clear_error()
     while BIO_ctrl_pending(incoming) > 0 || SSL_has_pending(pointer) == 1 {
@@ -97,7 +98,7 @@ final class TLSSession {
   /// Encrypts `bytes` and appends the result to `output`.
   func encrypt(_ bytes: UnsafeRawBufferPointer, into output: inout [UInt8]) throws(TLSError) {
     ERR_clear_error()
-    // Record by record, because a BIO never gives memory back.
+    // Encrypt and drain one record at a time, because a memory BIO never shrinks.
     let record = Int(SSL3_RT_MAX_PLAIN_LENGTH)
     for start in stride(from: 0, to: bytes.count, by: record) {
       let count = Int32(min(record, bytes.count - start))
@@ -107,7 +108,7 @@ final class TLSSession {
     plainBytes += bytes.count
   }
 
-  /// Says that nothing more is sent (close_notify).
+  /// Queues a close_notify alert, which tells the peer that no more data follows.
   func end() {
     SSL_shutdown(pointer)
     ERR_clear_error()
@@ -119,7 +120,7 @@ final class TLSSession {
     if let refusal { return refusal }
     if let alert {
       var error = TLSAlert.error(alert, own: context.chain)
-      // Anybody can send an alert before the handshake is complete.
+      // Trust a "revoked" alert only after the handshake is complete. Before that, anybody could have sent it.
       error.isOwnRevoked = alert == SSL3_AD_CERTIFICATE_REVOKED && isComplete
       return error
     }
@@ -156,7 +157,8 @@ final class TLSSession {
     Unmanaged<TLSSession>.fromOpaque(SSL_get_ex_data(pointer, 0)).takeUnretainedValue()
   }
 
-  /// All checks run within the handshake, so that the other side gets an alert that tells the reason.
+  /// Verifies the peer's certificate chain. All checks run inside the handshake, so that a rejected peer gets an alert
+  /// with the reason.
   private func accepts(_ chain: OpaquePointer) -> Bool {
     do throws(TrustedRoots.Refusal) {
       let other = try TrustedRoots.identity(of: try TrustedRoots.chain(verifying: chain))
