@@ -1,6 +1,6 @@
 #ifndef QUARTET_CLINUX_SHIM_H
 #define QUARTET_CLINUX_SHIM_H
-/* What Swift's Glibc module leaves out. Declarations only: no behaviour of ours lives in C. */
+/* Declares the Linux APIs that Swift's Glibc module lacks. Quartet has no logic in C. */
 #include <linux/prctl.h>
 #include <malloc.h>
 #include <pthread.h>
@@ -14,7 +14,7 @@
 extern int accept4(int descriptor, struct sockaddr *address, socklen_t *length, int flags);
 extern int pthread_setname_np(pthread_t thread, const char *name);
 extern int sync_file_range(int descriptor, int64_t offset, int64_t count, unsigned int flags);
-/* Swift imports no variadic function. The kernel reads five words, so prctl(2) is declared with five. */
+/* Swift cannot import variadic functions. The kernel reads five arguments, so prctl(2) is declared with five. */
 extern int prctl5(int option, unsigned long, unsigned long, unsigned long, unsigned long) __asm__("prctl");
 #ifndef SYNC_FILE_RANGE_WRITE
 #define SYNC_FILE_RANGE_WRITE 2

@@ -1,6 +1,6 @@
 #ifndef QUARTET_CTLS_SHIM_H
 #define QUARTET_CTLS_SHIM_H
-/* First, so that Swift takes the types of the C library for those of Glibc and not for ours. */
+/* Import Glibc first, so that Swift assigns the C library's types to Glibc rather than to this module. */
 #pragma clang module import SwiftGlibc
 /* If this header is not found: apt-get install libssl-dev (cluster/up does it for you). */
 #define OPENSSL_SUPPRESS_DEPRECATED 1

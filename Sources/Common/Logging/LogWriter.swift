@@ -30,8 +30,9 @@ package struct LogWriter: Sendable {
 
   /// - Parameters:
   ///   - source: the name of the node or server.
-  /// - journalStream: overrides `JOURNAL_STREAM`, which holds the device and inode of the stream to the journal.
-  ///     so systemd.exec(5) asks programs to compare it with their own stream.
+  ///   - journalStream: overrides `JOURNAL_STREAM`, which holds the device and inode of the stream to the journal.
+  ///     A child with redirected output inherits that variable too, so systemd.exec(5) asks programs to compare it with
+  ///     their own stream.
   package init(source: String, isJSON: Bool, descriptor: Int32 = 2, journalStream: String? = nil) {
     self.source = source
     self.isJSON = isJSON
