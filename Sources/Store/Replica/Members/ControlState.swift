@@ -5,44 +5,48 @@ import QuartetRaft
 import QuartetRights
 import QuartetWire
 
-/// What a node knows of the control rows.
+/// A node's copy of the cluster metadata: the rows in `system` that list members, roles and revocations.
+///
+/// The node learns the metadata from its own replica of `system` or from a peer, and uses the newer copy.
 struct ControlState: Sendable {
-  /// The group of keyspace `system`.
+  /// The position of the `system` keyspace among this node's groups.
   let slot: Int?
-  /// This store is no founder.
+  /// Whether this data directory joined the cluster after bootstrap.
   let hasJoined: Bool
 
-  /// The newest rows, from this node's replica or from a peer, and since when the node has them.
+  /// The metadata in force, from the local replica or a peer: raw (`copy`), parsed (`rows`), and when it was adopted.
   private(set) var copy = ControlCopy()
   private(set) var rows = ControlRows()
   private(set) var adopted: Moment
-  /// What `rows` allow. It stands apart, because `rows` is slow to copy and every request asks.
+  /// The access rules of `rows`. Stored separately, because every request needs them and `rows` is slow to copy.
   private(set) var access = AccessRules()
   private(set) var revokingRows: Set<Key> = []
 
-  /// The rows in this node's replica at the last read, and a moment at which no newer ones were committed.
+  /// The metadata last read from the local replica. `ownAsOf` is a moment at which it was known to be current.
   var own: ControlCopy?
   var ownAsOf: Moment?
-  /// The era in `own`, and the command that raises it if an older program has left that out.
+  /// The era recorded in `own`. `eraCommand` raises it if an older program changed the members without doing so.
   var ownEra: UInt32 = 0
   var eraCommand: Command?
-  /// A leader on this node waits for a newer such moment.
+  /// Whether a leader on this node is waiting for `ownAsOf` to advance before it continues a membership change.
   var isAwaited = false
   var reading: (job: UInt64, revision: Revision, asOf: Moment?)?
-  /// Why the rows in this node's replica are not followed; empty when they are.
+  /// Why the local replica's metadata cannot be used, or empty if it can.
   var problem = ""
-  /// Where the rows that are followed contradict each other.
+  /// Descriptions of inconsistencies in the metadata in force.
   var contradictions: [String] = []
 
-  /// What the shell was told last.
+  /// The view last passed to the node's I/O layer.
   var view = ControlView()
-  /// When peers were last sent the rows; nil: they are to be sent.
+  /// When the metadata was last sent to peers. Nil means that it is due to be sent.
   var toldAt: Moment?
-  /// Peers that refused this node because they lack the rows, and how many more greetings bring them.
+  /// Peers that refused this node because their metadata is outdated, each with the number of further handshakes in
+  /// which to send them ours.
   var uninformed: [NodeID: Int] = [:]
   /// The address at which each peer answered last.
   var reached: [NodeID: String] = [:]
-  /// By the store of a learner: the stores with which it has links both ways, and when it said so.
+  /// Connectivity reports, keyed by a learner's data directory id: the peers with which it has links in both
+  /// directions, and when it reported them.
   var linked: [Identifier: (stores: [Identifier], at: Moment)] = [:]
 
   init(_ record: NodeRecord, at now: Moment) {
@@ -59,36 +63,39 @@ struct ControlState: Sendable {
     rows = try ControlRows(new.rows)
     access = rows.access
     revokingRows = Set(new.rows.map(\.key).filter { ControlKey($0)?.isRevocation == true })
-    // Where a replaced store answered says nothing of its successor.
+    // Forget the last working address of a node whose data directory was replaced. The replacement may be elsewhere.
     reached = reached.filter { node, _ in rows.nodes[node]?.replaced ?? [] == before.nodes[node]?.replaced ?? [] }
     copy = new
     adopted = now
     toldAt = nil
   }
 
-  /// Whether a peer's rows are to replace those in force. Old disk copies count revisions on their own, so the era
-  /// comes first.
+  /// Whether a peer's metadata is newer than this node's. Eras are compared before revisions, because nodes restored
+  /// from old disk copies can reach higher revisions in a divergent history.
   func isOutdated(by other: ControlCopy) -> Bool {
     guard other.rows != copy.rows, let era = (try? ControlRows(other.rows))?.era else { return false }
     let theirs = (era, other.revision)
     return theirs > (rows.era, copy.revision) && theirs > (ownEra, own?.revision ?? .zero)
   }
 
-  /// Whether the rows in this node's replica are to replace a peer's.
+  /// Whether the local replica's metadata should replace a copy adopted from a peer.
   var isOutdatedByOwn: Bool {
     guard let own, problem.isEmpty, own.rows != copy.rows else { return false }
     if (ownEra, own.revision) > (rows.era, copy.revision) { return true }
-    // If this node is a rival, it needs the peer's rows until a member of the other history has dialled it.
+    // The local metadata is not newer, but wins if a leader confirmed it after the peer's copy was adopted. Wait 3 s
+    // longer if its era is behind: this node may be in a split brain, and needs the peer's copy until a member of the
+    // other side has connected.
     let isBehind = ownEra < rows.era
     return ownAsOf.map { $0 > adopted + .seconds(isBehind ? 3 : 0) } ?? false
   }
 
-  /// The id that the rows give a store; 0, which neither votes nor campaigns, if they give it none.
+  /// Returns the replica id that the metadata assigns to a data directory. If there is none, returns 0, which neither
+  /// votes nor campaigns.
   func replica(of store: Identifier) -> ReplicaID {
     rows.groups.values.flatMap(\.members).filter { $0.store == store }.map(\.replica).max() ?? ReplicaID(0)
   }
 
-  /// Whether a command is about control rows alone.
+  /// Whether a command touches only cluster metadata.
   func isControl(_ command: Command) -> Bool { command.touched.allSatisfy { ControlKey($0.start) != nil } }
 }
 

@@ -5,12 +5,14 @@ import QuartetRaft
 import QuartetRights
 import QuartetWire
 
-/// Refuses a write that would damage the control rows or lock its writer out, whether a command or a person made it.
+/// Refuses a write that would corrupt the cluster metadata or lock out its writer. It applies to administration
+/// commands and manual writes alike.
 struct ControlWriteCheck {
-  /// Nodes take all rows with one read, and send them to each other in one frame.
+  /// Limits on the metadata's size. Nodes load it with one read, and send it to each other in one frame.
   private static let rowsMax = Limits.rangeKeysMax / 2
   private static let bytesMax = Limits.rangeBytesMax / 2
-  /// An era is never taken back, so a mistyped one must not use them up. `rows` may lag by some commands.
+  /// How far one write may raise the era. Eras never decrease, so a mistyped value must not exhaust them. The limit is
+  /// above 1 because `rows` may be a few commands out of date.
   private static let eraLeadMax: UInt32 = 100
 
   let copy: ControlCopy
@@ -49,16 +51,17 @@ struct ControlWriteCheck {
     }
     var needed = written.map(\.level).max() ?? 1
     guard let after = try? ControlRows(values.map { ControlCopy.Row(key: $0.key, value: $0.value) }) else {
-      // A cluster that has no control rows may have used these keys for something else.
+      // The result would not parse as metadata. Allow that in a cluster without metadata, which may use these keys for
+      // something else.
       return copy.rows.isEmpty && needed == 1 ? nil : damage
     }
     guard (rows.era...rows.era + Self.eraLeadMax).contains(after.era) else { return damage }
-    // An older leader would ignore a role's share.
+    // A role's quota needs feature level 3, because an older leader would ignore it.
     for case .role(let name) in written where after.roles[name]?.share.isEmpty == false { needed = max(needed, 3) }
     for case .group(let keyspace) in written {
       guard let row = after.groups[keyspace], let home = row.home else { continue }
       needed = max(needed, 3)
-      // An older command gives every new node a vote, which could take the majority abroad.
+      // An older `quartet` command makes every new node a voter, which could move a local quorum out of its nation.
       guard row.members.allSatisfy({ $0.role == .learner || home.voters.contains($0.replica) }) else {
         return "'\(keyspace)' is ruled at home, and this would give another node a vote there: upgrade this program"
       }
@@ -66,7 +69,7 @@ struct ControlWriteCheck {
     guard needed <= max(level, after.level ?? 1) else {
       return "this needs feature level \(needed): upgrade every node, then run 'quartet cluster upgrade --finish'"
     }
-    // There must always be room to shut somebody out.
+    // Revocations are exempt from the size limit, so that access can still be withdrawn when the metadata is full.
     if written.contains(where: { $0.level > 1 && $0 != .era && !$0.isRevocation && copy.lacks($0) }),
       values.count > Self.rowsMax || values.values.reduce(0, { $0 + $1.count }) > Self.bytesMax
     {
@@ -75,7 +78,8 @@ struct ControlWriteCheck {
     return lockOut(after, caller)
   }
 
-  /// The writer must stay an administrator. Nothing else proves that somebody with a working certificate does.
+  /// Returns an error message if the write would revoke its writer or leave it without the administrator role. The
+  /// writer is the only administrator known to have a working certificate.
   private func lockOut(_ after: ControlRows, _ caller: Caller?) -> String? {
     guard let caller else {
       let isSteered = after.grants.isEmpty || after.grants.values.contains { $0.contains(Role.administrator.name) }

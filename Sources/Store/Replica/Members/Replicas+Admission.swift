@@ -4,11 +4,14 @@ import QuartetRaft
 import QuartetTopology
 public import QuartetWire
 
-/// Which nodes belong to the cluster, by the control rows where there are any.
+/// Decides which nodes belong to the cluster, using the cluster metadata if it lists them, and the Raft configurations
+/// otherwise.
 extension Replicas {
-  /// What to send to `callee` before the hello; nil unless it has refused this node for want of the control rows.
+  /// Returns a frame with the cluster metadata to send before the hello, if `callee` refused this node because its own
+  /// metadata is outdated.
   public mutating func admission(for callee: NodeID) -> PeerFrame? {
-    // Once for each address that the peer may have. Not for ever: a program that does not know the frame hangs up.
+    // Allow one attempt for each address that the peer may have, then stop: an older program closes the connection on
+    // this unknown frame.
     guard let left = control.uninformed[callee], left > 0, let genesis else { return nil }
     control.uninformed[callee] = left - 1
     return .admission(genesis, control.copy)
@@ -16,7 +19,8 @@ extension Replicas {
 
   mutating func admitted(_ offered: Genesis, _ copy: ControlCopy, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard let genesis else {
-      // A founder's store that lacks genesis is left to 'cluster init'.
+      // A blank node joins if the metadata lists it as a member. One of the bootstrap members must wait for 'cluster
+      // init' instead.
       guard let row = (try? ControlRows(copy.rows))?.nodes[configuration.node], row.store == store,
         row.state == .member, damage.isEmpty, (try? offered.validate()) != nil,
         !offered.groups.contains(where: { $0.configuration.members.contains { $0.store == store } })
@@ -28,7 +32,8 @@ extension Replicas {
     try? adoptControl(copy, at: now, into: &effects)
   }
 
-  /// Whether a peer refuses this node because it has not heard of a change of members. Then it is sent the rows.
+  /// Whether a peer refuses this node only because it has missed a membership change. If so, the next handshakes will
+  /// send it the metadata.
   mutating func isOutdated(_ refusal: PeerRefusal, of peer: NodeID) -> Bool {
     guard let own = control.rows.nodes[configuration.node], own.store == store, control.rows.nodes[peer] != nil else {
       return false
@@ -42,8 +47,8 @@ extension Replicas {
     return true
   }
 
-  /// Whether this node was removed and the members have finished with it. Old copies of removed nodes may be a majority
-  /// of the configuration that they know, so they must not take the members' refusals for silence.
+  /// Whether this node was removed and no member accepts it any longer. Old disk copies of removed nodes can form a
+  /// majority of their outdated configuration, so they must not treat refusing members as merely unreachable.
   func isShutOut(_ refusal: PeerRefusal, by peer: NodeID) -> Bool {
     refusal == .notAMember && control.rows.nodes[configuration.node]?.state ?? .member != .member
       && !links.links.contains { $0.isOutbound && isRecordedMember($0.node) } && isRecordedMember(peer)
@@ -51,7 +56,7 @@ extension Replicas {
 
   func isRecordedMember(_ node: NodeID) -> Bool { control.rows.nodes[node]?.state == .member }
 
-  /// The rows for a refused peer that was a member once, so that it learns what became of it.
+  /// Returns the metadata to send to a refused former member, so that it learns that it was removed or replaced.
   func removalNotice(for hello: PeerHello) -> PeerFrame? {
     guard let genesis, hello.versions.upperBound >= 2, let row = control.rows.nodes[hello.node],
       row.replaced.contains(hello.store) || (row.store == hello.store && row.state != .member)
@@ -59,11 +64,12 @@ extension Replicas {
     return .admission(genesis, control.copy)
   }
 
-  /// The store that may speak under a node's name; nil when none may.
+  /// Returns the id of the data directory that may connect under a node's name, or nil if none may.
   func boundStore(of node: NodeID, at now: Moment) -> Identifier? {
     guard let row = control.rows.nodes[node] else { return member(node)?.store }
     if row.state == .member || isStillNeeded(row) { return row.store }
-    // A configuration that has not come here may name the removed node, and no leader may be possible without it.
+    // Accept a removed node while any group lacks a leader. A configuration that has not arrived here may still list
+    // it, and an election may need its vote.
     let patience = configuration.timing.electionMax * 2
     let lacksLeader = groups.contains { group in
       group.raft.role != .leader && group.raft.lastContactWithLeader.map { now - $0 > patience } ?? true
@@ -92,7 +98,7 @@ extension Replicas {
       addresses[id] =
         isWanted ? [row.node.peerAddress] + (addresses[id] ?? []).filter { $0 != row.node.peerAddress } : nil
     }
-    // A wrong address in a row must not end a link that works.
+    // Keep the address that last worked, so that a wrong address in the metadata does not break a working link.
     for (id, address) in control.reached where addresses[id]?.contains(address) == false {
       addresses[id]?.append(address)
     }
@@ -100,7 +106,8 @@ extension Replicas {
     return addresses.sorted { $0.key < $1.key }.map { ControlView.Peer(node: $0.key, addresses: $0.value) }
   }
 
-  /// The nodes as clients are told them. Where a row and the settings differ, the address that answered decides.
+  /// The list of nodes given to clients. If the metadata and the settings disagree on a peer's address, the one that
+  /// answered is used.
   public var knownNodes: [ClusterMap.Node] {
     guard !control.rows.nodes.isEmpty else {
       // After a restore, the settings may still list nodes that were lost.
@@ -121,14 +128,14 @@ extension Replicas {
     }.sorted { $0.name < $1.name }
   }
 
-  /// Why a replica serves no callers although nothing is wrong with it.
+  /// Returns the message for clients if this replica does not serve because its node is joining, removed or replaced.
   func absence(_ slot: Int) -> String? {
     guard let own = control.rows.nodes[configuration.node], groups[slot].raft.role != .leader else { return nil }
     if own.replaced.contains(store) { return ControlView.replacedText }
     let votes = groups[slot].raft.configuration.member(groups[slot].replica)?.votes ?? false
     guard !votes else { return nil }
     if own.state != .member { return "this node was removed from the cluster" }
-    // A learner of a ruled keyspace that is chosen to vote has served all along, and must go on.
+    // A learner that is being promoted in a local-quorum keyspace was already serving clients, so it keeps doing so.
     let isLearner = groups[slot].raft.configuration.member(groups[slot].replica) != nil
     let votesInSystem =
       control.slot.flatMap { groups[$0].raft.configuration.member(groups[$0].replica)?.votes } ?? false
@@ -139,6 +146,6 @@ extension Replicas {
 }
 
 extension ClusterMap.Node {
-  /// It listens on all addresses of its machine, which tells others nothing.
+  /// Whether the client address is a wildcard, which other machines cannot dial.
   fileprivate var isWildcard: Bool { client.hasPrefix("0.0.0.0:") || client.hasPrefix("[::]:") }
 }

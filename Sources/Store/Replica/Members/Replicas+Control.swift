@@ -5,20 +5,20 @@ import QuartetRaft
 import QuartetRights
 import QuartetWire
 
-/// How a node learns the control rows: from its replica of `system`, and from peers that know newer ones.
+/// Keeps a node's cluster metadata up to date, from its own replica of `system` and from peers with a newer copy.
 extension Replicas {
-  /// What ``ReplicaEffect/control(_:)`` said last, or holds at the start.
+  /// The view last emitted in ``ReplicaEffect/control(_:)``, or the initial one.
   public var controlView: ControlView { control.view }
-  /// The revision of `system` as of which this node knows the control rows.
+  /// The revision of `system` that this node's cluster metadata was read at.
   public var controlRevision: Revision { control.copy.revision }
 
-  /// Whether the rows in force are those of this revision of `system`, or newer.
+  /// Whether the metadata in force is at least as new as this revision of `system`.
   public func followsControl(through revision: Revision) -> Bool {
     guard let own = control.own, own.revision >= revision else { return false }
     return own.rows == control.copy.rows || control.copy.revision > own.revision
   }
 
-  /// What an administrator has to mend in the control rows.
+  /// Problems in the cluster metadata that an administrator must fix.
   public var controlWarnings: [String] {
     ((control.problem.isEmpty ? [] : [control.problem]) + control.contradictions).map {
       "the rows under 'c/' in 'system' are not carried out: \($0)"
@@ -28,11 +28,12 @@ extension Replicas {
   mutating func tendControl(at now: Moment, into effects: inout [ReplicaEffect]) {
     readControl(at: now, into: &effects)
     guard let genesis, control.copy.revision > .zero else { return }
-    // Its comparisons fail once it has been applied, so it may be repeated.
+    // Proposing the era command repeatedly is safe, because its compares fail once it has been applied.
     if let command = control.eraCommand, let slot = control.slot, groups[slot].raft.role == .leader, !disk.isFull {
       proposeOwn(slot, command.bytes)
     }
-    // A leader that has left `system` learns of a change in no other way, so the rows are repeated while one is open.
+    // Resend the metadata every 5 s during a membership change. A leader whose node has left `system` has no other way
+    // to learn of the change.
     let isOpen = groups.indices.contains { isChanging($0) }
     if control.toldAt.map({ isOpen && now - $0 >= .seconds(5) }) ?? true {
       control.toldAt = now
@@ -41,7 +42,7 @@ extension Replicas {
     if groups.contains(where: { $0.raft.configuration.member($0.replica)?.role == .learner }), isOpen {
       sendToAll(.links(links.mutual), into: &effects)
     }
-    // A node that is dialled no more cannot take its word back.
+    // Drop refusals from peers that this node no longer dials, because they could never withdraw them.
     for (node, why) in causes.refusals where why.refusal.isOfOtherStore && !control.view.isReplaced {
       if !control.view.peers.contains(where: { $0.node == node }) { takenBack(by: node, at: now, into: &effects) }
     }
@@ -95,7 +96,8 @@ extension Replicas {
     weighOwnRows(at: now, into: &effects)
   }
 
-  /// The replica's rows count if they are newer, or if the leader has vouched for them since a peer's copy came.
+  /// Adopts the local replica's metadata if it is newer, or if the leader has confirmed it since a peer's copy was
+  /// adopted.
   private mutating func weighOwnRows(at now: Moment, into effects: inout [ReplicaEffect]) {
     guard control.isOutdatedByOwn, let own = control.own else { return }
     do { try adoptControl(own, at: now, into: &effects) } catch { control.problem = "\(error)" }
@@ -109,7 +111,8 @@ extension Replicas {
     followControl(at: now, into: &effects)
   }
 
-  /// Does at once what the rows in force demand.
+  /// Applies the metadata in force: closes links to replaced or isolated nodes, and updates each group's feature level
+  /// and desired members.
   mutating func followControl(at now: Moment, into effects: inout [ReplicaEffect]) {
     for link in links.links {
       guard let row = control.rows.nodes[link.node], row.store != link.hello.store || row.state == .isolated else {
@@ -141,7 +144,8 @@ extension Replicas {
     renewView(into: &effects)
   }
 
-  /// Finishing an upgrade begins an era, also in a cluster that still has the members of its bootstrap.
+  /// Returns the group's desired members. If the metadata has an era but lists no members, these are the bootstrap
+  /// members, because finishing an upgrade starts an era even in an unchanged cluster.
   private func desiredMembers(_ slot: Int) -> GroupRow? {
     if let row = control.rows.groups[groups[slot].keyspace] { return row }
     guard control.rows.era > 0, let founded = genesis?.groups.first(where: { $0.group == groups[slot].group }) else {

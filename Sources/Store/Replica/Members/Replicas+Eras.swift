@@ -2,9 +2,10 @@ import QuartetBase
 import QuartetRaft
 import QuartetWire
 
-/// What eras require of the links to peers. The rules themselves are in `RaftGroup+Eras.swift`.
+/// The checks on peer links that eras (split-brain fencing) require. `RaftGroup+Eras.swift` explains eras.
 extension Replicas {
-  /// An older program would learn the term of an era without obeying its ban.
+  /// Refuses a peer whose protocol predates eras, once any group has an era. It would adopt a term of that era, but
+  /// ignore the rule that bars outdated replicas from campaigning.
   func refusal(ofOlderProgram hello: PeerHello) -> PeerRefusal? {
     guard hello.versions.upperBound < Versions.protocolOfEras,
       groups.contains(where: { $0.raft.term.era > 0 || $0.raft.configuration.era > 0 })
@@ -12,7 +13,8 @@ extension Replicas {
     return .version(Versions.protocolOfEras...Versions.protocolRange.upperBound)
   }
 
-  /// Runs whenever a term changes, before a message can carry it.
+  /// Closes links to peers whose protocol predates eras. Runs whenever a term changes, before any message can carry the
+  /// new term.
   mutating func closeLinksToOlderPrograms(into effects: inout [ReplicaEffect]) {
     for link in links.links where refusal(ofOlderProgram: link.hello) != nil {
       links.close(link.link)
@@ -20,7 +22,8 @@ extension Replicas {
     }
   }
 
-  /// Followers exchange digests, but no terms. So a replica learns a later era from the handshake, before it sends any.
+  /// Adopts a later era's term from a peer's handshake. Followers exchange digests but not terms, so this is how a
+  /// replica learns that it is outdated before it sends a digest.
   mutating func learnEras(from hello: PeerHello, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard !cuts.silences(hello.node) else { return }
     for end in hello.logs {

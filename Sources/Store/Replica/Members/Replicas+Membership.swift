@@ -4,17 +4,18 @@ import QuartetModel
 import QuartetRaft
 import QuartetWire
 
-/// What a leader remembers of a change of members. The next leader needs none of it.
+/// A leader's in-memory progress on a membership change. A new leader can continue the change without it.
 struct MembershipDrive: Sendable {
   var elected = Moment.zero
-  /// What the change waited for at the last look.
+  /// What the change was waiting for at the last check, as status text.
   var wait = ""
-  /// The commit index half a second to a second ago. In a busy group no follower ever has the newest.
+  /// The commit index of 0.5 to 1 s ago. A follower that has reached it counts as caught up, because in a busy group
+  /// none ever has the newest entry.
   var recent: (commit: LogIndex, next: LogIndex, at: Moment)?
   var handedOver: Moment?
   /// Since when the change has waited for a new node that cannot be reached.
   var unreachedSince: Moment?
-  /// How far each learner was when its present snapshot or run of entries began.
+  /// Each learner's progress when its current snapshot or log catch-up began, for estimating the time left.
   var starts: [ReplicaID: (progress: LearnerProgress, at: Moment)] = [:]
 }
 
@@ -38,7 +39,8 @@ struct LearnerProgress: Sendable {
   private var left: UInt64 { total - min(done, total) }
 }
 
-/// Each leader brings its group to the members that the control rows want, one step at a time.
+/// Membership changes. Each leader moves its group, one configuration at a time, towards the members that the cluster
+/// metadata lists.
 extension Replicas {
   func isChanging(_ slot: Int) -> Bool {
     guard let goal = groups[slot].goal else { return false }
@@ -65,15 +67,18 @@ extension Replicas {
     groups[slot].drive.wait = advance(slot, to: goal, at: now, into: &effects)
   }
 
-  /// Takes the next step if it can, and returns what it waits for.
+  /// Takes the next step of the membership change if possible. Returns status text that says what the change is waiting
+  /// for.
   private mutating func advance(
     _ slot: Int, to goal: GroupGoal, at now: Moment, into effects: inout [ReplicaEffect]
   ) -> String {
     let (present, own) = (groups[slot].raft.configuration, groups[slot].replica)
     let conditions = conditions(slot, at: now)
-    // Rows from before this election may be older than those that the last leader followed, and would undo its steps.
+    // Wait for metadata that was confirmed after this election. Earlier metadata may be older than the previous
+    // leader's, and would undo its steps.
     if control.ownAsOf.map({ $0 <= groups[slot].drive.elected }) ?? true || control.own?.rows != control.copy.rows {
-      // A leader that is to leave may have left `system`. If no other can lead, its peers' copies of the rows must do.
+      // A leader that is being removed may already have left `system`, and so cannot confirm its metadata. It tries to
+      // transfer leadership, and otherwise proceeds with the copy from its peers.
       let waited = now - groups[slot].drive.elected
       if waited > .seconds(2) { control.isAwaited = true }
       guard !goal.members.contains(where: { $0.replica == own }), waited > .seconds(2),
@@ -85,14 +90,16 @@ extension Replicas {
     groups[slot].drive.unreachedSince = nil
     switch goal.nextStep(from: present, conditions: conditions) {
     case .done:
-      // No earlier step may raise the era, because old disk copies can take those without the desired voters.
+      // Raise the era only once the desired voters are in place. Nodes restored from old disk copies could commit the
+      // earlier steps without those voters.
       if present.era < desiredEra(slot), control.eraCommand == nil {
         step(slot, .change(present.with(era: desiredEra(slot))), at: now, into: &effects)
       }
       return "the last step is being committed"
     case .wait(.newcomers(let late)) where late.contains(where: { !$0.condition.isReachable }):
       groups[slot].drive.unreachedSince = unreachedSince
-      // A healthy new node needs some seconds to get the cluster's record and to link with every member.
+      // Do not report a fault yet: a healthy new node needs a few seconds to get the genesis record and connect to
+      // every member.
       guard now - unreachedSince < configuration.timing.patience else { return "\(MembershipWait.newcomers(late))" }
       return "the members connect to \(late.map(\.node.name).joined(separator: ", "))"
     case .wait(let reason): return "\(reason)"
@@ -101,7 +108,8 @@ extension Replicas {
     let leaving = present.members.filter {
       $0.votes && !next.incoming.contains($0.replica) && conditions[$0.replica]?.isReady == true
     }
-    // A node that still votes elsewhere may have to lead there, and needs `system` to take the next step.
+    // Remove a node from `system` last. While it votes in another group it may have to lead there, and then needs
+    // `system` to continue the change.
     if slot == control.slot, let needed = leaving.first(where: { votesOutsideSystem($0.store) }) {
       return "\(needed.node) leaves the other keyspaces first"
     }
@@ -117,7 +125,7 @@ extension Replicas {
 
   private func votesOutsideSystem(_ store: Identifier) -> Bool {
     groups.indices.contains { slot in
-      // A replica that has left its group is not told of later changes.
+      // Skip groups that this node has left, because its view of their configuration is no longer updated.
       slot != control.slot && !groups[slot].isRemoved && groups[slot].raft.leader != nil
         && groups[slot].raft.configuration.members.contains { $0.store == store && $0.votes }
     }
@@ -155,7 +163,8 @@ extension Replicas {
         let linked = control.linked[member.store].flatMap { now - $0.at <= patience ? $0.stores : nil } ?? []
         isReachable = isReachable && voters.count { linked.contains($0.store) } > voters.count / 2
       }
-      // A learner that installs a snapshot says that it may not lead. That is no fault.
+      // A learner reports itself as suspended while it installs a snapshot, so do not count that as a fault until it
+      // has caught up.
       let isHealthy = !(peer.isSuspended || peer.isLost) || !(member.votes || hasCaughtUp)
       conditions[peer.replica] = ReplicaCondition(
         isReachable: isReachable, isHealthy: isHealthy, hasCaughtUp: hasCaughtUp)
@@ -181,7 +190,7 @@ extension Replicas {
 
   private func learners(_ slot: Int) -> [(Member, LearnerProgress)] {
     let raft = groups[slot].raft
-    // Those that stay learners of a ruled keyspace are no part of a change.
+    // Skip the permanent learners of a local-quorum keyspace, which the change does not wait for.
     let row = control.rows.groups[groups[slot].keyspace]
     let isAwaited = { (member: Member) in row?.home?.voters.contains(member.replica) ?? true }
     return raft.configuration.members.filter { $0.role == .learner && isAwaited($0) }.map { member in
@@ -195,7 +204,7 @@ extension Replicas {
     }
   }
 
-  /// How far a change of members is, as its leader sees it; empty when there is none.
+  /// Returns the leader's status text for a membership change in progress, or an empty string.
   func changeText(_ slot: Int, at now: Moment) -> String {
     guard groups[slot].raft.role == .leader, isChanging(slot) else { return "" }
     let drive = groups[slot].drive

@@ -2,25 +2,27 @@ public import QuartetBase
 import QuartetRaft
 import QuartetWire
 
-/// What a node reports of a split brain that does not end by itself. Nothing here affects consensus.
+/// Reports split brains that do not resolve by themselves. Nothing here affects consensus.
 extension Replicas {
-  /// A rival is reported for so long after it was last heard.
+  /// How long a divergent node is still reported after its last connection attempt.
   private static let rivalMemory = Interval.seconds(10)
 
-  /// The refused nodes that may have another history of a keyspace, as far as they were heard lately.
+  /// Returns the recently refused nodes that may have a divergent history of a keyspace.
   public func rivals(at now: Moment) -> [(node: NodeID, keyspace: String)] {
     groups.flatMap { group in
       group.refusedRivals.filter { now - $0.value < Self.rivalMemory }.keys.sorted().map { ($0, group.keyspace) }
     }
   }
 
-  /// The keyspaces in which this node may not campaign, and has no leader that would end that.
+  /// The keyspaces in which this node is barred from campaigning because its log is from an earlier era, and no leader
+  /// is known that could catch it up.
   public var bannedKeyspaces: [String] {
     groups.filter { $0.raft.isBanned && $0.raft.leader == nil && $0.causes.absence == nil }.map(\.keyspace)
   }
 
-  /// A node that is refused at its greeting never sets its writes aside. Only the ends of its logs show what it has.
-  /// An end that is compacted here may be another history's too.
+  /// Records a refused peer whose last log entry is from an earlier era and does not match this node's log. Such a peer
+  /// never connects, so it never sets its divergent writes aside, and its hello is the only evidence of them. An entry
+  /// that is already compacted here also counts as a mismatch.
   mutating func noteRefusedRival(_ hello: PeerHello, at now: Moment) {
     for end in hello.logs {
       guard let slot = slot(end.group), groups[slot].raft.leader != nil, !groups[slot].raft.isCatchingUp,

@@ -4,30 +4,32 @@ import QuartetRaft
 import QuartetTopology
 import QuartetWire
 
-/// The suppliers that a node does not talk to for a while. A restart ends all cuts.
+/// The deliberate, temporary network partitions that this node enforces, to isolate a supplier or to run a drill. A
+/// restart ends them.
 struct SupplierCuts: Sendable {
   fileprivate struct Cut {
     let order: SupplierCut
     let nodes: [NodeID]
     let begun: Moment
-    /// When the supplier was last isolated, as the rows said at the beginning.
+    /// When the supplier was last isolated, according to the cluster metadata at the start of this partition.
     let isolatedBefore: WallTime?
   }
 
   fileprivate var cuts: [Cut] = []
-  /// By slot: when the keyspace last had a leader during the drill.
+  /// When each keyspace last had a leader during the drill, by group slot.
   fileprivate var led: [Int: Moment] = [:]
-  /// The nodes that the replicas were last told to be isolated, by a cut or by the rows.
+  /// The isolated nodes last passed to the Raft groups, whether isolated temporarily or by the cluster metadata.
   var followed: [NodeID] = []
 
-  /// The labels of the suppliers whose certificates are refused meanwhile.
+  /// The labels of the temporarily isolated suppliers, whose certificates are refused.
   var isolated: [String] { cuts.filter { $0.order.purpose == .isolation }.map(\.order.supplier) }
   var isolatedNodes: [NodeID] { cuts.filter { $0.order.purpose == .isolation }.flatMap(\.nodes) }
   fileprivate var drill: Cut? { cuts.first { $0.order.purpose == .drill } }
 
   func silences(_ node: NodeID) -> Bool { cuts.contains { $0.nodes.contains(node) } }
 
-  /// Once the rows isolate a supplier, they alone decide. Otherwise the cut would delay a readmission.
+  /// Drops a temporary partition once the cluster metadata records the supplier's isolation. Keeping it would delay the
+  /// supplier's readmission.
   mutating func follow(_ suppliers: [String: SupplierRow]) {
     cuts.removeAll { cut in
       suppliers[cut.order.supplier].map { $0.state == .isolated || $0.at != cut.isolatedBefore } ?? false
@@ -40,7 +42,7 @@ extension Replicas {
     if let reason = objection(to: order) {
       return reply("", token, Failure(code: .invalidArgument, outcome: .notApplied, message: reason), into: &effects)
     }
-    // A real isolation ends any drill, because the keyspaces may need the other supplier now.
+    // A real isolation ends any drill, because the keyspaces may need the drilled supplier for a quorum.
     cuts.cuts.removeAll { $0.order.purpose == .drill || $0.order == order }
     if order.purpose != .endOfDrill {
       let known = Set(control.rows.nodes.keys).union(groups.flatMap(\.raft.configuration.members).map(\.node))
@@ -62,7 +64,8 @@ extension Replicas {
     else { return "a node cuts off other \(order.nation == nil ? "suppliers" : "nations") alone" }
     switch order.purpose {
     case .isolation: return nil
-    // A repeat would begin anew after the node has healed, and the drill would seem unbroken.
+    // Refuse a second drill order. A repeated order could restart a drill that this node had aborted, and hide the
+    // interruption.
     case .drill: return cuts.cuts.isEmpty ? nil : "a supplier is cut off already, by a drill or an isolation"
     case .endOfDrill:
       return cuts.drill?.order.subject == order.subject ? nil : "\(configuration.node) has ended the drill by itself"
@@ -72,7 +75,8 @@ extension Replicas {
   mutating func tendCuts(at now: Moment, into effects: inout [ReplicaEffect]) {
     for cut in cuts.cuts {
       let isDrill = cut.order.purpose == .drill
-      // The keyspace that a nation rules has its majority on the other side of the cut.
+      // End a drill early if a keyspace loses its quorum. The partitioned nation's own keyspace is exempt if it has a
+      // local quorum, because its majority is on the other side.
       let ruled = cut.order.nation.flatMap { control.rows.groups[$0.description]?.home?.rule.nation.description }
       let needed = isDrill ? groups.indices.filter { groups[$0].keyspace != ruled } : []
       let lost = needed.first { lacksMajority($0, since: cut.begun, at: now) }
@@ -86,7 +90,8 @@ extension Replicas {
     }
   }
 
-  /// Closed links show a loss at once. A node that hangs shows only when elections have failed for a while.
+  /// Whether the group has lost its quorum during a drill. Closed links reveal that at once, but a hung node shows only
+  /// as a long time without a leader.
   private mutating func lacksMajority(_ slot: Int, since begun: Moment, at now: Moment) -> Bool {
     let (members, role) = (groups[slot].raft.configuration, groups[slot].raft.role)
     let linked = members.incoming.compactMap { members.member($0)?.node }.count { node in

@@ -1,32 +1,34 @@
 import QuartetBase
 import QuartetWire
 
-/// The cluster's time, by what the nodes' clocks show of one another.
+/// Derives the cluster time by comparing this node's wall clock with its peers'.
 ///
-/// A node goes by its own clock as long as that agrees with the others': with their median, so that no single node decides. Else it
-/// goes by the median: a leader whose clock is an hour fast must not end claims an hour early.
+/// A node uses its own clock while that is within `tolerance` of the peers' median, and the median otherwise. So a
+/// leader whose clock is an hour fast does not expire claims an hour early, and no single peer can shift the time.
 struct ClusterClock: Sendable {
   private struct Peer: Sendable {
     let node: NodeID
-    /// How far its date was ahead of this node's running clock, in milliseconds, newest last. The greatest came with the least delay.
+    /// Recent offsets of the peer's wall clock from the local monotonic clock, in milliseconds, newest last. The
+    /// largest is the most accurate, because it had the least network delay.
     var leads: [Int64]
     var heard: Moment
   }
 
-  /// Milliseconds that sound clocks may be apart, with what a reading takes on its way.
+  /// How many milliseconds correct clocks may differ by, including network delay.
   static let tolerance: Int64 = 1_000
   private static let readingsMax = 3
-  /// Nobody's clock is judged by what was heard longer ago.
+  /// A peer is ignored if its last reading is older than this.
   private static let memory = SpaceTable.repetition * 4
-  /// The own date has been set if it moves by more against the running clock.
+  /// The local wall clock counts as having jumped if it moves by more than this many milliseconds relative to the
+  /// monotonic clock.
   private static let stepMax: Int64 = 100
   private static let dateMax: Int64 = 1 << 45
 
   private var peers: [Peer] = []
   private var ownLead: Int64 = 0
-  /// What the own clock lacks to the others' median, in milliseconds; nil while fewer than two others are heard.
+  /// How far the local clock is behind the peers' median, in milliseconds. Nil with readings from fewer than two peers.
   private(set) var lack: Int64?
-  /// Whose clocks are wrong as seen from here, this node's excepted.
+  /// The peers whose clocks appear wrong from this node.
   private(set) var wrong: [NodeID] = []
 
   var isWrong: Bool { lack.map { abs($0) > Self.tolerance } ?? false }
@@ -57,7 +59,8 @@ struct ClusterClock: Sendable {
     }
   }
 
-  /// What a clock lacks to the median of others; of an even number, to the nearer of the two in the middle, and nothing between them.
+  /// Returns how far `own` is behind the median of `others`. With an even count, any value between the two middle ones
+  /// counts as the median.
   private static func lack(of own: Int64, to others: [Int64]) -> Int64? {
     guard others.count >= 2 else { return nil }
     let lacks = others.map { $0 - own }.sorted()
@@ -69,10 +72,10 @@ struct ClusterClock: Sendable {
     min(max(wall.milliseconds, -dateMax), dateMax) - now.nanoseconds / 1_000_000
   }
 
-  /// The cluster's time when the own clock shows `wall`.
+  /// Returns the cluster time when the local clock shows `wall`.
   ///
-  /// It does not go back behind what the log was stamped with, unless that is so far ahead that a wrong clock must have stamped it:
-  /// else one such entry would stop the time until the year that it names.
+  /// The result is not earlier than `stamped`, the log's latest timestamp, unless that is over a minute ahead. Such a
+  /// timestamp must come from a wrong clock, and would otherwise freeze cluster time until real time caught up.
   func time(_ wall: WallTime, after stamped: WallTime) -> WallTime {
     let time = WallTime(milliseconds: wall.milliseconds &+ (isWrong ? lack ?? 0 : 0))
     let ahead = stamped.milliseconds.subtractingReportingOverflow(time.milliseconds)

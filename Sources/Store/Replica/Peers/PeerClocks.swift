@@ -1,10 +1,10 @@
 public import QuartetBase
 public import QuartetWire
 
-/// A peer's clocks, as they were at some moment after this node had greeted it.
+/// A peer's clock reading, taken at some moment after this node sent it a hello.
 public struct PeerClock: Hashable, Sendable {
   public var reading: ClockReading
-  /// When this node greeted the peer, by its own clock.
+  /// When this node sent the hello, by the local monotonic clock.
   public var greeted: Moment
   public init(_ reading: ClockReading, greeted: Moment) {
     self.reading = reading
@@ -12,13 +12,15 @@ public struct PeerClock: Hashable, Sendable {
   }
 }
 
-/// By its peers' clocks a process finds out that it was put back to an earlier moment together with its memory, as a
-/// hypervisor does with a snapshot of a running machine.
+/// Uses the peers' clocks to detect that this process was rolled back together with its memory, as when a hypervisor
+/// restores a snapshot of a running VM.
 ///
-/// Its own clock goes on from the snapshot, so that more time has passed at its peers than here. Its links break, and every
-/// new one brings the peer's clock before anything is promised on it. A machine that stood still looks the same.
+/// The local clock resumes from the snapshot, so more time has passed at the peers than here. The rollback breaks all
+/// links, and each new handshake delivers the peer's clock before any vote or acknowledgement is sent. A VM that was
+/// only paused looks the same.
 ///
-/// One peer's clock may be wrong. So what it shows is a doubt, in which nothing is promised, until another peer has been heard.
+/// One peer's clock may be wrong, so a single report only raises a suspicion. The node withholds votes and
+/// acknowledgements until a second peer confirms or clears it, or a timeout passes.
 struct PeerClocks: Sendable {
   enum Verdict {
     case sound, doubtful, putBack
@@ -31,28 +33,30 @@ struct PeerClocks: Sendable {
   }
 
   private var known: [Known] = []
-  /// Whose clock is ahead, and since when this is known.
+  /// The peer whose clock suggests a rollback, and when that was noticed.
   private var doubt: (store: Identifier, since: Moment)?
 
   var isInDoubt: Bool { doubt != nil }
 
-  /// How long another peer has to say otherwise.
+  /// How long to wait for a second peer to clear the suspicion.
   private static let doubtMax = Interval.seconds(1)
-  /// Less than this may be lost: such a standstill breaks no link.
+  /// How much time the local clock may lose without raising suspicion. So short a pause breaks no link.
   private static let lossMax = Interval.seconds(1)
-  /// Of a peer that has started since, only the date and time can be compared, which a machine may begin with a little wrong.
+  /// The tolerance for a peer that has restarted. Only its wall clock can be compared, and that may be slightly wrong
+  /// after a boot.
   private static let wallLossMax = Interval.seconds(60)
   private static let wallMillisecondsMax: Int64 = 1 << 42
 
-  /// Takes in what the clocks of a peer show that has welcomed this node.
-  /// - Parameter drift: one of so many nanoseconds that two sound clocks may differ by.
+  /// Records the clock reading from a peer's handshake, and returns whether this process appears to have been rolled
+  /// back.
+  /// - Parameter drift: correct clocks may drift apart by one part in this many.
   mutating func judge(_ peer: PeerHello, _ clock: PeerClock, drift: Int64, at now: Moment) -> Verdict {
     let before = known.first { $0.store == peer.store }
     known.removeAll { $0.store == peer.store }
     known.append(Known(store: peer.store, process: peer.nonce, clock: clock))
     guard let before, doubt?.store != peer.store else { return doubt == nil ? .sound : .doubtful }
     guard isAhead(peer, clock, of: before, drift: drift, at: now) else {
-      // A peer that has started since would not see a small loss, so it cannot say that there was none.
+      // A peer that has restarted cannot detect a short rollback, so it cannot clear the suspicion.
       guard doubt == nil || before.process == peer.nonce else { return .doubtful }
       doubt = nil
       return .sound
@@ -62,14 +66,15 @@ struct PeerClocks: Sendable {
     return .doubtful
   }
 
-  /// Whether nobody has said otherwise in time.
+  /// Whether a suspected rollback has timed out without another peer clearing it.
   func isDoubtOver(at now: Moment) -> Bool { doubt.map { now - $0.since >= Self.doubtMax } ?? false }
 
   private func isAhead(_ peer: PeerHello, _ clock: PeerClock, of before: Known, drift: Int64, at now: Moment) -> Bool {
     let (first, last) = (before.clock.reading, clock.reading)
     let isSame = before.process == peer.nonce
     let there = isSame ? last.running - first.running : Self.passed(first.wall, last.wall)
-    // The peer read its clock after the greeting, so no more than this has passed here.
+    // An upper bound on the local time between the two readings, because the peer took the first after this node's
+    // hello.
     let here = now - before.clock.greeted
     let drifted = Interval(nanoseconds: max(there.nanoseconds, 0) / drift)
     return there > here + drifted + (isSame ? Self.lossMax : Self.wallLossMax)

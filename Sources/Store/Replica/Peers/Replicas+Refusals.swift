@@ -3,16 +3,16 @@ import QuartetBase
 import QuartetRaft
 import QuartetWire
 
-/// Why a member refuses this node, where that shows that the cluster has gone on without it.
+/// A reason for a member's refusal which shows that the cluster has continued without this node.
 enum Rejection: Sendable {
   case revoked
   case removed
-  /// The member belongs to a cluster that was founded later, as by a restore.
+  /// The member belongs to a cluster that was bootstrapped later, for example by a restore.
   case superseded
 }
 
-/// A member that refuses this node is not silent. If replicas did without it after a start, restored copies would
-/// elect each other.
+/// Tracks the members that refuse this node. A rejoining replica must not time out on them as if they were unreachable,
+/// or nodes restored from old disk copies could elect each other.
 extension Replicas {
   /// - Parameter why: nil if the member has accepted this node, or this node does not accept the member.
   mutating func noteRejection(_ why: Rejection?, by node: NodeID, at now: Moment, into effects: inout [ReplicaEffect]) {
@@ -21,10 +21,12 @@ extension Replicas {
     followRejections(at: now, into: &effects)
   }
 
-  /// Tells the replicas whether they may do without silent voters. The control rows decide whose word counts.
+  /// Updates the replicas after a change in who refuses this node. While a current member refuses it, they keep waiting
+  /// for unreachable voters.
   mutating func followRejections(at now: Moment, into effects: inout [ReplicaEffect]) {
     let members = rejectingMembers
-    // One supplier's disks may be left from a trial of a restore, and must not stop the cluster that is in use.
+    // Stop voting only if two suppliers report a newer cluster. One supplier's disks may be left over from a test
+    // restore, which must not stop the live cluster.
     let suppliers = members.filter { rejections[$0] == .superseded }.compactMap { placement(of: $0)?.supplier }
     let hasChanged = causes.noteSuperseded(Set(suppliers).count >= 2)
     for slot in groups.indices {
@@ -33,13 +35,14 @@ extension Replicas {
     }
   }
 
-  /// - Parameter refusal: as far as it is ``believed(_:)``.
+  /// Classifies a peer's refusal. Returns nil unless it shows that this node was removed or its cluster replaced.
+  /// - Parameter refusal: a refusal that ``believed(_:)`` has verified.
   func rejection(by refusal: PeerRefusal) -> Rejection? {
     if case .otherCluster(let cluster) = refusal, cluster == successor?.cluster { return .superseded }
     return confirmsRemoval(refusal) ? .removed : nil
   }
 
-  /// Whether a refusal says what the control rows say: that this store was removed or replaced.
+  /// Whether a peer's refusal and this node's own metadata agree that its data directory was removed or replaced.
   func confirmsRemoval(_ refusal: PeerRefusal) -> Bool {
     guard refusal == .notAMember || refusal.isOfOtherStore, let own = control.rows.nodes[configuration.node] else {
       return false
@@ -51,7 +54,7 @@ extension Replicas {
     rejections.keys.filter { control.rows.nodes[$0] == nil ? member($0) != nil : isRecordedMember($0) }.sorted()
   }
 
-  /// Names the members that keep this node from taking part, and the way out. It is empty if there are none.
+  /// Status text that names the members whose refusal blocks this node, and says what to do. Empty if there are none.
   var rejectionText: String {
     let members = rejectingMembers
     guard !members.isEmpty, nodeAvailability.has(.supersededCluster) || groups.contains(where: \.raft.isAsking) else {

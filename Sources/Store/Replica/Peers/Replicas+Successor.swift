@@ -3,18 +3,20 @@ import QuartetBase
 import QuartetRaft
 import QuartetWire
 
-/// Another store that has this node's name, in this cluster or in one that was founded later.
+/// A data directory that has taken over this node's name, in this cluster or in one bootstrapped later.
 struct Successor: Sendable {
   let store: Identifier
   let cluster: Identifier
 }
 
-/// Decides whether to believe a peer that knows this node with another store.
+/// Verifies a peer's claim that this node's name belongs to another data directory.
 ///
-/// A disk of an earlier cluster says that of every node, and the refusal does not name its cluster. So a node sends its
-/// genesis and control rows ahead of this refusal, and the refusal counts only if those bear it out.
+/// A node running on a disk from an earlier cluster makes that claim about every node, and the refusal does not name
+/// its cluster. So a node sends its genesis record and cluster metadata before such a refusal, and the receiver acts on
+/// the refusal only if they confirm it.
 extension Replicas {
-  /// Returns what goes ahead of a refusal. A blank node needs no proof, and a peer of protocol 1 cannot read one.
+  /// Returns the evidence to send before refusing a peer for having the wrong data directory. A blank peer needs none,
+  /// and a peer on protocol 1 cannot decode it.
   func proof(of refusal: PeerRefusal, for hello: PeerHello) -> PeerFrame? {
     guard let genesis, refusal.isOfOtherStore, !hello.cluster.isZero, hello.versions.upperBound >= 2 else { return nil }
     return .admission(genesis, control.copy)
@@ -30,7 +32,8 @@ extension Replicas {
     successor = Successor(store: bound, cluster: offered.cluster)
   }
 
-  /// Returns the refusal as far as it is proven. A peer that has proven nothing is of an unknown cluster.
+  /// Checks an `otherStore` refusal against the evidence received. Without evidence, the peer is treated as belonging
+  /// to an unknown cluster.
   func believed(_ refusal: PeerRefusal) -> PeerRefusal {
     guard let genesis, case .otherStore(let bound) = refusal else { return refusal }
     if bound != store, bound == control.rows.nodes[configuration.node]?.store { return refusal }

@@ -1,18 +1,20 @@
 public import QuartetBase
 import QuartetRaft
 
-/// The cluster's time at this node, and who leads by it.
+/// Provides the cluster time, and moves leadership away from a node whose clock is wrong.
 extension Replicas {
-  /// The pause between transfers because of a clock. It doubles: two nodes near the tolerance may each trust the other's clock.
+  /// The bounds of the exponential backoff between clock-related leadership transfers. Two nodes near the tolerance may
+  /// each trust the other's clock, and pass leadership back and forth.
   static let clockPauses = Interval.seconds(10)...Interval.seconds(640)
 
-  /// What entries of the group are stamped with now, and what answers tell.
+  /// The current cluster time, used to timestamp the group's entries and replies.
   func clusterTime(_ slot: Int) -> WallTime { clock.time(wallTime, after: groups[slot].raft.lastWallTime) }
 
   /// How far this node's clock is behind the median of the others', negative if it is ahead; nil if it agrees with them.
   public var clockLack: Interval? { clock.isWrong ? clock.lack.map { .milliseconds($0) } : nil }
 
-  /// Tells each group whose clock is wrong. If it is this node's, another one is to lead, provided that its clock is right.
+  /// Updates each group's list of members with wrong clocks. If this node's clock is wrong, it transfers leadership,
+  /// provided that another voter's clock is right.
   mutating func leadByRightClock(at now: Moment, into effects: inout [ReplicaEffect]) {
     clock.judge(wallTime, at: now)
     for slot in groups.indices {
@@ -23,7 +25,8 @@ extension Replicas {
     guard clock.isWrong, clockHandOver.map({ now - $0.at >= $0.pause }) ?? true else { return }
     let pause = clockHandOver.map { min($0.pause * 2, Self.clockPauses.upperBound) } ?? Self.clockPauses.lowerBound
     for slot in groups.indices where groups[slot].raft.role == .leader && hasSuccessorWithRightClock(slot) {
-      // A transfer would restart the snapshot. Entries are stamped by the median meanwhile.
+      // Keep leadership while sending a snapshot, which a transfer would restart. Entries use the peers' median time
+      // meanwhile.
       guard groups[slot].sending == nil else { continue }
       clockHandOver = (now, pause)
       step(slot, .transfer(to: nil), at: now, into: &effects)
