@@ -1,7 +1,7 @@
 package import QuartetBase
 import QuartetRaft
 
-/// What the node's log and metrics need to know.
+/// Accessors for the node's logging and metrics.
 extension Replicas {
   /// How often a node reports its disk space to its peers. Even an idle link is never silent for longer.
   package static var spaceReportInterval: Interval { SpaceTable.repetition }
@@ -14,7 +14,8 @@ extension Replicas {
 
   package func peer(on link: LinkID) -> NodeID? { links.node(of: link) }
 
-  /// Unlike the status, this is cheap enough for every turn of the event loop.
+  /// Calls `body` for each group that this node leads. Unlike building the status, this is cheap enough for every turn
+  /// of the event loop.
   package func forEachLedGroup(_ body: (_ group: GroupID, _ term: Term, _ last: LogIndex, _ commit: LogIndex) -> Void) {
     for slot in groups.indices where groups[slot].raft.role == .leader {
       body(groups[slot].group, groups[slot].raft.term, groups[slot].raft.lastIndex, groups[slot].raft.commit)

@@ -1,8 +1,9 @@
 public import QuartetBase
 
-/// A state that has applied `index` holds everything that was committed before `date`, by this node's clock.
+/// Records when a replica was last known to be up to date: having applied `index`, it holds everything committed before
+/// `date`, by this node's clock.
 ///
-/// It is kept beside the state file, so that a keyspace without writes does not look old after a restart.
+/// The record is stored next to the state file, so that an idle keyspace does not look stale after a restart.
 public struct Confirmation: Hashable, Sendable {
   public var index: LogIndex
   public var date: WallTime

@@ -3,15 +3,17 @@ import QuartetModel
 import QuartetRaft
 import QuartetWire
 
-/// The age of a replica's state when no leader answers.
+/// Estimates how stale a replica's state is, for stale reads when no leader answers.
 extension Replicas {
-  /// A clock that stands before the date of the state tells nothing. Then only reads that allow this age are answered.
+  /// If the local clock is earlier than the state's timestamp, the state's age is unknown. A read is then answered only
+  /// if it tolerates at least this age.
   private static let unknownAgeAllowance = Interval.seconds(24 * 3_600)
   private static let confirmEvery = Interval.seconds(10)
   /// Thirty years. A greater age would not fit into an answer.
   private static let ageMillisecondsMax: Int64 = 30 * 365 * 24 * 3_600_000
 
-  /// Returns a stale read with the basis that this replica can give it alone, or nil if that does not meet its bounds.
+  /// Prepares a stale read that no leader has confirmed, using this replica's own estimate of its age. Returns nil if
+  /// the state is too old or below the read's minimum revision.
   func unconfirmed(_ slot: Int, _ read: ReadTable.Pending, at now: Moment) -> ReadTable.Pending? {
     guard case .stale(let maxAge, let notBefore) = read.request.consistency, groups[slot].revision >= notBefore,
       let read = withOwnBasis(slot, read, at: now), staleness(of: read, at: now).age <= maxAge,
@@ -42,17 +44,17 @@ extension Replicas {
     }
   }
 
-  /// Whether a replica that no leader has confirmed since its start counts as ready for stale reads. It first waits as
-  /// long as a start may take, so that a script that waits for a restart does not go on too early.
+  /// Whether a replica that no leader has confirmed since startup counts as ready for stale reads. It first waits for
+  /// the rejoin timeout, so that a script that waits for a restart does not continue too early.
   func servesByDate(_ slot: Int, at now: Moment) -> Bool {
     now - groups[slot].reads.agesKeptSince > configuration.timing.patience && dateOfState(slot) != nil
   }
 
-  /// The state holds everything that was committed before this date. Returns nil if nothing was ever applied: such a
-  /// replica would deny keys that the others have.
+  /// Returns a date such that the state holds everything committed before it. Returns nil if nothing was ever applied,
+  /// because such a replica would report existing keys as missing.
   private func dateOfState(_ slot: Int) -> WallTime? {
     guard let written = dateOfNewestWrite(slot) else { return nil }
-    // A loss of power may have taken the state back behind its confirmation.
+    // Ignore a confirmation beyond the applied index. A power loss may have rolled the state back.
     guard let confirmation = groups[slot].confirmation, confirmation.index <= groups[slot].applied else {
       return written
     }
@@ -72,18 +74,19 @@ extension Replicas {
   private func dateOfNewestWrite(_ slot: Int) -> WallTime? {
     var index = groups[slot].applied
     guard index > .genesis, let genesis else { return nil }
-    // Entries that are not applied say nothing about the state. Only commands have a date.
+    // Search backwards from the last applied entry for a timestamp. Only command entries have one.
     while let entry = groups[slot].raft.entries(from: index, through: index, bytesMax: .max).first {
       if entry.header.wallTime != .zero { return entry.header.wallTime }
       index = index - 1
     }
-    // Log time passes only while the group has a leader, so this date is early rather than late.
+    // Fall back on the bootstrap time plus the elapsed log time. Log time advances only while there is a leader, so
+    // this overestimates the age, which is safe.
     let born = genesis.restoration?[groups[slot].keyspace]?.logTime ?? .zero
     let lived = (groups[slot].header.logTime - born).milliseconds
     return WallTime(milliseconds: genesis.createdAt.milliseconds &+ lived)
   }
 
-  /// Negative if this node's clock stands before `date`.
+  /// Returns the time elapsed since `date`, which is negative if the local clock is earlier than `date`.
   private func time(since date: WallTime) -> Interval {
     let (difference, overflow) = wallTime.milliseconds.subtractingReportingOverflow(date.milliseconds)
     let limit = Self.ageMillisecondsMax
@@ -95,7 +98,7 @@ extension Replicas {
     return time(since: date).milliseconds < -ClusterClock.tolerance
   }
 
-  /// The message of a stale read that is refused.
+  /// Returns the error message for a stale read that this replica cannot answer.
   func whyTooStale(_ slot: Int, _ read: ReadTable.Pending, at now: Moment) -> String {
     if case .stale(_, let notBefore) = read.request.consistency, groups[slot].revision < notBefore {
       return "this replica has not reached revision \(notBefore), and no leader answered: ask another node"

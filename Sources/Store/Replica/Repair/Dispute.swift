@@ -1,13 +1,15 @@
 public import QuartetBase
 import QuartetWire
 
-/// Voters reported another state than this replica has, and no majority has decided yet.
+/// Records that other voters reported a different state digest from this replica's, and that no majority has decided
+/// which is right.
 ///
 /// It is kept on disk. Otherwise a wrong replica could restart, lead, and give its state to others.
 public struct Dispute: Hashable, Sendable {
-  /// Where they differed. Agreement at an earlier index settles nothing.
+  /// The log index at which the digests differed. Agreement at an earlier index does not resolve the dispute.
   public var index: LogIndex
-  /// Ascending. Empty when the record was unreadable: then it may have been any voter.
+  /// The voters that disagreed, sorted. Empty if the stored record was unreadable, in which case it may have been any
+  /// voter.
   public var opponents: [ReplicaID]
 
   public init(index: LogIndex, opponents: [ReplicaID]) {
@@ -17,7 +19,8 @@ public struct Dispute: Hashable, Sendable {
 }
 
 extension DigestReport {
-  /// Asks the leader for a new comparison, from protocol 2 on. No state is ever reported at index zero.
+  /// A report that asks the leader for a new digest comparison (protocol 2 and later). Index zero marks it, because no
+  /// real digest has that index.
   static func request(_ group: GroupID) -> DigestReport {
     DigestReport(group: group, index: .zero, chainHead: .zero, setHash: .zero)
   }

@@ -1,7 +1,7 @@
 public import QuartetBase
 import QuartetModel
 
-/// Where two states of a group stop having the same history.
+/// The point at which two states of a group diverge.
 public struct HistoryDifference: Hashable, Sendable {
   /// The first revision that differs.
   public var from: Revision
@@ -13,10 +13,12 @@ public struct HistoryDifference: Hashable, Sendable {
   }
 }
 
-/// Compares the changes of a replica's state with those of a snapshot that is to replace it. A log that ends before the
-/// snapshot's mark cannot tell whether the leader's history holds its entries; the rows can.
+/// Finds where a replica's state diverges from the snapshot that will replace it.
+///
+/// If the replica's log ends before the snapshot's index, the log cannot show whether the leader's history contains its
+/// entries. So this compares the row changes in the two states instead.
 struct HistoryComparison {
-  /// Which of the two could not be read.
+  /// A read error, in the replica's own state or in the snapshot.
   enum Failure: Error {
     case own(StorageError)
     case snapshot(StorageError)
@@ -27,16 +29,18 @@ struct HistoryComparison {
   let own: any StateReader
   let snapshot: any StateReader
 
-  /// - Parameters:
-  ///   - revision: changes through here are looked at only if the histories differ.
-  ///   - known: a revision that is known to differ.
+  /// Returns where the histories diverge, or nil if they agree.
+  /// - Parameter revision: the comparison starts after this revision. Earlier changes are searched only if the
+  ///   histories differ.
+  /// - Parameter known: a revision that is known to differ.
   func difference(after revision: Revision, known: Revision?) throws(Failure) -> HistoryDifference? {
     let mine = try ofOwn { (reader) throws(ReadError) in try reader.header() }
     let theirs = try ofSnapshot { (reader) throws(ReadError) in try reader.header() }
     let rule = Rule(own: mine.compacted, snapshot: theirs.compacted)
     let found = try firstDifference(after: revision, through: mine.revision, rule)
     guard var from = [found, known].compactMap({ $0 }).min() else { return nil }
-    // The fork may be older. Search backwards until a window agrees; one without changes proves nothing.
+    // The divergence may have begun earlier. Search backwards in doubling windows until one matches. A window without
+    // changes proves nothing.
     let floor = max(mine.compacted.rawValue, mine.base + LogIndex.genesis.rawValue)
     var (end, width) = (min(revision, from), UInt64(Self.pageRows))
     while end.rawValue > floor {
@@ -60,7 +64,7 @@ struct HistoryComparison {
       let otherPage = try ofSnapshot { (reader) throws(ReadError) in
         try reader.changes(after: position, limit: Self.pageRows)
       }
-      // Each page holds whole revisions, and the shorter one says how far both can be compared.
+      // Each page holds whole revisions. Compare only up to the last revision that both pages cover.
       let through = min(ownPage.last?.revision ?? end, otherPage.last?.revision ?? end, end)
       if let found = rule.firstDifference(
         ownPage.prefix { $0.revision <= through }, otherPage.prefix { $0.revision <= through })
@@ -97,13 +101,13 @@ struct HistoryComparison {
     if case .storage(let error) = error { error } else { .corrupt(what: "changes that cannot be read") }
   }
 
-  /// What may be missing on either side without a difference: compaction takes superseded changes away, on each replica at
-  /// a time of its own.
+  /// Compares rows, given the revision through which each side is compacted. Replicas remove superseded rows at
+  /// different times, so a row that compaction may have removed does not count as a difference.
   struct Rule {
     let own: Revision
     let snapshot: Revision
 
-    /// - Parameters: changes of the same revisions, in order.
+    /// Returns the first revision that differs. Both slices must cover the same revisions, in order.
     func firstDifference(_ mine: ArraySlice<StateRow>, _ theirs: ArraySlice<StateRow>) -> Revision? {
       let compacted = max(own, snapshot)
       var place = mine.startIndex

@@ -3,19 +3,22 @@ import QuartetModel
 import QuartetRaft
 import QuartetWire
 
-/// What is committed here and what the leader's history lacks must not be deleted: it may be nowhere else. It is set
-/// aside before a snapshot takes its place, and the replica serves again.
+/// Preserves divergent writes after a split brain.
+///
+/// Entries that are committed here but missing from the leader's history may exist nowhere else, so they must not be
+/// deleted. The replica stops serving, sets them aside for an operator, installs the leader's snapshot, and then serves
+/// again.
 extension Replicas {
-  /// Histories of one keyspace that a node keeps at most. More would mean that something goes on producing them.
+  /// The most divergent histories that a node keeps per keyspace. More would indicate a recurring fault.
   static let asideMax = 2
   private static let reviewEvery = Interval.seconds(10)
 
-  /// What this node keeps of histories that its groups have given up, for people to settle.
+  /// The divergent histories that this node has set aside for an operator to review.
   public var setAside: [SetAside] { groups.flatMap(\.aside) }
 
-  // MARK: Learning of it
+  // MARK: Detecting divergence
 
-  /// Another replica leads, and has another entry than this one where this one's is committed.
+  /// Takes the replica out of service, because the leader has a different entry at an index that is committed here.
   mutating func contradicted(
     _ slot: Int, by sender: ReplicaID, at index: LogIndex, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
@@ -32,22 +35,23 @@ extension Replicas {
       isContradicted: true, at: now, into: &effects)
   }
 
-  /// Whether appends of this sender are left unread. The logs part below the commit index, where an acknowledgement would
-  /// say that they agree.
+  /// Whether to drop appends from this sender because its log diverges below the local commit index. Acknowledging them
+  /// would falsely claim that the logs match.
   func isDeaf(_ slot: Int, to message: Message) -> Bool {
     guard let contradiction = groups[slot].contradiction else { return false }
     return message.from == contradiction.by && message.term == contradiction.term
   }
 
-  /// Takes back what a later leader has disproved, and keeps what is said of the rest up to date.
+  /// Returns a divergent replica to service if a later leader turns out to have its entries. Otherwise refreshes its
+  /// status text.
   mutating func reviewHistory(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
-    // A person may have settled it meanwhile.
+    // List the set-aside histories again, because an operator may have discarded one.
     if !groups[slot].aside.isEmpty, now - groups[slot].asideReviewed >= Self.reviewEvery {
       groups[slot].asideReviewed = now
       effects.append(.state(.aside(.list)))
     }
     guard let contradiction = groups[slot].contradiction, !groups[slot].isInstalling else { return }
-    // It moves only when a leader's entries follow those that are here.
+    // The commit index advances only if a leader's log extends this one, so the divergence is over.
     if groups[slot].raft.commit > contradiction.commit {
       groups[slot].contradiction = nil
       guard availability(slot).has(.divergentLog) else { return }
@@ -66,7 +70,7 @@ extension Replicas {
     return what + (whyNotSetAside(slot).map { ", and \($0)" } ?? "; they are set aside before it follows the leader")
   }
 
-  /// Why the replica cannot give up its history for the leader's; nil when it can.
+  /// Returns why the replica cannot set its divergent history aside, or nil if it can.
   func whyNotSetAside(_ slot: Int) -> String? {
     guard let contradiction = groups[slot].contradiction else { return nil }
     if groups[slot].aside.count >= Self.asideMax {
@@ -79,25 +83,28 @@ extension Replicas {
     return nil
   }
 
-  // MARK: Giving it up
+  // MARK: Setting a history aside
 
+  /// Whether a received snapshot may replace the replica's state.
   enum HistoryVerdict {
-    /// Something must be known or durable first.
+    /// Not yet: entries must first be applied, compared or checkpointed.
     case wait
-    /// What is here can neither be given up nor kept.
+    /// Do not install the snapshot: the state has divergent writes that cannot be set aside.
     case stay
-    /// The snapshot may take the place of everything, once this is kept.
+    /// Install the snapshot, after setting aside the given history, if any.
     case replace(keeping: SetAside?)
   }
 
-  /// What is to become of the replica's history, whose place a snapshot is to take that is here and good.
+  /// Decides whether a received and verified snapshot may replace the replica's state, and what must be set aside
+  /// first.
   mutating func judgeHistory(
     _ slot: Int, _ receiving: SnapshotReceiving, at now: Moment, into effects: inout [ReplicaEffect]
   ) -> HistoryVerdict {
-    // A state that is damaged, or that others have outvoted, tells nothing of the log.
+    // Skip the comparison if the state is corrupt or disagrees with the majority's digest, because it may not reflect
+    // the log.
     let isReadable = availability(slot).allows(.apply)
     if isReadable, groups[slot].applied > .genesis {
-      // What is committed belongs into the state that may be set aside.
+      // Apply all committed entries first, so that a state that is set aside includes them.
       guard groups[slot].applied >= groups[slot].raft.commit else { return .wait }
       guard let comparison = receiving.comparison, comparison.applied == groups[slot].applied else {
         compareHistories(slot, receiving, into: &effects)
@@ -109,7 +116,8 @@ extension Replicas {
       }
     }
     guard let contradiction = groups[slot].contradiction else { return .replace(keeping: nil) }
-    // The snapshot has its room already. Should that have been the last, the next one is not taken before there is enough.
+    // The snapshot is already on disk, so it needs no more space. If the history still cannot be set aside, require
+    // enough free space before accepting the next snapshot.
     groups[slot].contradiction?.bytesNeeded = 0
     guard whyNotSetAside(slot) == nil else {
       let needed = receiving.description.bytes + configuration.lowSpaceBytes
@@ -136,7 +144,8 @@ extension Replicas {
     guard !receiving.isComparing else { return }
     groups[slot].receiving?.isComparing = true
     let base = groups[slot].header.base
-    // What the log gave up was durable on a majority long ago, unless the log begins with a snapshot.
+    // Compare from the start of the log, because compacted entries were durable on a majority long ago. That does not
+    // hold if the log begins with a snapshot, so cover at least the last digest interval.
     let newest = groups[slot].applied.rawValue - min(groups[slot].applied.rawValue, configuration.digestInterval)
     let compared = min((groups[slot].raft.firstIndex - 1).rawValue, newest)
     effects.append(
@@ -169,13 +178,13 @@ extension Replicas {
   }
 }
 
-/// The leader of a term has another history than this replica, from an entry on that is committed here.
+/// Records that a leader's log diverges from this replica's at an entry that is committed here.
 struct Contradiction: Sendable {
   var from: LogIndex
-  /// The commit index at that time.
+  /// This replica's commit index when the divergence was detected.
   var commit: LogIndex
   var by: ReplicaID
   var term: Term
-  /// Free bytes without which no snapshot is taken: it needs room beside what is here.
+  /// The free disk space required before another snapshot is accepted, which must fit alongside the existing state.
   var bytesNeeded: UInt64 = 0
 }

@@ -1,7 +1,7 @@
 public import QuartetBase
 
-/// A history that a replica gave up for the leader's: entries that were committed here and that the leader's history
-/// lacks, and the state that they made. Both stay on this node until a person decides about them.
+/// A divergent history that a replica has replaced with the leader's: the locally committed entries that the leader
+/// lacks, and the state that they produced. Both stay on this node until an operator discards them.
 public struct SetAside: Hashable, Sendable, CustomStringConvertible {
   public var group: GroupID
   public var keyspace: String
@@ -13,7 +13,7 @@ public struct SetAside: Hashable, Sendable, CustomStringConvertible {
   public var keys: UInt64?
   /// Revision = index + base.
   public var base: UInt64
-  /// What the state file was called while it was in force.
+  /// The name that the state file had while it was in use.
   public var stateFile: String
   public var at: WallTime
 
@@ -31,15 +31,16 @@ public struct SetAside: Hashable, Sendable, CustomStringConvertible {
     self.at = at
   }
 
-  /// Begins the names of all files that are set aside.
+  /// The prefix of the names of all set-aside files.
   public static let prefix = "aside-"
-  /// Names the history on this node: "england-330". A later one of the same keyspace ends at a higher index.
+  /// Identifies the history on this node, for example "england-330". It is unique, because a later history of the same
+  /// keyspace ends at a higher index.
   public var id: String { "\(keyspace)-\(through)" }
   public var name: String { Self.prefix + id }
-  /// What the state file is called now.
+  /// The state file's name after it has been set aside.
   public var file: String { name + ".db" }
 
-  /// "3 acknowledged entries of 'england' (328 to 330, 14 keys)".
+  /// For example, "3 acknowledged entries of 'england' (328 to 330, 14 keys)".
   public var description: String {
     let count = through - from + 1
     let places = count == 1 ? "\(from)" : "\(from) to \(through)"
@@ -48,20 +49,20 @@ public struct SetAside: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-/// What the state thread does about histories that are given up.
+/// A request to the state thread concerning divergent histories.
 public enum AsideOperation: Hashable, Sendable {
-  /// Compare the changes after a revision in the state in force with those in a received snapshot. From `known` on they
-  /// are known to differ.
+  /// Compares the current state's changes after a revision with those in a received snapshot. `known` is a revision
+  /// that is already known to differ.
   case compare(GroupID, transfer: UInt64, snapshot: String, after: Revision, known: Revision?)
-  /// The state in force has been replaced: keep its file under its new name.
+  /// Keeps a replaced state file under its set-aside name.
   case keep(SetAside)
-  /// Say what is set aside on this node.
+  /// Lists the histories that are set aside on this node.
   case list
 }
 
-/// What came of it.
+/// The result of an ``AsideOperation``.
 public enum AsideDone: Hashable, Sendable {
-  /// Where the state in force and the snapshot part; nil when the snapshot has all that the state has.
+  /// The result of a comparison. The difference is nil if the snapshot contains the state's whole history.
   case compared(GroupID, transfer: UInt64, HistoryDifference?, kept: [SetAside])
   case listed([SetAside])
 }

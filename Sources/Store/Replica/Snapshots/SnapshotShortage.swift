@@ -5,22 +5,23 @@ import QuartetWire
 /// A disk that has no room for a snapshot, or soon will have none.
 package struct SnapshotShortage: Hashable, Sendable {
   package let keyspace: String
-  /// Whose disk it is.
+  /// The node whose disk lacks space.
   package let node: NodeID
   package let needed: UInt64
   package let free: UInt64
-  /// The node that cannot catch up because of it.
+  /// The node that cannot catch up without the snapshot, or nil for an early warning.
   package let waiting: NodeID?
 }
 
-/// A snapshot is a whole copy of a state file, first on the sender's disk and then on the receiver's.
+/// Checks that there is disk space for snapshots. A snapshot is a full copy of a state file, and must fit on both the
+/// sender's and the receiver's disk.
 extension Replicas {
-  /// The snapshots that followers of this node wait for in vain, and an early warning about its own disk.
+  /// The shortages that block snapshots to this node's followers, plus an early warning about its own disk.
   package var snapshotShortages: [SnapshotShortage] {
     let blocked = groups.indices.flatMap { slot in
       let raft = groups[slot].raft
       let behindLog = raft.progress.filter { $0.lastContact != nil && $0.match + 1 < raft.firstIndex }
-      // A transfer that is under way has used up some of the room itself.
+      // Skip followers that are already receiving a snapshot, because that transfer has itself reduced the free space.
       let served = groups[slot].sending?.peers.map(\.replica) ?? []
       return behindLog.filter { !served.contains($0.replica) }.compactMap { snapshotShortage(slot, for: $0.replica) }
     }
@@ -42,7 +43,8 @@ extension Replicas {
     return shortage(on: receiver, free: space.free[receiver])
   }
 
-  /// It begins a quarter above the largest snapshot, which leaves time to enlarge the disk.
+  /// An early warning, given when free space falls below 125 % of the largest snapshot. That leaves time to enlarge the
+  /// disk.
   private var comingShortage: SnapshotShortage? {
     let replicated = groups.indices.filter { groups[$0].raft.configuration.members.count > 1 }
     guard let free = disk.free, let largest = replicated.max(by: { snapshotBytes($0) < snapshotBytes($1) }) else {
@@ -55,10 +57,12 @@ extension Replicas {
       keyspace: groups[largest].keyspace, node: configuration.node, needed: needed, free: free, waiting: nil)
   }
 
-  /// An upper bound, because pages in the WAL may replace pages of the file. It is 0 until the file is measured.
+  /// Estimates a snapshot's size, or returns 0 until the state file has been measured. This is an upper bound, because
+  /// pages in the WAL may replace pages of the file.
   private func snapshotBytes(_ slot: Int) -> UInt64 { disk.files[groups[slot].stateFile] ?? 0 }
 
-  /// A node that returns needs several keyspaces at once, so copies that are still being written count in full.
+  /// The free space left once the snapshots in progress are fully written. A returning node needs snapshots of several
+  /// keyspaces at once.
   private var freeAfterCopies: UInt64? {
     guard var free = disk.free else { return nil }
     for slot in groups.indices {

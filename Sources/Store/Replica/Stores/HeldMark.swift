@@ -2,7 +2,8 @@ public import QuartetBase
 import QuartetModel
 import QuartetRaft
 
-/// The last entry of a batch that a state has held. That entry is committed, and may have been acknowledged.
+/// Identifies the last log entry that was applied in a still uncommitted SQLite transaction (a held batch). The entry
+/// is committed in Raft, and may have been acknowledged to a client.
 public struct HeldMark: Hashable, Sendable {
   public var index: LogIndex
   public var hash: Digest
@@ -14,10 +15,11 @@ public struct HeldMark: Hashable, Sendable {
 }
 
 extension StateStore {
-  /// Applies the batches again that were held when the process died.
+  /// Replays the entries that were applied, but not yet committed to the state file, when the process died.
   ///
-  /// Raft takes only what the state has for committed. Without them, a leader with another history could replace their
-  /// entries unnoticed. A failure leaves the state behind, and comes again when the replica applies the same entries.
+  /// After a restart, Raft treats only the entries in the state as committed. Without this replay, a leader with a
+  /// divergent history could overwrite the others unnoticed. Errors are ignored here: the state stays behind, and the
+  /// error recurs when the replica applies the same entries.
   package func recoverHeldBatches(of record: GroupRecord, from store: some NodeStore) {
     let last = record.last.index
     guard let mark = lastHeld, mark.index.rawValue > header.applied, mark.index <= last,
@@ -26,7 +28,7 @@ extension StateStore {
       let logged = try? reader.entries(record.group, from: mark.index, through: mark.index, bytesMax: 0),
       logged.first?.hash == mark.hash
     else { return }
-    // What a node starts with must survive a power cut, like the rest of a state that was just opened.
+    // Checkpoint the replayed entries, because a node's state at startup must survive a power loss.
     defer { _ = try? checkpoint() }
     var hasReserve = true
     while header.applied < mark.index.rawValue {

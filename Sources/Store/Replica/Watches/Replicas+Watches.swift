@@ -32,7 +32,7 @@ extension Replicas {
     return whyNotServing(slot).map { Failure(code: .notServing, outcome: .notApplied, message: $0) }
   }
 
-  /// Returns false if the replica has sent its watchers away.
+  /// Returns true if this replica can still serve watches. Otherwise it fails all pending polls and returns false.
   private mutating func keepsWatches(_ slot: Int, into effects: inout [ReplicaEffect]) -> Bool {
     guard let refusal = whyNoWatches(slot) else { return true }
     for poll in groups[slot].watches.takeAll() { reply(slot, poll.client, refusal, into: &effects) }
@@ -65,7 +65,7 @@ extension Replicas {
   mutating func watchRead(
     _ slot: Int, _ reading: WatchTable.Reading, _ done: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
-    // What was read of a state file that has been replaced counts for nothing.
+    // Discard the result if the state file was replaced after the read began.
     let result = done.id < groups[slot].firstJob ? .failed(.storage(.locked(holder: nil))) : done.result
     if case .failed(.storage(.corrupt(let what))) = result { foundDamage(slot, "\(what)", at: now, into: &effects) }
     let refusal = whyNoWatches(slot)
@@ -88,7 +88,7 @@ extension Replicas {
     _ slot: Int, _ poll: WatchTable.Poll, _ page: ChangePage, basis: Moment?, at now: Moment,
     into effects: inout [ReplicaEffect]
   ) {
-    // A grant may have been taken back while the question was held.
+    // Check permissions again, because a grant may have been withdrawn while the poll was waiting.
     let read = AccessRules.Act.read(.range(RangeQuery(range: poll.query.range)))
     if let refusal = refusal(of: read, in: groups[slot].keyspace, by: poll.caller, into: &effects) {
       return reply(slot, poll.client, refusal, into: &effects)

@@ -3,16 +3,20 @@ import QuartetModel
 import QuartetRights
 import QuartetWire
 
-/// The questions of watchers that a leader holds. It only says when to read and from which revision. All rows come from the
-/// state file.
+/// The watchers' long polls that are pending at a leader.
+///
+/// The table decides when to read changes and from which revision. It stores no rows: all of them come from the state
+/// file.
 struct WatchTable: Sendable {
   static let rangesMax = 4_096
   static let pollsMax = 16_384
   static let waitMax = Interval.seconds(1)
-  /// Beyond so many answers with rows in a second, watchers get larger answers later, and writers go first.
+  /// The rate limit on replies that carry rows. Above it, watchers get fewer and larger replies, so that writes keep
+  /// priority.
   private static let answersPerSecond: Int64 = 2_000
   private static let readingsMax = 32
-  /// A watcher that is further behind may cost a reader a whole slice, so such watchers take turns.
+  /// Reads that start more than this many revisions back run one at a time, because each may occupy a reader thread for
+  /// a full slice of work.
   private static let nearRevisions: UInt64 = 1_024
   private static let forgetAfter = Interval.seconds(5)
 
@@ -21,23 +25,24 @@ struct WatchTable: Sendable {
     let caller: Caller?
     let arrived: Moment
     let due: Moment
-    /// Its `wait` is zero, so that equal questions share a read.
+    /// The query, with `wait` set to zero so that otherwise equal queries can share a read.
     var query: ChangeQuery
 
-    /// Call it only if nothing in the range has changed from the question's position through `revision`.
+    /// Moves the poll's position forward. Call this only if nothing in its range has changed between that position and
+    /// `revision`.
     mutating func advance(to revision: Revision) {
       if revision > query.after { (query.after, query.skip) = (revision, 0) }
     }
   }
 
-  /// One read for all polls with the same question.
+  /// One read of the state file, shared by polls with the same query.
   struct Reading: Sendable {
     let query: ChangeQuery
     var polls: [Poll]
     var isFar = false
-    /// When the state that is read was the newest. It is nil if nothing vouches for that.
+    /// A moment at which the state being read was known to be up to date, or nil if there is none.
     var basis: Moment?
-    /// The revision of that state.
+    /// The applied revision when the read began.
     var revision = Revision.zero
   }
 
@@ -46,25 +51,25 @@ struct WatchTable: Sendable {
     /// Nothing in the range has changed after this revision.
     var touched: Revision
     var lastAsked: Moment
-    /// Invariant: each has a position at or after `touched`.
+    /// The polls waiting for a change. Invariant: each has a position at or after `touched`.
     var held: [Poll] = []
   }
 
   private var watched: [Watched] = []
   private var places: [KeyRange: Int] = [:]
-  /// The applied revision that `watched` is about.
+  /// The last applied revision that `watched` reflects.
   private var seen = Revision.zero
   private var ready: [Reading] = []
   private var readings: [(job: UInt64, reading: Reading)] = []
   private var count = 0
-  /// The polls of each proven name.
+  /// The number of pending polls per authenticated caller.
   private(set) var counts: [String: Int] = [:]
-  /// Answers are paid for with time. One second's worth may be given in advance.
+  /// The rate limiter for replies. Each reply advances this moment, and reads pause while it is a second or more ahead.
   private var paidUntil = Moment.zero
 
   var isInUse: Bool { !watched.isEmpty || count > 0 }
 
-  /// Returns false if there are too many.
+  /// Adds a poll. Returns false if the limit on polls or watched ranges is reached.
   mutating func add(_ poll: Poll, applied revision: Revision) -> Bool {
     if revision != seen { applied(from: seen, through: revision, changing: nil) }
     let range = poll.query.range
@@ -83,7 +88,8 @@ struct WatchTable: Sendable {
   }
 
   private mutating func enqueue(_ poll: Poll) {
-    // Equal questions come close together, and a long search would cost more than a second read.
+    // Look for an equal query among the last 16 only. Equal queries arrive close together, and a longer search would
+    // cost more than a second read.
     if let place = ready.indices.suffix(16).last(where: { ready[$0].query == poll.query }) {
       ready[place].polls.append(poll)
     } else {
@@ -91,7 +97,8 @@ struct WatchTable: Sendable {
     }
   }
 
-  /// - Parameter keys: ascending. Nil stands for any key.
+  /// Queues a read for the polls whose range has changed.
+  /// - Parameter keys: the changed keys, sorted, or nil if any key may have changed.
   mutating func applied(from before: Revision, through revision: Revision, changing keys: [Key]?) {
     let keys = before == seen ? keys : nil
     for place in watched.indices where keys.map({ Self.any(of: $0, in: watched[place].range) }) ?? true {
@@ -115,7 +122,7 @@ struct WatchTable: Sendable {
     return low < keys.count && range.contains(keys[low])
   }
 
-  /// Returns the question to read as `job`, or nil if none may begin now.
+  /// Starts the next queued read as `job`, and returns its query. Returns nil if none may start yet.
   mutating func beginReading(job: UInt64, basis: Moment?, at now: Moment) -> ChangeQuery? {
     guard !ready.isEmpty, readings.count < Self.readingsMax, paidUntil < now + .seconds(1) else { return nil }
     let isFarBusy = readings.contains { $0.reading.isFar }
@@ -134,7 +141,8 @@ struct WatchTable: Sendable {
     return readings.remove(at: place).reading
   }
 
-  /// Takes the polls whose wait is over. The position of each is as far as it is known without a read.
+  /// Removes and returns the polls that have timed out. Each one's position is advanced as far as is possible without a
+  /// read.
   mutating func takeDue(at now: Moment) -> [Poll] {
     var due: [Poll] = []
     for place in watched.indices where watched[place].held.contains(where: { $0.due <= now }) {
@@ -144,7 +152,8 @@ struct WatchTable: Sendable {
       }
       watched[place].held.removeAll { $0.due <= now }
     }
-    // They keep their place in the line for a while, but their clients must hear something.
+    // Polls that are queued for a read get 300 ms of grace. After that they time out too, because their clients need a
+    // reply.
     let latest = now - .milliseconds(300)
     for place in ready.indices {
       due += ready[place].polls.filter { $0.due <= latest }

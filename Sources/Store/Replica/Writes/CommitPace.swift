@@ -1,23 +1,27 @@
 import QuartetBase
 import QuartetRaft
 
-/// Decides when a group's state is committed. The log is durable already, so no answer waits for that.
+/// Decides when applied batches are committed to a group's SQLite state file. Replies do not wait for this, because the
+/// Raft log is already durable.
 ///
-/// A commit writes every changed page whole. Batches that share one write the pages that they have in common once.
+/// A commit rewrites every changed page in full. Holding several batches in one open transaction writes their common
+/// pages only once.
 struct CommitPace {
-  /// New keys begin with their minute, so the pages that they touch repeat within seconds, however large the store is.
+  /// The longest delay before a commit. New keys start with their minute of creation, so writes hit the same pages
+  /// within seconds, however large the file is.
   private static let interval: Interval = .seconds(2)
-  /// Reads wait while a held batch is applied, so a larger one is committed by itself.
+  /// A batch larger than this is committed at once, because reads are blocked while a batch is applied in the shared
+  /// open transaction.
   private static let batchBytesMax: Int = 512 << 10
-  /// What is held must fit SQLite's cache, and is stored again after a rollback.
+  /// The limit on uncommitted data, which must fit in SQLite's cache and is written again after a rollback.
   private static let heldBytesMax: Int = 4 << 20
-  /// An entry counts for so much besides its payload.
+  /// The overhead counted for each entry, in addition to its payload.
   private static let entryBytes: Int = 256
 
   private var due: Moment = .never
   private var heldBytes: Int = 0
 
-  /// Returns whether the batch of these entries is to be held.
+  /// Returns true if these entries should stay in the open transaction, or false if they should be committed at once.
   mutating func holds(_ entries: [Entry], at now: Moment) -> Bool {
     let bytes = entries.reduce(0) { $0 + Self.entryBytes + $1.payload.count }
     guard bytes <= Self.batchBytesMax, heldBytes + bytes <= Self.heldBytesMax else {
@@ -29,7 +33,7 @@ struct CommitPace {
     return true
   }
 
-  /// Returns true once when the held batches are to be committed.
+  /// Returns true, and resets the timer, if the open transaction is due to be committed.
   mutating func takeDueCommit(at now: Moment) -> Bool {
     guard now >= due else { return false }
     self = CommitPace()

@@ -5,10 +5,11 @@ import QuartetWire
 
 /// Tells a leader when to propose that leases expire. The entry names no lease, so one that comes too early does no harm.
 struct LeaseTimer: Sendable {
-  /// Log time stands still from a leader's last entry to its successor's first. This bounds what a lease gains by that.
+  /// The longest gap between log entries while leases exist. Log time stops between a leader's last entry and its
+  /// successor's first, so this limits the elapsed time that a failover leaves uncounted.
   private static let entryPauseMax = Interval.seconds(1)
 
-  /// No lease ends before it. It is nil if there is none.
+  /// A lower bound on the next lease expiry, or nil if there are no leases.
   private var firstEnd: LogTime?
   private(set) var due = Moment.never
   private var proposed: Moment?
@@ -16,7 +17,8 @@ struct LeaseTimer: Sendable {
   mutating func applied(_ report: ApplyReport, at now: Moment) {
     if let found = report.firstLeaseEnd { (firstEnd, proposed) = (found, nil) }
     guard let firstEnd else { return due = .never }
-    // The entry was stamped before now, so the leader's log time has come at least so far by then.
+    // The applied entry was timestamped in the past, so after waiting `left`, the leader's log time has advanced by at
+    // least that much.
     let left = min(firstEnd - report.header.logTime + .milliseconds(1), Self.entryPauseMax)
     due = proposed.map { $0 + Self.entryPauseMax } ?? now + left
   }
@@ -39,7 +41,7 @@ extension Replicas {
       Proposal(payload: payload, wallTime: clusterTime(slot), token: Self.ownProposal))
   }
 
-  /// The token of a proposal whose fate nobody waits for.
+  /// The token for the leader's internal proposals, whose results no client waits for.
   static let ownProposal = UInt64.max
 
   func refusalOfLeases(_ slot: Int, _ body: CommandBody) -> Failure? {
