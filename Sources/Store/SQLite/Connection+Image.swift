@@ -1,6 +1,6 @@
 import CQuartetSQLite
 
-/// Databases in memory, as the bytes that their files would have (sqlite.org/c3ref/serialize.html).
+/// Converts in-memory databases to and from the bytes of a database file (sqlite.org/c3ref/serialize.html).
 extension Connection {
   /// Opens a copy of `image` for reading, or an empty database if it is nil.
   package static func inMemory(_ image: [UInt8]? = nil, vfs: VFS) throws(SQLiteError) -> Connection {

@@ -3,16 +3,18 @@ public import QuartetModel
 public import QuartetReplica
 internal import QuartetSQLite
 
-/// Histories that a node's groups have given up, as files of its data directory. Their names begin with `aside-KEYSPACE-INDEX`:
+/// Manages the files of divergent histories that a node has set aside in its data directory. Their names begin with
+/// `aside-KEYSPACE-INDEX`:
 ///
 /// | file | holds |
 /// |---|---|
 /// | `.db` | the state |
 /// | `.record` | ``QuartetReplica/SetAside``; written last, so without it the state file may still have its old name |
-/// | `.exported` | when and where to the last export went, for people |
-/// | `.discarded` | who discarded it, when and why, for people; the state and the record are gone |
+/// | `.exported` | a note for operators: the time and destination of the last export |
+/// | `.discarded` | a note for operators: who deleted the state and the record, when and why |
 ///
-/// A node and a command may use them at the same time: the node writes nothing to a state once its record is there.
+/// A node and `quartet aside` may use these files concurrently, because the node never writes to a state once its
+/// record exists.
 public struct AsideDirectory: Sendable {
   enum Suffix {
     static let record = ".record"
@@ -20,7 +22,8 @@ public struct AsideDirectory: Sendable {
     static let discarded = ".discarded"
   }
   private static let recordBytesMax = 16 << 10
-  /// The WAL first, for a state file is never to be opened without its own. What says that a state is wrong goes along.
+  /// The files of a state, in the order in which they are moved. The WAL goes first, because a state file must never be
+  /// opened without it. The markers of a wrong or disputed state move too.
   private static let stateSuffixes = ["-wal", StateFileName.condemnedSuffix, StateFileName.disputedSuffix, ""]
 
   let directory: String
@@ -31,7 +34,8 @@ public struct AsideDirectory: Sendable {
     self.files = files
   }
 
-  /// For a command beside a running node, which may still have such a state open: it is read without SQLite's locks.
+  /// Opens the directory for a command that runs alongside the node. SQLite's locks are bypassed, because the node may
+  /// still have a set-aside state open.
   public init(readingBesideNode directory: String) {
     self.init(directory, UnlockedFiles(PosixFiles()))
   }
@@ -39,10 +43,10 @@ public struct AsideDirectory: Sendable {
   private func path(_ aside: SetAside, _ suffix: String) -> String { path(aside.id, suffix) }
   func path(_ id: String, _ suffix: String) -> String { "\(directory)/\(SetAside.prefix)\(id)\(suffix)" }
 
-  // MARK: the node's side
+  // MARK: Used by the node
 
-  /// Gives the state file its new name and writes the record. Whatever a loss of power leaves of it is finished by doing it
-  /// again.
+  /// Renames the state file and writes its record. This is idempotent, so calling it again completes an attempt that a
+  /// power loss interrupted.
   func keep(_ aside: SetAside) throws(StorageError) {
     guard try !isSettled(aside) else { return }
     for suffix in Self.stateSuffixes {
@@ -73,14 +77,14 @@ public struct AsideDirectory: Sendable {
     try files.syncDirectory(directory)
   }
 
-  // MARK: everybody's
+  // MARK: Used by the node and by commands
 
-  /// What is kept, by name.
+  /// Returns the set-aside histories, sorted by name.
   public func list() throws(StorageError) -> [SetAside] {
     var found: [SetAside] = []
     for name in try files.list(directory) where name.hasPrefix(SetAside.prefix) && name.hasSuffix(Suffix.record) {
       let aside = try SetAside(row: try files.contents(of: "\(directory)/\(name)", limit: Self.recordBytesMax))
-      // What a discard has left where it was interrupted.
+      // Finish any discard that was interrupted.
       if try isDiscarded(aside) { try removeState(aside) } else { found.append(aside) }
     }
     return found
@@ -94,7 +98,7 @@ public struct AsideDirectory: Sendable {
       path: "\(directory)/\(aside.file)", files: files, vfs: vfs, cacheBytes: 8 << 20, interrupts: ReaderInterrupts())
   }
 
-  // MARK: a person's side
+  // MARK: Used by operators' commands
 
   /// Hands every change that the leader's history lacks to `body`, in order.
   /// - Throws: ``QuartetBase/StorageError`` where the state cannot be read; else what `body` throws.
@@ -114,12 +118,12 @@ public struct AsideDirectory: Sendable {
     }
   }
 
-  /// Notes that all of it is in a file elsewhere.
+  /// Records that the whole history has been exported.
   public func noteExport(of aside: SetAside, _ text: String) throws(StorageError) {
     try write(Array(text.utf8), to: path(aside, Suffix.exported))
   }
 
-  /// What ``noteExport(of:_:)`` noted last; nil when there was no export.
+  /// Returns the note of the last export, or nil if there was none.
   public func export(of aside: SetAside) throws(StorageError) -> String? { try export(of: aside.id) }
 
   func export(of id: String) throws(StorageError) -> String? {
@@ -128,8 +132,8 @@ public struct AsideDirectory: Sendable {
     return String(decoding: try files.contents(of: path, limit: Self.recordBytesMax), as: UTF8.self)
   }
 
-  /// Removes the state. `text`, which says who wanted it and why, stays for ever. The entries in `raft.db` go with the
-  /// node's next start.
+  /// Deletes the state, and permanently keeps `text`, which says who discarded it and why. The node deletes the
+  /// history's entries from `raft.db` at its next start.
   public func discard(_ aside: SetAside, _ text: String) throws(StorageError) {
     try write(Array(text.utf8), to: path(aside, Suffix.discarded))
     try removeState(aside)
@@ -145,7 +149,8 @@ public struct AsideDirectory: Sendable {
   }
 }
 
-/// Files without the locks that keep two processes from one database: for one that is never written again.
+/// Opens files without the locks that keep two processes out of one database. Use it only for a database that will
+/// never be written again.
 private final class UnlockedFiles: Files {
   private let files: any Files
 

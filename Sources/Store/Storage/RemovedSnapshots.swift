@@ -1,8 +1,10 @@
 import QuartetBase
 
-/// Frees the space of removed snapshots in slices. To free gigabytes in one call would stop the state's thread for seconds.
+/// Frees the space of deleted snapshots gradually, because freeing gigabytes in one call would block the state thread
+/// for seconds.
 ///
-/// A file that is still open keeps its space after it has lost its name. A crash frees the rest.
+/// Each file is unlinked while open, and then truncated in steps. If the process crashes, the operating system frees
+/// the rest.
 struct RemovedSnapshots {
   private static let sliceBytes: Int64 = 16 << 20
 
@@ -18,7 +20,7 @@ struct RemovedSnapshots {
     _ = freeSlice()
   }
 
-  /// Returns whether more is left.
+  /// Frees up to `sliceBytes`, and returns whether more remains to be freed.
   mutating func freeSlice() -> Bool {
     guard let file = files.last else { return false }
     let rest = ((try? file.size()) ?? 0) - Self.sliceBytes

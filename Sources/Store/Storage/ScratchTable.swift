@@ -40,7 +40,7 @@ package final class ScratchTable {
     }
   }
 
-  /// Passes on all values, in the order of their keys.
+  /// Calls `visit` with each value, in key order.
   package func forEachValue(_ visit: ([UInt8]) throws -> Void) throws {
     let select = try storing(Self.work) { () throws(SQLiteError) in
       try connection.prepare("SELECT value FROM map ORDER BY key")

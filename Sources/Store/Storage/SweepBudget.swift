@@ -1,6 +1,7 @@
 /// How much more one transaction may delete.
 ///
-/// Deleted bytes are overwritten through the WAL. Without a limit on them, freeing space would need as much free space.
+/// SQLite overwrites deleted data, and those writes go through the WAL. Without a limit, deleting data would need as
+/// much free disk space as it releases.
 struct SweepBudget {
   static let sliceBytes: Int = 1 << 20
 

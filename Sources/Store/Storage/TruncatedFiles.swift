@@ -4,8 +4,9 @@ internal import QuartetWire
 
 /// Commands that a node deleted from its log without knowing whether they were acknowledged.
 ///
-/// Each truncation has one file of ``QuartetWire/StoredEntry`` records. It is outside `raft.db`, which a running node
-/// locks, and never changes, so `quartet aside` needs no lock. The node never reads it, so damage cannot stop the node.
+/// Each truncation has one immutable file of ``QuartetWire/StoredEntry`` records. The files are separate from
+/// `raft.db`, which a running node locks, so `quartet aside` can read them without a lock. The node never reads them,
+/// so a corrupt one cannot stop it.
 package struct TruncatedFiles {
   /// The name `truncated-NUMBER-KEYSPACE-FROM-THROUGH-HASH`, which identifies even a file that is unreadable.
   package struct Name: Hashable {
@@ -31,10 +32,11 @@ package struct TruncatedFiles {
     package let payload: [UInt8]
   }
 
-  /// The cap on all files of a node. It holds a full uncommitted tail of every keyspace.
+  /// The limit on the total size of a node's truncation files. It is enough for the largest uncommitted log tail of
+  /// every keyspace.
   static let bytesMax = 128 << 20
   private static let countMax = 256
-  /// Space that is left to the log, whose write must not fail because of these files.
+  /// Disk space to leave free, so that these files do not make a write to the Raft log fail.
   private static let headroom = Limits.uncommittedBytesMax
 
   private let directory: String
@@ -48,7 +50,7 @@ package struct TruncatedFiles {
 
   private func path(_ name: Name) -> String { "\(directory)/\(name.file)" }
 
-  /// Oldest first.
+  /// Returns the names of the truncation files, oldest first.
   package func list() throws(StorageError) -> [Name] {
     try files.list(directory).compactMap(Name.init(file:)).sorted { $0.number < $1.number }
   }
@@ -68,7 +70,7 @@ package struct TruncatedFiles {
     guard try files.freeSpace(directory) >= writer.count + Self.headroom else {
       throw .full(what: "truncated commands")
     }
-    // One name for all, so that crashes leave at most one file outside the cap.
+    // Always use the same temporary name, so that crashes leave at most one stray file.
     let unfinished = "\(directory)/\(Name.prefix).unfinished"
     do throws(StorageError) {
       try notes.write(writer.bytes, to: path(name), by: unfinished)
@@ -95,7 +97,7 @@ package struct TruncatedFiles {
 
   // MARK: The operator's side
 
-  /// The commands in order, up to the first damage.
+  /// Returns a file's commands in order, stopping at the first corrupt record.
   package func read(_ name: Name) throws(StorageError) -> (records: [Record], isDamaged: Bool) {
     let (entries, problem) = GroupTable.readableEntries(try files.contents(of: path(name), limit: Self.bytesMax))
     let records = entries.map {

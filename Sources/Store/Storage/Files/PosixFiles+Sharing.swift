@@ -1,8 +1,9 @@
 import Glibc
 
 extension PosixFiles {
-  /// The group gets the rights that it has in `root`. Everybody else gets theirs only if they may write there, because
-  /// most directories can be read by all without anybody having chosen that.
+  /// Extends the permissions of `path` and its parents below `root` to match `root`. The group's permissions are
+  /// copied. Those of other users are copied only if `root` is world-writable, because most directories are
+  /// world-readable merely by default.
   public func share(_ path: String, below root: String) {
     guard path.hasPrefix(root) else { return }
     var descriptor = Glibc.open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -36,7 +37,7 @@ extension PosixFiles {
     if !isDirectory { added &= S_IRGRP | S_IROTH }
     guard status.st_mode & added != added else { return }
     let mode = status.st_mode & ~S_IFMT | added
-    // The node's systemd unit forbids the set-group-id bit.
+    // Retry without the set-group-id bit, which the node's systemd unit forbids.
     if fchmod(descriptor, mode) != 0 { _ = fchmod(descriptor, mode & ~S_ISGID) }
   }
 }

@@ -3,11 +3,12 @@ internal import QuartetRaft
 internal import QuartetReplica
 internal import QuartetSQLite
 
-/// Histories that groups have given up, in `raft.db`: what they are in the table `aside`, which is made with the first of
-/// them and which earlier programs leave alone; their entries in `buried`.
+/// Stores set-aside divergent histories in `raft.db`. Their records go in the table `aside`, which is created on first
+/// use and which older programs ignore. Their log entries go in the table `buried`.
 ///
-/// `buried` also holds entries that were found damaged, by the boot count of the start that found them. Those of a history
-/// stand under minus the index of its last committed entry, which no other history of the group has.
+/// `buried` also holds entries from a corrupt log, with the boot count at which they were found in the column `boot`. A
+/// divergent history instead puts the negated index of its last committed entry there, which is unique within its
+/// group.
 struct BuriedHistory {
   private static let schema =
     "CREATE TABLE IF NOT EXISTS aside(name TEXT PRIMARY KEY, record BLOB NOT NULL) WITHOUT ROWID"
@@ -34,7 +35,7 @@ struct BuriedHistory {
     try insert.run(blob: aside.row, at: 2)
   }
 
-  /// All of them, by name.
+  /// Returns the records of all set-aside histories, sorted by name.
   func all() throws(StorageError) -> [SetAside] {
     let rows = try storing("histories set aside") { () throws(SQLiteError) -> [[UInt8]] in
       guard try hasTable else { return [] }
@@ -70,7 +71,7 @@ struct BuriedHistory {
     return entries
   }
 
-  /// A person has discarded it.
+  /// Deletes the record and entries of a history that an operator has discarded.
   func forget(_ aside: SetAside) throws(SQLiteError) {
     try connection.transaction { () throws(SQLiteError) in
       let entries = try connection.prepare("DELETE FROM buried WHERE boot = ?1 AND replica = ?2")
@@ -83,7 +84,7 @@ struct BuriedHistory {
     }
   }
 
-  /// Takes the records along into the file that replaces a damaged one; as far as they can be read.
+  /// Copies the records, if they are readable, into the file that replaces a corrupt `raft.db`.
   func copyRecords(to target: Connection) throws(SQLiteError) {
     guard let known = try? all(), !known.isEmpty else { return }
     try target.execute(Self.schema)
@@ -96,7 +97,7 @@ struct BuriedHistory {
 extension SetAside {
   private static let what: StaticText = "the record of a history that was set aside"
 
-  /// For `raft.db`, and for the file beside the state.
+  /// The checksummed encoding, used both in `raft.db` and in the `.record` file.
   var row: [UInt8] {
     SealedRow.seal { writer in
       writer.u32(group.rawValue)

@@ -2,7 +2,8 @@ internal import QuartetBase
 internal import QuartetSQLite
 internal import QuartetWire
 
-/// The table `control` of `raft.db`. It is made with its one row, so a cluster without control rows has none.
+/// The single-row table `control` in `raft.db`, which holds the node's copy of the cluster metadata. The table is
+/// created on the first save.
 struct ControlTable {
   let connection: Connection
 
@@ -13,7 +14,7 @@ struct ControlTable {
       .run(blob: SealedRow.seal { copy.write(to: &$0) }, at: 1)
   }
 
-  /// The sealed row; nil when there is none.
+  /// Returns the stored row with its checksum, or nil if there is none.
   func row() throws(SQLiteError) -> [UInt8]? {
     let exists = try connection.prepare("SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = 'control'")
     defer { exists.reset() }

@@ -6,16 +6,17 @@ internal import QuartetWire
 
 /// Copies the commands that a write is about to delete from the log to ``TruncatedFiles``.
 ///
-/// After too many disks were restored, they may be the last copy of acknowledged writes. Usually they are not, so a
-/// failure is only logged.
+/// If too many disks were rolled back, these commands may be the last copy of acknowledged writes. Usually they are
+/// not, so a failure to copy them is only logged.
 struct TruncationKeeper {
   let files: TruncatedFiles
   var groups: [Genesis.Group]
   var bytesMax = TruncatedFiles.bytesMax
   var warn: @Sendable (String) -> Void = { _ in }
 
-  /// Call it outside a transaction, which SQLite may abort when a read fails.
-  /// - Returns: warnings about commands that were not kept. They become true only when the write commits.
+  /// Saves the commands that `operations` will delete. Call this outside a transaction, because SQLite may abort one
+  /// when a read fails.
+  /// - Returns: warnings about commands that were not saved. They apply only once the deletion commits.
   func keep(before operations: [LogOperation], _ shapes: [GroupShape], _ tables: [GroupTable]) -> [String] {
     let starts = Self.deletions(in: operations)
     guard !starts.isEmpty else { return [] }
@@ -36,7 +37,7 @@ struct TruncationKeeper {
     return losses
   }
 
-  /// The first index to keep, for each group that loses the end of its log.
+  /// Returns the first index to save, for each group whose log the operations truncate.
   private static func deletions(in operations: [LogOperation]) -> [GroupID: LogIndex] {
     var starts: [GroupID: LogIndex] = [:]
     func note(_ group: GroupID, _ from: LogIndex) { starts[group] = min(from, starts[group] ?? from) }
@@ -45,7 +46,7 @@ struct TruncationKeeper {
       case .write(let writes):
         for write in writes { if let from = write.persist.truncateFrom { note(write.group, from) } }
       case .install(let group, _, _, let commit): note(group, commit + 1)
-      // Its state is unreadable, so only its commands can be exported.
+      // The set-aside state is unreadable, so save its commands, which are all that can be exported.
       case .setAside(let aside) where aside.keys == nil: note(aside.group, aside.from)
       default: break
       }

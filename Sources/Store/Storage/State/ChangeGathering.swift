@@ -3,33 +3,36 @@ package import QuartetModel
 package import QuartetReplica
 package import QuartetWire
 
-/// Fills one ``QuartetWire/ChangePage`` from a state's rows, which are shown to it in the order of their changes.
+/// Builds one ``QuartetWire/ChangePage`` from a state's rows, which must be supplied in revision order.
 package struct ChangeGathering {
   private static let answerBytesMax = 256 << 10
-  /// What a row adds to an answer besides its key and value, about.
+  /// The approximate overhead of a row in a reply, in addition to its key and value.
   private static let rowBytes = 128
 
   private var query: ChangeQuery
-  /// It is complete, but for its compactions, when ``take(_:_:_:row:previous:)`` has returned false or the rows have ended.
+  /// The page being built. Apart from its `compactions`, it is complete once ``take(_:_:_:row:previous:)`` returns
+  /// false or the rows run out.
   package var page: ChangePage
   private var looked = 0
   private var bytesRead = 0
   private var bytesAnswered = 0
 
-  /// - Throws: `compacted` unless the query takes that. Compaction also removes deletions, so a gap would not show.
+  /// - Throws: `compacted` if the query starts in compacted history and has not set `takesCompacted`. Compaction also
+  ///   removes deletions, so the caller could not detect the gap.
   package init(_ query: ChangeQuery, _ header: StateHeader) throws(ReadError) {
     if !query.takesCompacted, let known = header.replacement(for: query.after) { throw .compacted(known) }
     self.query = query
-    // What a compacted change replaced may be gone.
+    // Omit previous values, which compaction may have removed.
     if query.takesCompacted { self.query.wantsPrevious = false }
     let end = query.through == .zero ? header.revision : min(query.through, header.revision)
     page = ChangePage(through: max(end, query.after), compacted: header.compacted)
-    // A node that is behind its client must not take the client back to the start of a revision.
+    // If this node is behind the client, keep the client's position within its revision, so that it does not get rows
+    // twice.
     if end <= query.after { page.skip = query.skip }
   }
 
-  /// Returns whether further rows are wanted. `row` is asked only for keys of the range, and `previous` only if the row
-  /// replaced one.
+  /// Adds one change, and returns whether to continue. `row` is called only for keys in the range, and `previous` only
+  /// if the change replaced a row.
   package mutating func take<Failure: Error>(
     _ revision: Revision, _ ordinal: UInt32, _ key: Key, row: () throws(Failure) -> StateRow,
     previous: () throws(Failure) -> StateRow

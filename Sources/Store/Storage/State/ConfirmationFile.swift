@@ -2,7 +2,8 @@ internal import QuartetBase
 internal import QuartetReplica
 internal import QuartetSQLite
 
-/// The ``Confirmation`` of a state, in a file beside it. It is never synced: without it the state only looks older.
+/// Stores a state's ``Confirmation`` next to the state file. It is never synced, because losing it only makes the state
+/// look staler than it is.
 struct ConfirmationFile {
   private let path: String
   private let files: any Files

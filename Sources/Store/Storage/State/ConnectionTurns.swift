@@ -1,16 +1,16 @@
 import Glibc
 
-/// Lets the readers of a state use the writer's connection while its transaction holds batches.
+/// A lock that lets readers share the writer's SQLite connection while its open transaction has uncommitted batches.
 ///
-/// The writer always goes first. A reader that waits is let go as soon as everything is committed, so it never waits
-/// for a checkpoint or a snapshot.
+/// The writer has priority. Waiting readers are released as soon as everything is committed, so they never wait for a
+/// checkpoint or a snapshot.
 final class ConnectionTurns: @unchecked Sendable {
   enum Admission {
-    /// Everything is committed, so the reader's own connection has it.
+    /// Everything is committed, so the reader can use its own connection.
     case notNeeded
     /// The reader has the connection until it calls ``ConnectionTurns/leave(isHolding:)``.
     case entered
-    /// The disk may hang.
+    /// The wait timed out, possibly because the disk has hung.
     case overdue
   }
 
@@ -62,7 +62,8 @@ final class ConnectionTurns: @unchecked Sendable {
     return .entered
   }
 
-  /// - Parameter isHolding: whether some applied batch is not committed.
+  /// Releases the connection.
+  /// - Parameter isHolding: whether any applied batch is still uncommitted.
   func leave(isHolding: Bool) {
     pthread_mutex_lock(mutex)
     self.isHolding = isHolding

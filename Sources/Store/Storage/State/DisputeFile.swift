@@ -2,7 +2,8 @@ internal import QuartetBase
 internal import QuartetReplica
 internal import QuartetSQLite
 
-/// The ``Dispute`` of a state, in a file beside it. An administrator declares the state right by removing the file.
+/// Stores an unresolved digest mismatch (``Dispute``) next to the state file. An administrator can declare the state
+/// correct by deleting this file.
 struct DisputeFile {
   private static let bytesMax = 4_096
   private let directory: String
@@ -25,7 +26,7 @@ struct DisputeFile {
       for _ in 0..<(try reader.u16("opponents")) { dispute.opponents.append(ReplicaID(try reader.u64("opponent"))) }
       return dispute
     }
-    // A torn file still shows that there was one.
+    // A torn file still proves that there was a dispute, so return one without details.
     return dispute ?? Dispute(index: .zero, opponents: [])
   }
 

@@ -2,13 +2,13 @@ internal import QuartetBase
 internal import QuartetReplica
 internal import QuartetSQLite
 
-/// The ``HeldMark`` of a state, in a file beside it.
+/// Stores the index and hash of the last applied entry (``HeldMark``) next to the state file.
 ///
-/// It is never synced, like a commit of the state itself. So it outlives the process, but perhaps not a power cut.
+/// Like the state's own commits, the file is not synced. It survives a process crash, but perhaps not a power loss.
 struct HeldMarkFile {
   private let path: String
   private let files: any Files
-  /// It stays open, because every batch writes to it.
+  /// The file is kept open, because every batch writes to it.
   private var file: (any File)?
 
   init(ofStateAt path: String, files: any Files) {

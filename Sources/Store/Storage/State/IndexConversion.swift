@@ -1,14 +1,15 @@
 import QuartetBase
 import QuartetSQLite
 
-/// Gives a state file the ``KeyIndex`` of live keys, one transaction at a time. Each leaves a file that serves.
+/// Migrates a state file to the ``KeyIndex`` of live keys, in small transactions. The file is usable after each one.
 enum IndexConversion {
   /// Converts about `entries` more entries of the old index, and gives `rows` the index that results.
   static func advance(_ rows: RowTable, _ meta: MetaTable, entries: Int) throws(SQLiteError) {
     let connection = rows.connection
-    // After a rollback the connection must forget the schema that it was shown.
+    // Reload the schema on exit, so that after a rollback the connection does not keep the edited one.
     defer { try? connection.execute("PRAGMA writable_schema = RESET") }
-    // The statements are prepared before the commit, so that a failure cannot leave the writer with those of another form.
+    // Prepare the new index's statements inside the transaction, so that a failure cannot leave the writer with
+    // statements for the wrong schema.
     rows.index = try connection.transaction { () throws(SQLiteError) in
       var index = rows.index
       if index.form == .allVersions {
@@ -28,9 +29,9 @@ enum IndexConversion {
     }
   }
 
-  /// The old index becomes the table `past`, which compaction empties in slices. To drop it would stop all writes while
-  /// each of its pages is read. An index and a table without rowid have the same tree (sqlite.org/imposter.html), and
-  /// sqlite.org/lang_altertable.html gives the steps by which a schema is edited.
+  /// Turns the old index into the table `past`, which compaction empties gradually. Dropping the index would block all
+  /// writes while SQLite read each of its pages. An index and a WITHOUT ROWID table have the same b-tree format
+  /// (sqlite.org/imposter.html), so only the schema is edited, following sqlite.org/lang_altertable.html.
   private static func adoptOldIndex(_ connection: Connection) throws(SQLiteError) {
     try connection.execute("CREATE TABLE links(id INTEGER PRIMARY KEY, previous INTEGER NOT NULL)")
     let version = try StateFile.convertedVersion(connection)

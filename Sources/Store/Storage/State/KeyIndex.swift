@@ -6,33 +6,35 @@ import QuartetSQLite
 ///
 /// | table | holds |
 /// |---|---|
-/// | `live` | the row of each living key |
-/// | `links` | for each row that replaced a living one, that one |
+/// | `live` | the current row of each existing key |
+/// | `links` | for each row that overwrote or deleted another, the row that it replaced |
 /// | `past` | each deletion, each 32nd version of a key, and all rows that are older than the conversion |
 ///
-/// A current read asks `live` alone. A read of the past starts at the next later entry of `past` or `live` and follows
-/// at most 32 links. Before the conversion, the index `rows_by_key` of all rows stands in the place of `past`.
+/// A current read uses only `live`. A historical read starts at the next later entry of `past` or `live`, and follows
+/// at most 32 links back. Until ``IndexConversion`` has migrated the file, the index `rows_by_key` of all rows is used
+/// instead of `past`.
 final class KeyIndex {
   enum Form {
-    /// There is only `rows_by_key`.
+    /// The file is not migrated, and has only the index `rows_by_key`.
     case allVersions
-    /// The writer keeps `live` up to date, but it lacks keys and nobody reads it.
+    /// Migration is in progress. The writer maintains `live`, but it is incomplete and reads do not use it.
     case filling
     case live
   }
 
   private static let versionsPerEntry: UInt64 = 32
-  /// Entries of `past` in a range that are cheaper to step over than to avoid.
+  /// If a range has fewer entries than this in `past`, scanning them is cheaper than avoiding that table.
   private static let fewEntries: Int64 = 64
-  /// Rows since a revision among which the deleted keys are quickly found.
+  /// If fewer rows than this were written since a revision, scanning them is a quick way to find the keys deleted
+  /// since.
   private static let recentRowsMax: Int64 = 4_096
-  /// A count leaps over so many keys at once, because SQLite skips a key three times quicker than it compares one.
+  /// Counting skips this many keys per query, because SQLite skips a key three times faster than it compares one.
   static let keysPerLeap = 256
-  /// It is greater than every key.
+  /// A sentinel that sorts after every valid key.
   private static let endOfKeys = [UInt8](repeating: 0xFF, count: Limits.keyBytesMax + 2)
   private static let inRange = "key >= ?1 AND key < ?2"
 
-  /// One query in both directions.
+  /// A query prepared in both ascending and descending order.
   private struct Walk {
     let forward: Statement
     let backward: Statement
@@ -66,7 +68,7 @@ final class KeyIndex {
         "SELECT key FROM live WHERE key >= ?1 ORDER BY key LIMIT 1 OFFSET \(keysPerLeap)")
       countPast = try connection.prepare("SELECT count(*) FROM (SELECT 1 FROM past WHERE \(inRange) LIMIT ?3)")
       countRecent = try connection.prepare("SELECT count(*) FROM (SELECT 1 FROM rows WHERE id > ?1 LIMIT ?2)")
-      // A row that is missing must show as damage. An inner join would pass over it.
+      // Use a left join, so that a missing row is detected as corruption. An inner join would silently skip it.
       let whole = "SELECT \(RowTable.columns(keyedBy: "live")) FROM live LEFT JOIN rows ON rows.id = live.id"
       wholeRow = try connection.prepare("\(whole) WHERE live.key = ?1")
       wholeRows = try Walk("\(whole) WHERE live.key >= ?1 AND live.key < ?2", by: ["live.key"], connection)
@@ -155,7 +157,7 @@ final class KeyIndex {
     return reads?.wholeRow
   }
 
-  /// Returns the key's row before its row `id`.
+  /// Returns the version of the key that precedes row `id`.
   func previous(_ key: Key, before id: RowID) throws(SQLiteError) -> RowID? {
     if let replaced = try replaced(by: id) { return replaced }
     return try row(earlierEntry, key, RowID(rawValue: id.rawValue &- 1))
@@ -177,8 +179,8 @@ final class KeyIndex {
     try bound(reverse ? everything.backward : everything.forward, to: range)
   }
 
-  /// Prepares a walk that meets every key that was alive at `last`, and few others. If no entry of a key is later than
-  /// `last`, its newest entry is in force.
+  /// Prepares a scan that includes every key that existed at `last`, and few others. If a key has no entry later than
+  /// `last`, its newest entry is its version at `last`.
   func entries(_ range: KeyRange, upTo last: RowID, reverse: Bool) throws(SQLiteError) -> Statement {
     guard let reads else { return try allEntries(range, reverse: reverse) }
     guard last != .last else { return try bound(reverse ? reads.current.backward : reads.current.forward, to: range) }
@@ -196,7 +198,8 @@ final class KeyIndex {
     return try bound(reverse ? walk.backward : walk.forward, to: range)
   }
 
-  /// Counts about `limit` keys at most that are alive now. Returns nil if the file is not converted.
+  /// Counts the existing keys in a range. It stops after about `limit` keys, and returns the uncounted rest of the
+  /// range. Returns nil if the file is not converted.
   func countLive(_ range: KeyRange, limit: Int) throws(SQLiteError) -> (count: Int, rest: KeyRange?)? {
     guard let reads else { return nil }
     var (count, rest) = (0, range)
@@ -237,14 +240,14 @@ final class KeyIndex {
     if id.isDeletion || row.version % Self.versionsPerEntry == 0 { try run(past.add, row.key, id) }
   }
 
-  /// Call it when the rows before `id` are gone.
+  /// Removes the link from row `id` to its predecessor. Call this once the key's earlier rows have been deleted.
   func unlink(_ id: RowID) throws(SQLiteError) {
     guard let links = history?.links else { return }
     try links.remove.bind(1, id.rawValue)
     try links.remove.run()
   }
 
-  /// Forgets a row that is not alive.
+  /// Removes a superseded row or a tombstone from the index.
   func remove(_ key: Key, _ id: RowID) throws(SQLiteError) {
     guard let past = history?.past else { return }
     try unlink(id)

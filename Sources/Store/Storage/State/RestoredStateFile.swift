@@ -5,10 +5,11 @@ import QuartetReplica
 import QuartetSQLite
 import QuartetWire
 
-/// Builds a state file from the rows of a backup. A new cluster can be founded on it.
+/// Builds a state file from the rows of a backup, from which a new cluster can be bootstrapped.
 package final class RestoredStateFile {
   private static let prefix = "restored-"
-  /// It bounds the memory of a restore. The index is filled row by row, because SQLite would sort it in memory.
+  /// SQLite's cache size, which bounds a restore's memory use. The index is filled row by row, because building it
+  /// afterwards would sort it in memory.
   private static let cacheBytes = 24 << 20
 
   /// The name under which a node finds the file in its data directory.
@@ -19,7 +20,8 @@ package final class RestoredStateFile {
   private var tables: (connection: Connection, rows: RowTable, requests: RequestTable)?
   private var last = RowID(rawValue: 0)
   private var content = Checksum(seed: 0)
-  /// Its sums follow the rows that are added. The builder sets the rest before ``finish()``.
+  /// The state's header. Adding rows updates its counts and hash. The caller sets the other fields before
+  /// ``finish(floor:)``.
   package var header = StateHeader(
     applied: 1, appliedTerm: 1, base: 0, logTime: .zero, compacted: .zero, chainHead: .zero, setHash: .zero,
     liveKeys: 0, liveBytes: 0, sessions: 0, remembered: 0, featureLevel: 2, configuration: [], configurationIndex: 1,
@@ -32,14 +34,14 @@ package final class RestoredStateFile {
     try StateFile.create(path: path, header: header, files: files, vfs: vfs)
     let connection = try StateFile.connect(path, files: files, vfs: vfs, mode: .readWrite, cacheBytes: Self.cacheBytes)
     tables = try StateFile.preparing { () throws(SQLiteError) in
-      // Nobody uses the file before it is whole and synced.
+      // No journal is needed, because the file is not used until it is complete and synced.
       try connection.execute("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF")
       try connection.begin()
       return (connection, try RowTable(connection, isWritable: true), try RequestTable(connection, isWritable: true))
     }
   }
 
-  /// Closes a file that is given up, so that another can take its name.
+  /// Closes the unfinished file, so that another can be created under its name.
   package func abandon() { tables = nil }
 
   private func writing<Result>(
@@ -51,7 +53,7 @@ package final class RestoredStateFile {
     }
   }
 
-  /// Rows come in the order of their changes.
+  /// Adds a row. Rows must be added in revision order.
   package func add(_ row: StateRow) throws(StorageError) {
     guard row.id > last else { throw .corrupt(what: "the order of restored rows") }
     last = row.id
@@ -75,7 +77,7 @@ package final class RestoredStateFile {
     try writing { (_, rows, _) throws(SQLiteError) in try rows.head(key) }
   }
 
-  /// Requests come in the order of their revisions.
+  /// Adds an idempotency key with its stored result. These must be added in revision order.
   package func remember(_ request: Identifier, _ remembered: Remembered) throws(StorageError) {
     content.update(request.bytes + remembered.bytes)
     try writing { (_, _, requests) throws(SQLiteError) in try requests.remember(request, remembered) }
@@ -87,7 +89,8 @@ package final class RestoredStateFile {
   }
 
   /// Makes the file durable.
-  /// - Parameter floor: compaction had thinned the rows through this revision. Later backups must not claim them.
+  /// - Parameter floor: compaction had removed rows up to this revision, so later backups must not claim to cover that
+  ///   history.
   package func finish(floor: Revision) throws(StorageError) {
     let connection = try writing { (connection, _, _) throws(SQLiteError) in
       let count = try connection.prepare("SELECT count(*) FROM requests")
@@ -133,7 +136,7 @@ package final class RestoredStateFile {
     return starts
   }
 
-  /// Returns the control rows about suppliers, if the directory has a restored state of `system`.
+  /// Returns the cluster metadata rows about suppliers, if the directory has a restored state of `system`.
   static func supplierRows(in directory: String, files: any Files, vfs: VFS) throws(StorageError) -> [ControlCopy.Row] {
     let path = "\(directory)/\(name("system"))"
     guard try files.exists(path) else { return [] }
@@ -144,7 +147,8 @@ package final class RestoredStateFile {
     return rows.map { ControlCopy.Row(key: $0.key, value: $0.value?.bytes ?? []) }
   }
 
-  /// Makes the file the beginning of the log of `record`. It keeps its name and digest, so this may be repeated.
+  /// Updates the restored file's header so that the Raft log in `record` continues from it. The file keeps its name and
+  /// digest, so this is idempotent.
   static func bind(
     _ start: Restoration.Start, to record: GroupRecord, in directory: String, files: any Files, vfs: VFS
   ) throws(StorageError) {
@@ -159,7 +163,8 @@ package final class RestoredStateFile {
     guard try state.checkpoint() == record.last.index else { throw .locked(holder: nil) }
   }
 
-  /// Gives a bound file the name by which the log knows it. Until genesis is durable, a file of that name would be removed.
+  /// Renames a restored file to the `state-…` name that the log refers to. Call this once the genesis record is
+  /// durable, because startup deletes unreferenced files with such names.
   static func adopt(as file: String, in directory: String, files: any Files) throws(StorageError) {
     let waiting = String(file.dropFirst("state-".utf8.count))
     guard waiting.hasPrefix(prefix), try !files.exists("\(directory)/\(file)"),

@@ -3,7 +3,8 @@ package import QuartetModel
 package import QuartetReplica
 import QuartetSQLite
 
-/// Everything that a state keeps of the revisions after `after` through `through`, in order. Sessions are left out.
+/// The rows, idempotency keys and compactions of the revisions in `(after, through]`, in order. Sessions are not
+/// included.
 package struct RowBatch: Sendable {
   package var after: Revision
   package var through: Revision
@@ -16,7 +17,7 @@ package struct RowBatch: Sendable {
     self.through = through
   }
 
-  /// About what it takes in memory.
+  /// The batch's approximate size in memory.
   package var byteCount: Int {
     rows.reduce(0) { $0 + 200 + $1.key.bytes.count + ($1.value?.bytes.count ?? 0) }
       + requests.reduce(0) { $0 + 100 + $1.remembered.result.count }
@@ -29,7 +30,7 @@ package struct RowBatch: Sendable {
     compactions += next.compactions
   }
 
-  /// The part after `start` through `end`.
+  /// Returns the part of the batch with revisions in `(start, end]`.
   package func part(after start: Revision, through end: Revision) -> RowBatch {
     guard start > after || end < through else { return self }
     var part = RowBatch(after: max(after, start), through: min(through, end))
@@ -40,9 +41,9 @@ package struct RowBatch: Sendable {
   }
 }
 
-/// What one read transaction gives to a backup.
+/// The data read from a state file for a backup, in one read transaction.
 package struct RowExport {
-  /// Names the newest row at or before a revision. Another history has another such row.
+  /// The id and checksum of the newest row at or before a revision. Comparing anchors detects divergent histories.
   package struct Anchor: Hashable, Sendable {
     package var id = RowID(rawValue: 0)
     package var checksum: UInt64 = 0
@@ -59,7 +60,7 @@ package struct RowExport {
 
   package var batch: RowBatch
   package var header: StateHeader
-  /// Compaction has deleted rows through this one. All later rows are there.
+  /// The last row that compaction has processed. No later row has been deleted.
   package var swept: RowID
   /// The anchors at the two ends of the batch.
   package var start: Anchor
@@ -68,7 +69,8 @@ package struct RowExport {
 
 /// A reader of a state that can be backed up.
 package protocol RowExporter: StateReader {
-  /// Gives whole revisions, as many as fit a short transaction. The batch is empty if the state has no later revision.
+  /// Returns as many whole revisions after `revision` as fit in a short transaction. The batch is empty if there are
+  /// none.
   func export(after revision: Revision) throws(ReadError) -> RowExport
 }
 
@@ -107,7 +109,8 @@ extension SQLiteStateReader: RowExporter {
     return RowExport.Anchor(try rows.row(RowID(rawValue: newest.int64(0))))
   }
 
-  /// SQLite gives a new row a higher number than all others, so the table is in the order of revisions.
+  /// Returns the idempotency keys stored after `revision`. SQLite gives each new row the highest rowid, so the table is
+  /// in revision order and can be binary-searched.
   private func requests(after revision: Revision) throws(SQLiteError) -> [(id: Identifier, remembered: Remembered)] {
     let select = try connection.prepare(
       "SELECT rowid, request, until, content, seal FROM requests WHERE rowid > ?1 ORDER BY rowid")
@@ -133,7 +136,8 @@ extension SQLiteStateReader: RowExporter {
 }
 
 extension Checksum {
-  /// Takes in what is the same of a row on every replica. A seal is not, because it covers a writer's number.
+  /// Hashes fields of a row that are identical on every replica. The row's stored checksum is unsuitable, because it
+  /// covers a writer number that is local to the file.
   mutating func update(_ row: StateRow) {
     update(UInt64(bitPattern: row.id.rawValue))
     update(row.key.bytes)

@@ -2,12 +2,13 @@ import QuartetBase
 import QuartetModel
 import QuartetSQLite
 
-/// What a state file keeps about its writers besides the rows: their names by number, and their compactions.
+/// Stores a state file's writer names and compaction records.
 ///
-/// A row has ten bytes of its ``QuartetModel/Stamp``: the time (6) and the writer's number (4). Numbers mean something
-/// in one file alone. Names and compactions are items of the table `meta`, so an older file needs no conversion.
+/// Each row keeps its ``QuartetModel/Stamp`` in ten bytes: the time (6) and a writer number (4). Writer numbers are
+/// local to the file. Names and compactions are stored in the existing table `meta`, so an older file needs no
+/// migration.
 final class StampTable {
-  /// The ten bytes of a row.
+  /// A stamp in the ten-byte form that a row stores.
   struct Packed {
     static let byteCount = 10
     let milliseconds: UInt64
@@ -29,10 +30,11 @@ final class StampTable {
     }
   }
 
-  /// A writer's number is added to the first, and a compaction's revision to the second.
+  /// Base ids in `meta`. A writer is stored at `writers` plus its number, and a compaction at `compactions` plus its
+  /// revision.
   private static let writers: Int64 = 1 << 32
   private static let compactions: Int64 = 1 << 48
-  /// A name that has left the cache gets a second number, which does no harm.
+  /// The size of the writer caches. A writer that has been evicted gets a second number, which is harmless.
   private static let cachedMax = 4_096
 
   private let meta: MetaTable
@@ -41,7 +43,7 @@ final class StampTable {
 
   init(_ connection: Connection) throws(SQLiteError) { meta = try MetaTable(connection) }
 
-  /// Numbers that the transaction gave out are free again.
+  /// Clears the caches, because writer numbers assigned in the rolled-back transaction may be reused.
   func rollback() { (numbers, names) = ([:], [:]) }
 
   func pack(_ stamp: Stamp) throws(SQLiteError) -> Packed {

@@ -13,16 +13,17 @@ struct ReadTables {
 
 /// The connection that writes a state file, and its open transaction.
 ///
-/// The transaction may hold batches that are answered already, because the log has made them durable. Readers then use
-/// this connection too, in turns with the state's thread. While nothing is held, they leave it alone.
+/// The transaction may contain *held* batches: applied and answered, because the Raft log made them durable, but not
+/// yet committed in SQLite. To see those, readers take turns with the state thread on this connection. While nothing is
+/// held, they use their own connections.
 final class StateWriter {
-  /// What a read does if batches are held.
+  /// How a read gets to see batches that are applied but not yet committed.
   enum Reach {
-    /// It uses the writer's connection.
+    /// The read uses the writer's connection.
     case brief
-    /// It commits them and uses its own connection. On a full disk it uses the writer's.
+    /// The read commits the batches and uses its own connection. On a full disk it uses the writer's instead.
     case long
-    /// It commits them or fails, because it checks the file.
+    /// The read commits the batches or fails, because its purpose is to verify the file.
     case committed
   }
 
@@ -33,7 +34,7 @@ final class StateWriter {
   let requests: RequestTable
   var heads: HeadCache = HeadCache()
   var frames: DurableFrames
-  /// It is that of the last batch, whether that is held or committed.
+  /// The header after the last applied batch, whether or not that batch is committed.
   private(set) var header: StateHeader
   /// Whether the state's thread is between ``begin()`` and the end of its batch.
   private(set) var isInBatch: Bool = false
@@ -44,7 +45,8 @@ final class StateWriter {
   private let turns: ConnectionTurns = ConnectionTurns()
   private let readTables: ReadTables
   private var committedFeatureLevel: UInt16
-  /// Everything since the last commit. A rollback loses it all, so the held part is stored again.
+  /// The effects applied since the last commit. A rollback undoes them all, so the first `heldCount`, which belong to
+  /// finished batches, are then written again.
   private var uncommitted: [(effects: [StateEffect], revision: Revision)] = []
   private var heldCount: Int = 0
 
@@ -64,7 +66,8 @@ final class StateWriter {
     connection.setBusyTimeout()
   }
 
-  /// Runs `body` unless an earlier error forbids it, and remembers an error that forbids what comes later.
+  /// Runs `body`, unless an earlier fatal error has disabled this writer. Any error other than a full disk or a lock
+  /// conflict is recorded as fatal.
   func guarded<Result>(
     _ what: StaticText, _ body: (StateWriter) throws(SQLiteError) -> Result
   ) throws(StorageError) -> Result {
@@ -72,7 +75,7 @@ final class StateWriter {
     do throws(SQLiteError) { return try body(self) } catch {
       let error = error.storage(what)
       switch error {
-      // Nothing was changed, and nothing is in doubt.
+      // These errors leave the file unchanged, so the writer stays usable.
       case .full, .locked: break
       default: failure = error
       }
@@ -82,7 +85,7 @@ final class StateWriter {
 
   // MARK: The state's thread
 
-  /// Keeps readers away while `body` runs.
+  /// Runs `body` with exclusive use of the connection.
   func alone<Result, Failure: Error>(_ body: (StateWriter) throws(Failure) -> Result) throws(Failure) -> Result {
     if isInBatch { return try body(self) }
     turns.enterAsWriter()
@@ -121,7 +124,7 @@ final class StateWriter {
     endBatch()
   }
 
-  /// Takes back the open batch. The held ones stay.
+  /// Rolls back the batch in progress. Earlier uncommitted batches are kept, and written again in the next transaction.
   func rollback() {
     guard isInBatch else { return }
     undo()
@@ -133,7 +136,8 @@ final class StateWriter {
     try alone { (_) throws(StorageError) in try commitIfHolding() }
   }
 
-  /// What cannot be committed is still in the log. Readers use the connection no more.
+  /// Commits any held batches, and stops sharing the connection with readers. A failed commit is harmless, because the
+  /// entries are still in the Raft log.
   func close() {
     rollback()
     alone { _ in
@@ -150,7 +154,8 @@ final class StateWriter {
 
   // MARK: Readers' threads
 
-  /// Returns nil without running `body` if the caller's own connection has every applied batch.
+  /// Runs a read on the writer's connection. Returns nil without running `body` if every applied batch is committed, so
+  /// that the caller can use its own connection.
   func read<Result>(
     _ what: StaticText, _ reach: Reach, _ body: (ReadTables, StateHeader) throws(SQLiteError) -> Result
   ) throws(StorageError) -> Result? {
@@ -173,7 +178,7 @@ final class StateWriter {
       try openTransaction()
       return try guarded(what) { (_) throws(SQLiteError) in try body(readTables, header) }
     } catch {
-      // A read can make SQLite write pages out, and roll back if they find no space.
+      // Even a read can make SQLite spill dirty pages, and roll the transaction back if the disk is full.
       undo()
       if case .full = error { throw .locked(holder: nil) }
       throw error
@@ -182,7 +187,7 @@ final class StateWriter {
 
   // MARK: The transaction
 
-  /// Afterwards the transaction is open and has every held batch.
+  /// Opens the transaction if necessary, and rewrites any held batches that a rollback undid.
   private func openTransaction() throws(StorageError) {
     if let failure { throw failure }
     guard !connection.isInTransaction else { return }
@@ -271,7 +276,8 @@ final class StateWriter {
     case .forget(let request):
       try requests.forget(request)
     case .compact(let target):
-      // The header says it; the rows go in `deleteCompacted()`.
+      // Store only the audit record. The header holds the compacted revision, and `deleteCompacted()` deletes the rows
+      // later.
       if let stamp { try rows.stamps.record(Compaction(revision: revision, target: target, stamp: stamp.whole)) }
     }
   }
