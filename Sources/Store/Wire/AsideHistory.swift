@@ -1,17 +1,17 @@
 public import QuartetBase
 
-/// A history that a node has set aside, as commands show it.
+/// A divergent history that a node has set aside, in the form that commands display.
 public struct AsideHistory: Hashable, Sendable {
-  /// Names it on this node: "england-330".
+  /// Identifies the history on its node, for example "england-330".
   public var id: String
   public var keyspace: String
-  /// The first and the last of its entries.
+  /// The log indexes of the history's first and last entries.
   public var from: UInt64
   public var through: UInt64
-  /// How many keys they changed; nil where nobody could tell.
+  /// How many keys the entries changed, or nil if the state could not be read.
   public var keys: UInt64?
   public var at: WallTime
-  /// What was noted of the last export; nil when there was none.
+  /// The note recorded at the last export, or nil if there was none.
   public var export: String?
 
   public init(

@@ -1,14 +1,15 @@
 package import QuartetBase
 
-/// What a node with a `[backup]` table tells of its backups.
+/// The backup progress reported by a node whose settings have a `[backup]` table.
 package struct BackupStatus: Hashable, Sendable {
   package struct Keyspace: Hashable, Sendable {
     package var name: String
     /// The backup can be restored through this revision. It is zero until a full copy is complete.
     package var revision = Revision.zero
-    /// Writes of so long ago are in the backup. Without a complete copy it is the time since the node's start.
+    /// How far the backup is behind: writes older than this are in it. Until a full copy is complete, this is the
+    /// node's uptime.
     package var lag = Interval.zero
-    /// A full copy is being written, and how far the files have come.
+    /// Whether a full copy is being written. `copied` is the last revision written so far.
     package var isCopying = true
     package var copied = Revision.zero
 
@@ -16,7 +17,7 @@ package struct BackupStatus: Hashable, Sendable {
   }
 
   package var keyspaces: [Keyspace] = []
-  /// Why the last attempt failed. It is empty if it did not.
+  /// The error of the last backup attempt, or empty if it succeeded.
   package var problem = ""
 
   package init() {}
@@ -25,7 +26,7 @@ package struct BackupStatus: Hashable, Sendable {
   package subscript(keyspace: String) -> Keyspace? { keyspaces.first { $0.name == keyspace } }
 }
 
-/// Keyspaces (a list), problem.
+/// Wire format: a list of keyspaces, then the problem text.
 extension BackupStatus: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.list(keyspaces)
@@ -38,7 +39,7 @@ extension BackupStatus: WirePart {
   }
 }
 
-/// Name, revision (8), lag (8), is copying (1), copied (8).
+/// Wire format (sizes in bytes): name, revision (8), lag (8), `isCopying` (1), copied revision (8).
 extension BackupStatus.Keyspace: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.text(name)

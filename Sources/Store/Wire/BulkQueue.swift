@@ -5,12 +5,12 @@ import QuartetRaft
 /// between the fragments, so they never wait for a whole large message. A group's appends and snapshots keep their order.
 package struct BulkQueue: Sendable {
   package static let fragmentBytes: Int = 16 << 10
-  /// Appends go at once while no more than this waits on the connection.
+  /// An append bypasses the queue if it and the connection's unsent data together fit in this many bytes.
   private static let immediateBytesMax: Int = 64 << 10
 
   private struct Item: Sendable {
     let group: GroupID
-    /// Set for an append with entries.
+    /// The append's position, for detecting duplicates. Nil for snapshots and empty appends.
     let start: AppendStart?
     let bytes: [UInt8]
   }
@@ -42,7 +42,8 @@ package struct BulkQueue: Sendable {
         return true
       }
       let start = append.entries.isEmpty ? nil : AppendStart(term: message.message.term, previous: append.previous)
-      // A leader takes an append for lost when a later heartbeat is answered first, and sends it again.
+      // Drop duplicates of a queued append. When a later heartbeat is answered first, the leader assumes that the
+      // append was lost and resends it.
       let isRepeat = start != nil && items.contains { $0.group == message.group && $0.start == start }
       if !isRepeat { add(.messages([message]), of: message.group, start: start) }
       return false

@@ -1,19 +1,19 @@
 package import QuartetBase
 
-/// Something of a keyspace that all callers draw on.
+/// A resource of a keyspace that all callers share, and that quotas limit.
 package enum SharedResource: UInt8, Hashable, Sendable, CaseIterable {
-  /// Bytes that are written in one second.
+  /// Bytes written per second.
   case bytes
   case sessions
   case leases
   case watchers
-  /// Requests that are remembered by their ids.
+  /// Idempotency keys: request ids that are stored with their results.
   case remembered
 
-  /// The name in control rows, options and JSON.
+  /// The resource's name in cluster metadata, command-line options and JSON.
   package var word: String { "\(self)" }
 
-  /// The name in sentences.
+  /// The resource's name in messages.
   package var title: String {
     switch self {
     case .bytes: "written bytes"
@@ -29,10 +29,10 @@ package enum SharedResource: UInt8, Hashable, Sendable, CaseIterable {
 
 /// An amount of each ``SharedResource``.
 package struct ResourceAmounts: Hashable, Sendable {
-  /// As a share, this amount sets no bound.
+  /// The quota value that means "unlimited".
   package static let unbounded: Int = 1 << 50
 
-  // A dictionary would be hashed for every write.
+  // A vector rather than a dictionary, to avoid hashing on every write.
   private var amounts: SIMD8<Int> = .zero
 
   package init(_ amounts: [SharedResource: Int] = [:]) {
@@ -48,15 +48,15 @@ package struct ResourceAmounts: Hashable, Sendable {
 
   package mutating func raise(to other: ResourceAmounts) { amounts = pointwiseMax(amounts, other.amounts) }
 
-  /// Takes from `other` what is zero here.
+  /// Replaces each zero amount with the corresponding amount of `other`.
   package mutating func fill(from other: ResourceAmounts) {
     amounts.replace(with: other.amounts, where: amounts .== 0)
   }
 }
 
-/// What one name uses of one keyspace, as the keyspace's leader counts it.
+/// One caller's usage and quota in one keyspace, as counted by the keyspace's leader.
 package struct CallerUse: Hashable, Sendable {
-  /// A node tells at most so many names for each keyspace.
+  /// The most callers that a node reports per keyspace.
   package static let namesMax: Int = 200
   package static let refusalsShownFor: Interval = .seconds(300)
 
@@ -64,9 +64,9 @@ package struct CallerUse: Hashable, Sendable {
   package var name: String
   package var used: ResourceAmounts = ResourceAmounts()
   package var share: ResourceAmounts = ResourceAmounts()
-  /// The requests that were refused lately because of the share.
+  /// The number of the caller's requests that quota checks have recently refused.
   package var refusals: UInt64 = 0
-  /// The shares that the name has met in the last five minutes.
+  /// The resources whose quota the caller has exceeded in the last five minutes.
   package var met: [SharedResource] = []
 
   package init(keyspace: String, name: String) {
@@ -74,13 +74,14 @@ package struct CallerUse: Hashable, Sendable {
     self.name = name
   }
 
-  /// The greatest part of a share that is used.
+  /// The highest ratio of usage to quota among the resources.
   package var fullness: Double {
     SharedResource.allCases.map { Double(used[$0]) / Double(max(share[$0], 1)) }.max() ?? 0
   }
 }
 
-/// Keyspace, name, refusals (8); then for each resource the use (8), the share (8) and whether it was met (1).
+/// Wire format (sizes in bytes): keyspace, name, refusals (8); then for each resource its usage (8), its quota (8) and
+/// whether that was exceeded (1).
 extension CallerUse: WirePart {
   static let byteCountMin: Int = 16 + 17 * SharedResource.allCases.count
 
@@ -108,7 +109,7 @@ extension CallerUse: WirePart {
 }
 
 extension ClientReply {
-  /// The same reply for a client of protocol 3, which knows no shares.
+  /// This reply without the quota and certificate fields, which a protocol 3 client cannot decode.
   package var forProtocol3: ClientReply {
     var reply = self
     switch body {

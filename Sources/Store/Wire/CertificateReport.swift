@@ -17,14 +17,15 @@ package struct CertificateReport: Hashable, Sendable {
     }
   }
 
-  /// What a node, service or person showed in its last handshake.
+  /// A node, service or person, with the certificate chain that it presented in its last handshake.
   package struct Holder: Hashable, Sendable {
-    /// Its principal.
+    /// The holder's principal name.
     package var name: String
     /// The certificate, its authorities and the root. It is never empty.
     package var chain: [Part]
     package var lastSeen: WallTime
-    /// It has stayed away since its certificate expired, for so long that it no longer warns.
+    /// Whether the certificate has expired and its holder has been absent for so long that expiry warnings have
+    /// stopped.
     package var isGone: Bool
 
     package init(name: String, chain: [Part], lastSeen: WallTime, isGone: Bool) {
@@ -36,12 +37,12 @@ package struct CertificateReport: Hashable, Sendable {
   }
 
   package var holders: [Holder]
-  /// The prefixes of principals that had more holders than the node keeps.
+  /// The principal prefixes whose list of holders is incomplete, because there were more than the node keeps.
   package var overflowed: [String]
 
   fileprivate static let holdersMax: Int = 1 << 20
   fileprivate static let chainMax: Int = 8
-  /// It is later than the year 9999, which is the last that a certificate can name.
+  /// The largest encodable time, in milliseconds. It is beyond the year 9999, the last that a certificate can specify.
   fileprivate static let timeMax: Int = 1 << 48
 
   package init(holders: [Holder], overflowed: [String] = []) {
@@ -50,7 +51,7 @@ package struct CertificateReport: Hashable, Sendable {
   }
 }
 
-/// Holders (a list), prefixes (a list of texts).
+/// Wire format: a list of holders, then a list of overflowed prefixes.
 extension CertificateReport: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.list(holders)
@@ -66,7 +67,7 @@ extension CertificateReport: WirePart {
   }
 }
 
-/// Name, chain (a list), last seen (8), gone (1).
+/// Wire format (sizes in bytes): name, list of certificates, `lastSeen` (8), `isGone` (1).
 extension CertificateReport.Holder: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.prose(name)
@@ -84,7 +85,7 @@ extension CertificateReport.Holder: WirePart {
   }
 }
 
-/// Hash of the key (32), start (8), end (8), revoked (1).
+/// Wire format (sizes in bytes): key hash (32), valid from (8), valid until (8), `isRevoked` (1).
 extension CertificateReport.Part: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.digest(keyHash)
@@ -102,7 +103,8 @@ extension CertificateReport.Part: WirePart {
 }
 
 extension ByteWriter {
-  /// A certificate may begin before 1970, which must not make the whole status unreadable.
+  /// Writes a time, clamped to the range that the decoder accepts. A certificate valid from before 1970 must not make
+  /// the whole status undecodable.
   fileprivate mutating func date(_ time: WallTime) {
     i64(min(max(time.milliseconds, 0), Int64(CertificateReport.timeMax)))
   }

@@ -1,25 +1,26 @@
 public import QuartetBase
 public import QuartetModel
 
-/// Asks for the changes of a range of keys, oldest first. Only nodes of protocol 3 know it.
+/// A request for the changes to a range of keys, oldest first. It needs protocol 3 or later.
 public struct ChangeQuery: Hashable, Sendable {
   public var range: KeyRange
-  /// Changes through this revision are not wanted.
+  /// Only changes after this revision are returned.
   public var after: Revision
-  /// Nor are those of the next revision with a lower ordinal. One revision can exceed an answer.
+  /// Skips the changes of revision `after + 1` whose ordinal is below this. It lets a client page through a revision
+  /// that does not fit in one reply.
   public var skip: UInt32 = 0
   /// The last revision that is wanted. Zero stands for the newest.
   public var through: Revision
-  /// The most rows of one answer. Zero stands for as many as fit.
+  /// The maximum number of rows per reply. Zero means as many as fit.
   public var limit = 0
-  /// Values come with their digests, and without their bytes.
+  /// If true, each value is returned as its digest only, without its bytes.
   public var keysOnly = false
-  /// If `after` is compacted, the answer has what is left, and is not refused.
+  /// If true and `after` has been compacted, the reply contains the remaining changes instead of an error.
   public var takesCompacted = false
-  /// The answer also has the rows that the changes replaced.
+  /// If true, the reply also contains the rows that the changes replaced.
   public var wantsPrevious = false
-  /// If it is not zero, this is a watch's question. The leader holds it until something changes, but at most so long and
-  /// at most a second. It ignores `through` and `takesCompacted`.
+  /// A non-zero value makes this a watch's long poll. The leader waits up to this long, and at most a second, for a
+  /// change. A long poll ignores `through` and `takesCompacted`.
   public var wait = Interval.zero
 
   public init(range: KeyRange = .all, after: Revision, through: Revision = .zero) {
@@ -29,22 +30,24 @@ public struct ChangeQuery: Hashable, Sendable {
   }
 }
 
-/// The answer to a ``ChangeQuery``. The next question has `through` as its `after`, and this `skip`.
+/// The reply to a ``ChangeQuery``. To get the next page, pass this page's `through` as `after`, together with its
+/// `skip`.
 public struct ChangePage: Hashable, Sendable {
   public var rows: [StateRow] = []
-  /// If they were asked for: the replaced row of each change in `rows` that did not create its key, in the same order.
+  /// The rows that the changes in `rows` replaced, in the same order, if the query set `wantsPrevious`. A change that
+  /// created its key has no entry.
   public var previous: [StateRow] = []
-  /// How long the node had a watch's question before it answered.
+  /// How long the node held a long poll before replying.
   public var held = Interval.zero
-  /// The compactions that were ordered in the revisions of this page.
+  /// The compaction commands among this page's revisions.
   public var compactions: [Compaction] = []
-  /// All changes through this revision have been delivered. It is never below the question's `after`.
+  /// All changes through this revision have been delivered. It is never below the query's `after`.
   public var through: Revision
-  /// If it is not zero, `rows` ends within the revision after `through`.
+  /// If non-zero, the page ends partway through revision `through + 1`, and this is the ordinal at which to resume.
   public var skip: UInt32 = 0
-  /// What was superseded at or below this revision is gone.
+  /// The compacted revision. Row versions that were overwritten or deleted at or before it are no longer available.
   public var compacted: Revision
-  /// Whether the page ends before what was asked for, or before the newest revision.
+  /// Whether the page ends before the last requested revision, which by default is the newest.
   public var more = false
 
   public init(through: Revision, compacted: Revision) {
@@ -53,7 +56,8 @@ public struct ChangePage: Hashable, Sendable {
   }
 }
 
-/// Range, after (8), skip (4), through (8), limit (8), keys only (1), takes compacted (1), wants previous (1), wait (8).
+/// Wire format (sizes in bytes): `range`, `after` (8), `skip` (4), `through` (8), `limit` (8), `keysOnly` (1),
+/// `takesCompacted` (1), `wantsPrevious` (1), `wait` (8).
 extension ChangeQuery: WirePart {
   func write(to writer: inout ByteWriter) {
     range.write(to: &writer)
@@ -83,7 +87,8 @@ extension ChangeQuery: WirePart {
 extension StateRow: WirePart {}
 extension Compaction: WirePart {}
 
-/// Rows (a list), compactions (a list), through (8), skip (4), compacted (8), more (1), previous (a list), held (8).
+/// Wire format (sizes in bytes): `rows` (list), `compactions` (list), `through` (8), `skip` (4), `compacted` (8),
+/// `more` (1), `previous` (list), `held` (8).
 extension ChangePage: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.list(rows)

@@ -2,7 +2,8 @@ import QuartetBase
 import QuartetModel
 
 extension ClientReply {
-  /// Turns an answer with encrypted values into a refusal. Older programs would skip such rows and show an empty queue.
+  /// Replaces a reply that contains encrypted values with an error, for clients that predate encryption. They would
+  /// skip such rows and show an empty queue.
   package mutating func withholdEncryptedValues() {
     guard values.contains(where: { $0?.isEncrypted == true }) else { return }
     let message = "these values are encrypted: upgrade this program"
@@ -21,7 +22,7 @@ extension ClientReply {
     case .applied(let bytes, _):
       guard case .transaction(let result)? = try? CommandResult(bytes: bytes) else { return [] }
       let ranges = result.responses.compactMap { if case .range(let found) = $0 { found } else { nil } }
-      // A transaction that has written must be told so.
+      // Withhold only read-only results. If the transaction wrote anything, its client must learn that it was applied.
       guard ranges.count == result.responses.count, result.leases.isEmpty else { return [] }
       return ranges.flatMap(\.items).map(\.value)
     default: return []

@@ -2,9 +2,9 @@ public import QuartetBase
 
 /// What a node's clocks show at one moment.
 public struct ClockReading: Hashable, Sendable {
-  /// The clock that runs since the machine has started.
+  /// The monotonic clock, which counts from the machine's boot.
   public var running: Moment
-  /// The date and time, which people may set.
+  /// The wall clock, which can be adjusted.
   public var wall: WallTime
   public init(running: Moment, wall: WallTime) {
     self.running = running
@@ -12,7 +12,7 @@ public struct ClockReading: Hashable, Sendable {
   }
 }
 
-/// 16 bytes: nanoseconds of the running clock (8), milliseconds since 1970 (8, signed).
+/// Wire format: monotonic nanoseconds (8 bytes), then milliseconds since 1970 (8 bytes, signed).
 extension ClockReading: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.u64(UInt64(clamping: running.nanoseconds))

@@ -1,9 +1,9 @@
 public import QuartetBase
 
-/// The control rows of keyspace `system` as of one revision.
+/// A copy of the cluster metadata in the keyspace `system`, as of one revision.
 ///
-/// A node needs them before its replica of `system` can be caught up: they say which peers to dial and to accept. So each
-/// node keeps a copy in `raft.db`, and nodes pass the newest copy on.
+/// The metadata says which peers to dial and accept, so a node needs it before its replica of `system` can catch up.
+/// Each node therefore keeps a copy in `raft.db`, and nodes pass on the newest one.
 ///
 /// | bytes | what |
 /// |---|---|

@@ -9,9 +9,9 @@ public struct HealthReport: Hashable, Sendable {
   public var isStalled: Bool
   /// The groups that the sender leads, and in which writes do not complete.
   public var blockedGroups: [GroupID]
-  /// The sender is working through a queue of TLS handshakes. It needs protocol 6.
+  /// The sender is working through a queue of TLS handshakes. Sent from protocol 6 on.
   public var isBusy: Bool
-  /// The sender serves its clients, but has no room for more. It needs protocol 6.
+  /// The sender serves its clients, but is at its connection limit. Sent from protocol 6 on.
   public var isFull: Bool
 
   public init(
@@ -26,7 +26,8 @@ public struct HealthReport: Hashable, Sendable {
   }
 }
 
-/// Unreachable nodes (names), flags (1 byte: 1 failing, 2 busy, 4 full), blocked groups (a list, 4 each).
+/// Wire format: the names of unreachable nodes, one byte of flags (1 stalled, 2 busy, 4 full), and a list of blocked
+/// groups (4 bytes each).
 extension HealthReport: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.names(unreachable.map(\.name))

@@ -1,21 +1,21 @@
 public import QuartetBase
 
 extension NodeStatus {
-  /// What protocol 2 adds to a node's status.
+  /// The fields of a node's status that were added in protocol 2.
   public struct Detail: Hashable, Sendable {
-    /// What an administrator should look at on this node, a plain sentence each.
+    /// Warnings about this node for an administrator, as plain sentences.
     public var warnings: [String]
     /// One for each of ``NodeStatus/groups``, in the same order.
     public var groups: [GroupDetail]
     /// The highest feature level that the node's program can apply.
     public var featureLevel = Versions.featureLevel
-    /// The revision of `system` as of which the node knows the control rows; zero while there are none.
+    /// The revision of `system` that the node's cluster metadata was read at, or zero if it has none.
     public var controlRevision = Revision.zero
-    /// The nodes that belong to the cluster by these rows, or else by its settings.
+    /// The cluster's nodes according to that metadata, or else according to the node's settings.
     public var members: [ClusterMap.Node] = []
-    /// nil from a node of protocol 2. ``NodeStatus/facts`` has them of any node.
+    /// Nil if the node speaks only protocol 2. Use ``NodeStatus/facts``, which works for all versions.
     package var facts: Facts?
-    /// Warnings beyond so many are not sent.
+    /// The most warnings sent in one status.
     static let warningsMax = 64
 
     public init(warnings: [String], groups: [GroupDetail]) {
@@ -24,14 +24,14 @@ extension NodeStatus {
     }
   }
 
-  /// What protocol 2 adds to a replica's status.
+  /// The fields of a replica's status that were added in protocol 2.
   public struct GroupDetail: Hashable, Sendable {
     public var group: GroupID
-    /// Why new data is refused now, as far as this replica knows; empty when it is taken.
+    /// Why the keyspace currently refuses writes, as far as this replica knows. Empty if it accepts them.
     public var writeRefusal: String
-    /// Requests in the keyspace's memory, of ``QuartetBase/Limits/rememberedRequestsMax`` at most.
+    /// The number of idempotency keys that the keyspace stores, at most ``QuartetBase/Limits/rememberedRequestsMax``.
     public var remembered: UInt64
-    /// From the leader: how far a change of members is, and what it waits for. Empty when the members are as desired.
+    /// The progress of a membership change, reported by the leader. Empty if no change is in progress.
     public var change: String
 
     public init(group: GroupID, writeRefusal: String, remembered: UInt64, change: String = "") {
@@ -45,7 +45,7 @@ extension NodeStatus {
 }
 
 extension ClientReply {
-  /// The same for a client of protocol 1, which knows fewer fields.
+  /// This reply without the fields that a protocol 1 client cannot decode.
   public var forProtocol1: ClientReply {
     var reply = forProtocol2
     reply.header.time = nil
@@ -54,7 +54,7 @@ extension ClientReply {
       status.detail = nil
       reply.body = .status(status)
     case .read(let result) where result.staleness?.isByDate == true:
-      // Such an age may be wrong by any amount, and protocol 1 cannot say so.
+      // An age estimated from wall clocks may be arbitrarily wrong. Protocol 1 cannot express that, so fail the read.
       let message = "the age of the state here is not certain, and no leader answered: use a newer client"
       reply.body = .failed(Failure(code: .tooStale, outcome: .notApplied, message: message))
     case .read(var result) where result.staleness?.isLeast == true:
@@ -66,7 +66,8 @@ extension ClientReply {
   }
 }
 
-/// Warnings (a list of texts), groups (a list), feature level (2), revision of the control rows (8), members (a list).
+/// Wire format (sizes in bytes): warnings (list), groups (list), feature level (2), metadata revision (8), members
+/// (list).
 extension NodeStatus.Detail: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.count(min(warnings.count, Self.warningsMax))
@@ -89,7 +90,7 @@ extension NodeStatus.Detail: WirePart {
   }
 }
 
-/// Group (4), refusal, remembered requests (8), change of members.
+/// Wire format (sizes in bytes): `group` (4), `writeRefusal` (text), `remembered` (8), `change` (text).
 extension NodeStatus.GroupDetail: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.u32(group.rawValue)

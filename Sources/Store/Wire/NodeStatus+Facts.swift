@@ -2,28 +2,29 @@ package import QuartetBase
 import QuartetModel
 
 extension NodeStatus {
-  /// What protocol 3 adds to a node's status, so that programs need not read its sentences.
+  /// Structured status fields, added in protocol 3 so that programs need not parse status messages.
   package struct Facts: Hashable, Sendable {
     package var isDiskFull = false
-    /// How long the free space lasts. It is nil if the node cannot tell, or if it lasts for more than a year.
+    /// The forecast time until the disk is full. Nil if it is unknown or more than a year.
     package var diskFullIn: Interval?
-    /// The node is blank, and a member of an existing cluster has refused it.
+    /// The node has not joined a cluster, and a member of an existing cluster has refused it.
     package var isRefusedByCluster = false
     /// The node has TLS, and no grant limits what a certificate may do.
     package var lacksGrants = false
-    /// The requests that were refused for lack of rights since the start.
+    /// The number of requests refused for lack of permission since the node started.
     package var refusals: UInt64 = 0
-    /// The control rows about nodes, goals, the level, suppliers and drills, as the node knows them.
+    /// The node's copy of the cluster metadata about nodes, desired members, the feature level, suppliers and drills.
     package var rows = ControlCopy()
     package var replicas: [ReplicaFacts] = []
     package var tlsFailures: [TLSFailure] = []
-    /// It is nil if the node writes no backups.
+    /// The backup progress, or nil if the node writes no backups.
     package var backup: BackupStatus?
     /// The restored states that a blank node has found in its data directory, ascending by name.
     package var restored: [Restoration.Start] = []
-    /// Who uses how much. It is nil from a node of protocol 3.
+    /// Each caller's quota usage. Nil if the node speaks only protocol 3.
     package var callers: [CallerUse]?
-    /// Only callers of protocol 5 that may see credentials get it, and only from a node with TLS.
+    /// The certificates that the node has seen. Sent only by a node with TLS, to callers on protocol 5 or later that
+    /// may see credentials.
     package var certificates: CertificateReport?
 
     package init() {}
@@ -32,9 +33,11 @@ extension NodeStatus {
   package struct ReplicaFacts: Hashable, Sendable {
     package var group: GroupID
     package var serves: Bool
-    /// It knows that it lost acknowledged entries. Such a replica never does without voters that are silent.
+    /// Whether the replica knows that it has lost acknowledged entries. When rejoining, it then keeps waiting for
+    /// unreachable voters.
     package var hasLostEntries: Bool
-    /// The index of the newest configuration that it knows to be committed. Zero if the node does not tell.
+    /// The index of the newest configuration that the replica knows to be committed, or zero if the node does not
+    /// report it.
     package var configurationIndex: UInt64
     /// At a leader, the followers that have answered in its term.
     package var heard: [String]
@@ -48,7 +51,7 @@ extension NodeStatus {
     }
   }
 
-  /// TLS failed when this node last dialled a peer. ``Peer/refusal`` has the words.
+  /// A TLS failure on this node's last attempt to dial a peer. The message is in ``Peer/refusal``.
   package struct TLSFailure: Hashable, Sendable {
     package enum Cause: UInt8, Hashable, Sendable, CaseIterable {
       case other
@@ -69,7 +72,8 @@ extension NodeStatus {
 }
 
 extension ClientReply {
-  /// The same reply for a client of protocol 2, which knows no facts and no stamps.
+  /// This reply without the fields that a protocol 2 client cannot decode, such as structured status, writers and
+  /// leases.
   package var forProtocol2: ClientReply {
     var reply = forProtocol3
     switch reply.body {
@@ -100,9 +104,9 @@ extension ClientReply {
   }
 }
 
-/// Disk full (1), refused by a cluster (1), control rows, replicas (a list), failures of TLS (a list), lacks
-/// grants (1), refusals (8), has a forecast (1), time until the disk is full (8, if it has), writes
-/// backups (1), their status (if it does), restored states (a list).
+/// Wire format (sizes in bytes): `isDiskFull` (1), `isRefusedByCluster` (1), `rows`, `replicas` (list), `tlsFailures`
+/// (list), `lacksGrants` (1), `refusals` (8), `diskFullIn` (8), `backup`, `restored` (list). `diskFullIn` and `backup`
+/// are optional, and each follows a presence byte.
 extension NodeStatus.Facts: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.bool(isDiskFull)
@@ -133,7 +137,8 @@ extension NodeStatus.Facts: WirePart {
   }
 }
 
-/// Group (4), serves (1), lost entries (1), index of the configuration (8), followers that were heard (names).
+/// Wire format (sizes in bytes): `group` (4), `serves` (1), `hasLostEntries` (1), `configurationIndex` (8), `heard`
+/// (list of names).
 extension NodeStatus.ReplicaFacts: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.u32(group.rawValue)
@@ -152,7 +157,7 @@ extension NodeStatus.ReplicaFacts: WirePart {
   }
 }
 
-/// Node, cause (1).
+/// Wire format: the node's name, then the cause (1 byte).
 extension NodeStatus.TLSFailure: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.text(node)

@@ -1,9 +1,9 @@
 import QuartetBase
 
-/// Nodes of protocols 1 and 2 tell some facts only in sentences. These programs are released, so their sentences are
-/// fixed. No other code reads the sentences of a status.
+/// Parses the status messages of nodes on protocols 1 and 2, which report some facts only as text. Those versions are
+/// released, so their wording cannot change. No other code parses status messages.
 extension NodeStatus {
-  /// The facts that the node told, or else those that its sentences hold.
+  /// The structured status that the node sent or, for an older node, the equivalent parsed from its messages.
   package var facts: Facts {
     if let reported = detail?.facts { return reported }
     var facts = Facts()
@@ -15,14 +15,15 @@ extension NodeStatus {
   }
 
   private func releasedFacts(of group: Group) -> ReplicaFacts {
-    // If a replica is out of service, the reason names each keyspace that it is about.
+    // If any replica is quarantined, `notServing` names each affected keyspace, so a keyspace that it omits still
+    // serves.
     let isAboutOthers = groups.contains { $0.role == "quarantined" } && !says("\(group.keyspace): ")
     let waitsWithoutEnd = says("to tell how far their logs are") && !says(" s more at most")
     return ReplicaFacts(
       group: group.group, serves: notServing.isEmpty || isAboutOthers,
       hasLostEntries: group.role == "suspended" && (waitsWithoutEnd || says("; it is being caught up")),
       configurationIndex: 0,
-      // These nodes give zero as the last contact of a follower that they have never heard.
+      // Older nodes report a last contact of zero for a follower that has never answered.
       heard: group.followers.filter { $0.lastContact > .zero || $0.match > 0 }.map(\.node))
   }
 

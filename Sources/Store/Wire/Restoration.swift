@@ -1,6 +1,6 @@
 package import QuartetBase
 
-/// Says that a cluster is founded on the states that `quartet restore` has made.
+/// Records that a cluster was bootstrapped from state files made by `quartet restore`.
 package struct Restoration: Hashable, Sendable {
   /// Describes the restored state of one keyspace.
   package struct Start: Hashable, Sendable {
@@ -8,7 +8,7 @@ package struct Restoration: Hashable, Sendable {
     /// A revision of the new cluster is a log index plus this.
     package var base: UInt64
     package var logTime: LogTime
-    /// It covers rows, history and remembered requests, and is the first head of the chain.
+    /// A digest of the rows, history and idempotency keys. It is the initial value of the state's hash chain.
     package var digest: Digest
 
     package init(keyspace: String, base: UInt64, logTime: LogTime, digest: Digest) {
@@ -19,7 +19,8 @@ package struct Restoration: Hashable, Sendable {
     }
   }
 
-  /// The stores that have the states. They are a majority of the founders, so no other node can be elected.
+  /// The ids of the data directories that have the restored files. They are a majority of the initial members, so no
+  /// other node can be elected.
   package var holders: [Identifier]
   /// One for each keyspace, ascending by name.
   package var starts: [Start]
@@ -32,7 +33,7 @@ package struct Restoration: Hashable, Sendable {
   package subscript(keyspace: String) -> Start? { starts.first { $0.keyspace == keyspace } }
 }
 
-/// Holders (a list of 16 bytes each), starts (a list).
+/// Wire format: a list of `holders` (16 bytes each), then a list of `starts`.
 extension Restoration: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.count(holders.count)
@@ -49,7 +50,7 @@ extension Restoration: WirePart {
   }
 }
 
-/// Keyspace, base (8), log time (8), digest (32).
+/// Wire format (sizes in bytes): keyspace, base (8), log time (8), digest (32).
 extension Restoration.Start: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.text(keyspace)

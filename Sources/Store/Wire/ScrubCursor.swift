@@ -1,17 +1,18 @@
 package import QuartetBase
 
-/// Where a scrub goes on: at a key, or among what has no keys, for which a key that nobody can write stands.
+/// The position at which a scrub (a background integrity check of a state file) resumes: at a key, or in one of the
+/// tables that are not ordered by key.
 ///
-/// ``DigestResult/next`` has the form of a key. A bound of a range may be one byte longer than a key
-/// (``QuartetBase/Limits/keyBytesMax``), and then ends in zero because it is a key's successor; one that ends otherwise is
-/// ours.
+/// ``DigestResult/next`` carries the cursor as a key, so table positions are encoded as pseudo-keys. These are one byte
+/// longer than ``QuartetBase/Limits/keyBytesMax`` and end in 1. A real range bound of that length is a key's successor
+/// and ends in 0, so the two cannot collide.
 package enum ScrubCursor: Hashable {
   case key(Key)
-  /// Rows of the table above this number.
+  /// Resume in the table of rows, after this row id.
   case rows(after: Int64)
-  /// Results of sessions above (session, sequence).
+  /// Resume in the stored session results, after this session and sequence number.
   case results(session: Int64, sequence: Int64)
-  /// Requests above this number.
+  /// Resume in the table of idempotency keys, after this row number.
   case requests(after: Int64)
 
   private static let byteCount = Limits.keyBytesMax + 1
@@ -36,11 +37,12 @@ package enum ScrubCursor: Hashable {
     }
   }
 
-  /// The revision through which the table of rows is checked. It is nil at a key, and the highest behind that table.
+  /// The revision up to which the table of rows has been checked. Nil while the cursor is at a key, and the maximum
+  /// once that table is done.
   package var checkedRevision: Revision? {
     switch self {
     case .key: nil
-    // A row's number has its revision above the lowest 15 bits.
+    // A row id holds its revision above the lowest 15 bits.
     case .rows(let after): Revision(UInt64(max(after, 0) >> 15))
     case .results, .requests: Revision(.max)
     }

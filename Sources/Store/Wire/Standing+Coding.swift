@@ -1,12 +1,13 @@
 import QuartetBase
 import QuartetRaft
 
-/// Last entry (16), optional entry that it was told of (1 or 17), whether it has yet to take part (1), and a list of
-/// configurations: index (8), canonical form. A message of kind 14 ends with a list of ancestors (32 each).
+/// Wire format (sizes in bytes): `last` (16), the optional `told` (1 or 17), `isRejoining` (1), and a list of
+/// configurations, each an index (8) and its canonical encoding. A message of kind 14 ends with a list of digests of
+/// earlier configurations (32 each).
 extension Standing: WirePart {
   private static let configurationsMax = 64
 
-  /// What the form takes at most.
+  /// An upper bound on the encoded size.
   var byteCountMax: Int {
     configurations.reduce(44) { $0 + 8 + $1.configuration.bytes.count }
   }
@@ -19,7 +20,7 @@ extension Standing: WirePart {
     writer.list(configurations)
   }
 
-  /// Only 0.4.0 sends and uses the ancestors.
+  /// Decodes the form that only version 0.4.0 sends, and discards its trailing digests of earlier configurations.
   init(withAncestorsFrom reader: inout ByteReader) throws(DecodeError) {
     try self.init(from: &reader)
     for _ in 0..<(try reader.count("standing's ancestors", limit: Self.configurationsMax, each: 32)) {

@@ -1,9 +1,10 @@
 public import QuartetBase
 
-/// A start of a store's process that a node knows of. Who has met it counts no promise from an earlier one.
+/// Identifies one start of a node by its data directory and boot count. A peer that knows of this start ignores votes
+/// and acknowledgements from earlier ones.
 public struct StoreStart: Hashable, Sendable {
   public var store: Identifier
-  /// Of the process, raised at each start.
+  /// Incremented each time the node starts.
   public var bootCount: UInt64
   public init(store: Identifier, bootCount: UInt64) {
     self.store = store
@@ -11,7 +12,7 @@ public struct StoreStart: Hashable, Sendable {
   }
 }
 
-/// 24 bytes: store (16), boot count (8).
+/// Wire format: the data directory's id (16 bytes), then the boot count (8 bytes).
 extension StoreStart: WirePart {
   static let byteCount = 24
 

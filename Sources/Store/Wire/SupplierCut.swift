@@ -1,25 +1,27 @@
 public import QuartetBase
 
-/// Tells one node to stop talking to a supplier for a while. It needs no keyspace, because the supplier may lead them.
-/// Only nodes of protocol 3 know it.
+/// Orders one node to stop communicating with a supplier for a while. The order bypasses Raft, because that supplier's
+/// nodes may be the leaders. It needs protocol 3 or later.
 public struct SupplierCut: Hashable, Sendable {
   public enum Purpose: UInt8, Hashable, Sendable, CaseIterable {
-    /// The supplier's peers and clients are cut off, until control rows make that permanent.
+    /// Blocks the supplier's nodes and clients, until the cluster metadata makes the isolation permanent.
     case isolation = 1
-    /// Only the supplier's peers are not heard. A node ends this early if a keyspace loses its majority.
+    /// Rehearses an outage by ignoring the supplier's nodes, but not its clients. A node ends the drill early if a
+    /// keyspace loses its quorum.
     case drill = 2
-    /// Ends a drill. The node refuses if the drill has ended already, because it then proves nothing.
+    /// Ends a drill. The node returns an error if the drill has already ended, because an interrupted drill proves
+    /// nothing.
     case endOfDrill = 3
   }
 
-  /// How long a node keeps each kind of cut, by its own clock.
+  /// How long a node enforces an isolation or a drill, by its own clock.
   public static let isolationLength = Interval.seconds(60)
   public static let drillLength = Interval.seconds(30)
 
-  /// As ``QuartetBase/Principal/label(ofSupplier:)`` writes it.
+  /// The supplier's label, in the form returned by ``QuartetBase/Principal/label(ofSupplier:)``.
   public var supplier: String
   public var purpose: Purpose
-  /// If it is set, a drill cuts off the nodes of this nation, and `supplier` is empty. It needs protocol 4.
+  /// If set, the drill partitions this nation's nodes instead, and `supplier` is empty. Needs protocol 4 or later.
   package private(set) var nation: Nation?
 
   public init(supplier: String, purpose: Purpose) {
@@ -32,11 +34,12 @@ public struct SupplierCut: Hashable, Sendable {
     self.nation = nation
   }
 
-  /// What is cut off, as in "supplier b".
+  /// The target of the partition for use in messages, such as "supplier b".
   package var subject: String { nation.map { "nation \($0)" } ?? "supplier \(supplier)" }
 }
 
-/// Supplier, purpose (1). If the purpose has its highest bit set, the text names a nation.
+/// Wire format: the supplier's label, then the purpose (1 byte). If the purpose's highest bit is set, the label names a
+/// nation.
 extension SupplierCut: WirePart {
   func write(to writer: inout ByteWriter) {
     writer.text(nation?.description ?? supplier)
