@@ -1,33 +1,36 @@
 import QuartetBase
 import QuartetJSON
 
-/// Something new about a call, which all its open tasks must learn.
+/// A change to a call (priority, address or scene safety) that must be propagated to all its open tasks.
 struct CallChange {
-  /// It only ever raises a task.
+  /// The new priority. It is applied only to tasks that are less urgent.
   var priority: Priority?
   /// Where the patient is now.
   var place: (id: ResourceID, location: R4.Location)?
-  /// Whether every task gets a new version, so that feeds report it.
+  /// True for an amendment of the call. Every open task then gets a new version, so that feeds report it.
   var isAmendment: Bool = false
   /// The call's scene after an amendment.
   var scene: SceneSafety?
   var concernsCallbacks: Bool = true
-  /// The task that the operation changes itself, and the need that this serves.
+  /// The task that the operation updates directly, with its need (the kind of help requested). Propagation skips it.
   var own: (task: ResourceID, need: String?)?
 
   static let reason: String = "the call has become more urgent"
 }
 
 extension DecisionView {
-  /// Changes the call's open tasks in this nation. Each other task gets a ``RequestedChange`` and the warning
-  /// `not-updated`, which the step after the transaction removes once it has reached the task.
+  /// Applies a change to the call's open tasks in this nation.
+  ///
+  /// For a task in another nation, it stores a ``RequestedChange`` and adds the warning `not-updated`. The follow-up
+  /// step after the transaction removes the warning once it has updated that task.
   @discardableResult
   mutating func spread(_ change: CallChange, in encounter: ResourceID) throws(DecisionStop) -> [VersionedID] {
     var ids: [ResourceID] = []
     for entry in try work(of: encounter, in: home) where change.concerns(entry) {
       guard let id = ResourceID(entry.id, at: home) else { continue }
       let successor = HandedOver(entry.value)?.successor
-      // Dispatchers may not write the queue of callbacks.
+      // A minimal request (a retry without optional writes) skips callbacks, because dispatchers have no permission to
+      // write the callback queue.
       let isForbidden = request.isMinimal && entry.value.string == R4.Task.Kind.callback.rawValue
       if successor != nil || isForbidden { warnOnce(.notUpdated(successor ?? id)) }
       if !isForbidden { ids.append(id) }
@@ -36,7 +39,8 @@ extension DecisionView {
       for entry in try work(of: encounter, in: origin) where change.concerns(entry) {
         guard let id = HandedOver(entry.value)?.successor ?? ResourceID(entry.id) else { continue }
         warnOnce(.notUpdated(id))
-        // A server applies the change with its own permissions, which must not let a dispatcher change a callback.
+        // Do not request changes to callbacks. A server applies requested changes with its own permissions, so a
+        // dispatcher could otherwise change a callback indirectly.
         guard let own = change.own, entry.value.string != R4.Task.Kind.callback.rawValue else { continue }
         try requestChange(of: id, to: change.priority, reason: CallChange.reason, on: own.task)
       }
@@ -59,7 +63,8 @@ extension DecisionView {
     return changed
   }
 
-  /// Names the call's handed-over tasks, so that the step after the transaction synchronises them.
+  /// Adds a `not-updated` warning for each task that was handed to another nation. The follow-up step after the
+  /// transaction synchronises the tasks in these warnings.
   mutating func nameHandedOverTasks(of encounter: ResourceID) throws(DecisionStop) {
     warnings += try work(of: encounter, in: home).compactMap { HandedOver($0.value) }.map { .notUpdated($0.successor) }
   }
@@ -84,7 +89,8 @@ extension DecisionView {
   private mutating func apply(_ change: CallChange, to stored: Loaded<R4.Task>) throws(DecisionStop) -> VersionedID? {
     var task = stored
     let isOpen = task.resource.status?.isOpen == true
-    // Only the other nation knows where a task that was handed over is going.
+    // Record the address if it differs from the task's. For a handed-over task, record it regardless, because only the
+    // other nation knows that task's current address.
     if task.resource.kind == .dispatch, let place = change.place, try !isAt(place.location, task.resource) || !isOpen {
       try record(place.id, inRequestOf: task.resource)
       task.resource.setMovedTo(place.id, at: at)
@@ -110,20 +116,23 @@ extension DecisionView {
       task, to: priority, rank: priority.rank, deadline: priority.targetSeconds.map { at.adding(seconds: $0) })
   }
 
-  /// A task with a unit is in no queue, so no feed reports its changes.
+  /// Warns the user to inform the crew if the task has a unit. Such a task has left the queue, so no feed reports the
+  /// change.
   mutating func warnOfCrew(on task: Loaded<R4.Task>) {
     if task.resource.lead != nil { warnOnce(.tellCrew(of: task.reference)) }
   }
 
-  /// A place that is damaged, or at home in another nation, counts as another place.
+  /// Returns true if `location` matches the task's current address. Returns false if the stored Location is corrupt or
+  /// in another nation.
   mutating func isAt(_ location: R4.Location, _ task: R4.Task) throws(DecisionStop) -> Bool {
-    // The request of a task that was handed over has the later places.
+    // Ignore `movedTo` once the task has been handed over, because later addresses are recorded only in its
+    // ServiceRequest.
     let moved = task.successor == nil ? task.movedTo : nil
     guard let latest = try moved == nil ? serviceRequest(of: task)?.resource.places.first : moved else { return false }
     return try loadUnlessDamaged(R4.Location.self, latest)?.resource.isSamePlace(as: location) == true
   }
 
-  /// A request names all places, the latest first.
+  /// Prepends a Location to the task's ServiceRequest, which lists all addresses with the latest first.
   mutating func record(_ place: ResourceID, inRequestOf task: R4.Task) throws(DecisionStop) {
     guard let request = try serviceRequest(of: task), request.resource.places.first != place else { return }
     var changed = request.resource
@@ -138,9 +147,8 @@ extension DecisionView {
     return try loadUnlessDamaged(R4.ServiceRequest.self, focus)
   }
 
-  /// Returns a stated time that orders a queue. If it is implausible, it warns and returns nil.
-  ///
-  /// - Parameter ahead: how many seconds after the request it may be. It may be a day before.
+  /// Validates a caller-supplied time that affects queue order. If it is implausible, adds a warning and returns nil.
+  /// - Parameter ahead: the maximum number of seconds after the request. The lower limit is one day before the request.
   mutating func plausible(_ time: Instant?, ahead: Int64, called name: String) -> Instant? {
     guard let time, !(-86_400...ahead).contains(time.seconds(since: at)) else { return time }
     let text = "'\(name)' is implausibly \(time < at ? "early" : "late"), and was not used: check its date and zone"

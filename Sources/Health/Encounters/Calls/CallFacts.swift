@@ -3,13 +3,13 @@ public import QuartetJSON
 /// Whether a crew can go to the place of a call safely.
 public struct SceneSafety: Hashable, Sendable, Encodable {
   public var isSafe: Bool
-  /// What the danger is.
+  /// A description of the danger.
   public var text: String?
 
   public static let safe: SceneSafety = SceneSafety(isSafe: true)
   public static func danger(_ text: String) -> SceneSafety { SceneSafety(isSafe: false, text: text) }
 
-  /// The system of the Booking and Referral Standard (BaRS).
+  /// The code system for scene safety in the NHS Booking and Referral Standard (BaRS).
   package static let system: String = "https://fhir.nhs.uk/CodeSystem/scene-safety-codes-bars"
 
   package var words: String { (isSafe ? "The scene is safe" : "The scene is unsafe") + (text.map { ": \($0)" } ?? "") }
@@ -30,20 +30,22 @@ extension SceneSafety {
   }
 }
 
-/// Something that was learnt during a call.
+/// A free-text note that was added to a call.
 public struct CallNote: Hashable, Sendable {
   public var text: String
   public var author: String?
   public var at: Instant?
 }
 
-// They stand in the encounter itself, which every role that handles a call may write.
+// A call's details are stored as FHIR extensions on the Encounter, because every role that handles calls may write that
+// resource.
 extension R4.Encounter {
   private static let placeURL: String = Vocabulary.extensionBase + "incident-location"
   private static let telephoneURL: String = Vocabulary.extensionBase + "telephone"
   private static let sceneURL: String = Vocabulary.extensionBase + "scene-safety"
   private static let noteURL: String = Vocabulary.extensionBase + "note"
-  // These hold ids and no References, because an export of one patient leaves those records out.
+  // These extensions hold plain ids instead of FHIR References. An export of one patient omits the records that they
+  // point to, so References would dangle.
   private static let callerURL: String = Vocabulary.extensionBase + "caller-record"
   private static let duplicatePatientURL: String = Vocabulary.extensionBase + "duplicate-patient"
   private static let withheldURL: String = Vocabulary.extensionBase + "duplicate-withheld"
@@ -54,23 +56,24 @@ extension R4.Encounter {
   public var telephone: String? { json.extension(Self.telephoneURL)?["valueString"]?.string }
   public var scene: SceneSafety? { SceneSafety(json.extension(Self.sceneURL)?["valueCodeableConcept"]) }
 
-  /// Oldest first.
+  /// The call's notes, oldest first.
   public var notes: [CallNote] {
     json.elements("extension").filter { $0["url"]?.string == Self.noteURL }.compactMap { $0["valueAnnotation"] }.map {
       CallNote(text: $0["text"]?.string ?? "", author: $0["authorString"]?.string, at: $0["time"]?.instant)
     }
   }
 
-  /// The record that was made with the call, if a link has left it unmerged.
+  /// The Patient record that was created with the call, if linking the call to another patient has left it unmerged.
   package var callerRecord: ResourceID? { records(Self.callerURL).first }
-  /// The other patients of the calls that were cancelled as this one's duplicates.
+  /// The patients of calls that were cancelled as duplicates of this one, where they differ from this call's patient.
   package var duplicatePatients: [ResourceID] { records(Self.duplicatePatientURL) }
   /// Whether a duplicate's patient is missing from ``duplicatePatients``, because it was restricted or unreadable.
   var lacksDuplicatePatient: Bool { json.extension(Self.withheldURL) != nil }
-  /// The call that was kept in place of this one.
+  /// If this call was cancelled as a duplicate, the call that was kept instead.
   package var duplicateOf: ResourceID? { json.extension(Self.duplicateURL)?["valueReference"]?.referenced(Self.type) }
 
-  /// The extensions by which a reopened call finds a duplicate, and the allergies on its record.
+  /// The extensions that connect a duplicate call with the kept one. A reopened call needs them to find the duplicate
+  /// and its patient's allergies.
   var duplicateMarks: [JSONValue] {
     json.elements("extension").filter {
       [Self.duplicatePatientURL, Self.withheldURL, Self.duplicateURL].contains($0["url"]?.string)
@@ -109,13 +112,14 @@ extension R4.Encounter {
     json.setExtension(Self.sceneURL, "valueCodeableConcept", scene?.concept)
   }
 
-  /// That the old place was safe says nothing about a new one, but a danger may move along.
+  /// Sets the patient's location. A different address clears "the scene is safe", which described the old address. A
+  /// known danger is kept, because it may have moved with the patient.
   mutating func move(to id: ResourceID, isSamePlace: Bool) {
     setPlace(id)
     if scene?.isSafe == true, !isSamePlace { setScene(nil) }
   }
 
-  /// Dangers add up until the scene is declared safe.
+  /// Applies a scene safety report. A danger is appended to the known dangers, and "safe" replaces them all.
   mutating func report(_ news: SceneSafety) {
     guard !news.isSafe, let known = scene, !known.isSafe, let text = known.text else { return setScene(news) }
     if let more = news.text?.unlessBlank, !"; \(text); ".contains("; \(more); ") {
@@ -144,7 +148,7 @@ extension R4.Encounter {
 }
 
 extension JSONValue {
-  /// The places of the patient that a call or a request for help names.
+  /// The Locations of the patient that this Encounter or ServiceRequest refers to.
   package var patientPlaces: [ResourceID] {
     R4.ServiceRequest(json: self)?.places ?? [R4.Encounter(json: self)?.place].compactMap(\.self)
   }

@@ -3,18 +3,20 @@ import QuartetClient
 import QuartetJSON
 import QuartetModel
 
-/// What else the store knows of a call, for a desk that has it open.
+/// A call's related resources and past warnings, for display to a user who is viewing the call.
 package struct CallOverview: Sendable {
   package var parts: [StoredJSON]
-  /// The types of the parts that could not be read.
+  /// The resource types of the call that could not be read.
   package var unreadTypes: Set<String>
   package var silent: [Nation]
-  /// What other desks were warned of since the call has had its patient, oldest first. Nil if that could not be read.
+  /// The warnings from earlier requests about the call, oldest first. Of the requests that changed the encounter, only
+  /// those since its latest patient link count. Nil if the request records could not be read.
   package var warnings: [(at: Instant, warning: EncounterWarning)]?
-  /// The record that was made with the call.
+  /// The Patient record that was created with the call.
   package var caller: ResourceID?
 
-  /// The step after a request's transaction may have taken these back, which its record does not show.
+  /// Warning codes that the overview omits. A request's follow-up step may have resolved them, but its stored record
+  /// would still list them.
   fileprivate static let provisional: [EncounterWarning.Code] = [
     .unfinished, .notUpdated, .notPassedOn, .noAmbulance, .noCallback, .noClinician,
   ]
@@ -34,7 +36,7 @@ extension EncounterStore {
     }
     let link = own.lastIndex { $0.operation == LinkPatient.name } ?? 0
     let records = own[link...] + others.filter { record in !own.contains { $0.request == record.request } }
-    // An import's warnings are about all of its batch.
+    // Skip imports, because their warnings concern the whole batch and not just this call.
     overview.warnings = records.filter { $0.operation != StoreResources.name }.sorted { $0.at < $1.at }.flatMap {
       record in
       record.warnings.filter { !CallOverview.provisional.contains($0.code) }.map { (record.at, $0) }

@@ -6,7 +6,8 @@ import QuartetModel
 /// The resources of a call in all nations, as far as the caller can read them now.
 struct CallParts {
   var read: [StoredJSON] = []
-  /// Every desk may read the index, so it knows of resources that its roles may not read.
+  /// Resources that the index lists but that could not be read. Every role may read the index, so this includes
+  /// resources that the caller has no permission to read.
   var unread: [ResourceName] = []
   var silent: [Nation] = []
 
@@ -35,11 +36,12 @@ extension JSONValue {
 }
 
 extension EncounterStore {
-  /// - Parameter types: nil for all.
+  /// Reads the resources that belong to a call, from all reachable nations.
+  /// - Parameter types: the resource types to read, or nil for all.
   func callParts(of encounter: ResourceID, types: [String]? = nil, _ clock: Deadline) async -> CallParts {
     let options = ReadOptions(timeout: clock.rest / 4)
     let answers = try? await everywhereInReach { (store) async throws(QuartetError) -> [Key] in
-      // An imported id may mean another encounter in another nation.
+      // Skip a nation that has a different encounter with the same imported id.
       if !encounter.isMadeHere, store.nation != encounter.home,
         try await store.get(Keys.head(R4.Encounter.type, encounter), options: options).value != nil
       {
@@ -53,7 +55,7 @@ extension EncounterStore {
     var parts = CallParts(silent: answers?.silent.map(\.nation) ?? Nation.allCases)
     for (nation, keys) in answers?.heard ?? [] {
       let names = keys.compactMap { $0.resource(at: nation) }.filter { types?.contains($0.type) ?? true }
-      // A role may lack the right to one type, so each is read by itself.
+      // Read each type separately, because the caller may have permission for only some of them.
       for (type, names) in Dictionary(grouping: names, by: \.type).sorted(by: { $0.key < $1.key }) {
         let found = try? await bodies(type, names.map(\.id), near: nation, clock)
         for name in names {
@@ -68,7 +70,8 @@ extension EncounterStore {
     return parts
   }
 
-  /// Names the bookings of a call that has become more urgent. The decision names that call in the warning `unfinished`.
+  /// Warns of the open bookings of a call that has become more urgent. The operation requests this by leaving an
+  /// `unfinished` warning about that call, which is consumed here.
   func warnOfBookings<Result>(_ clock: Deadline, _ performed: inout Performed<Result>) async {
     let name = performed.warnings.first { $0.code == .unfinished }?.about.first.flatMap { LocalReference($0) }
     guard performed.takeUnfinished(), let name else { return }
@@ -77,7 +80,8 @@ extension EncounterStore {
       types: [R4.Appointment.type], although: CallChange.reason, clock)
   }
 
-  /// Names the orders of a call that a change of the call leaves as they are.
+  /// Returns warnings about the call's prescriptions or bookings that remain open despite the change described by
+  /// `cause`.
   func warnings(ofOrdersIn encounter: ResourceID, types: [String], although cause: String, _ clock: Deadline) async
     -> [EncounterWarning]
   {

@@ -1,10 +1,12 @@
 import QuartetBase
 package import QuartetJSON
 
-// Where the patient of a call is. Requests for an ambulance name their places, and an amended call names the latest.
+// Determines the current address of a call's patient. There are two sources: each ambulance request (ServiceRequest)
+// lists its Locations, and an amended Encounter refers to the latest one.
 
 extension R4.Encounter {
-  /// Earlier releases move a request without its call.
+  /// Returns the patient's current Location: the encounter's own, unless it has none or a request has since moved on
+  /// from it. Earlier releases change a request's address without updating the encounter.
   ///
   /// - Parameter parts: the call's resources, with all its requests.
   package func latestPlace(among parts: [JSONValue]) -> ResourceID? {
@@ -18,7 +20,8 @@ extension R4.Encounter {
 }
 
 extension EncounterStore {
-  /// A decision cannot find the requests of tasks that have ended.
+  /// Reads all ServiceRequests of a call, or none if the read fails. They must be fetched in advance, because an
+  /// operation's `decide` cannot find the requests of tasks that have ended.
   func requests(of encounter: ResourceID, _ clock: Deadline) async -> [JSONValue] {
     guard let home = encounter.home else { return [] }
     return (try? await resources(R4.ServiceRequest.self, of: encounter, in: home, Deadline(clock.rest / 2)))?.map(
@@ -27,7 +30,8 @@ extension EncounterStore {
 }
 
 extension DecisionView {
-  /// - Parameter requests: the call's requests, if they were read before the decision.
+  /// Returns the current Location of the call's patient.
+  /// - Parameter requests: the call's ServiceRequests, if they were fetched in advance.
   mutating func place(of call: Loaded<R4.Encounter>, requests: [JSONValue] = []) throws(DecisionStop) -> ResourceID? {
     let entries = try row(Keys.openWork(call.id)).flatMap { SharedRow($0) }?.entries ?? []
     let latest = call.resource.latestPlace(among: requests)
@@ -42,10 +46,9 @@ extension DecisionView {
     return latest
   }
 
-  /// Compares a stated place with the call's, so that one which says less or is older erases nothing.
-  ///
-  /// - Parameter isCorrection: whether a part that is left out is meant to go.
-  /// - Returns: the place to store, and whether the patient was known to be there.
+  /// Merges a submitted address with the call's current one, so that a less detailed or older address erases nothing.
+  /// - Parameter isCorrection: if true, a full address replaces the known one, including fields that it omits.
+  /// - Returns: the Location to store, and whether it is the same as the known one.
   mutating func reconcile(_ stated: R4.Location, with call: Loaded<R4.Encounter>, isCorrection: Bool)
     throws(DecisionStop) -> (location: R4.Location, isKnown: Bool)
   {
@@ -120,7 +123,8 @@ extension DecisionView {
 extension R4.Location {
   var isEmpty: Bool { text == nil && json["partOf"] == nil }
 
-  /// Whether it says more than a postcode, a town or coordinates.
+  /// True if the location has a name, description, street or parent location, and not just a postcode, town or
+  /// coordinates.
   fileprivate var hasWords: Bool {
     let texts = [json["name"], json["description"], json["address"]?["text"], json["address"]?["line"]?[0]]
     return texts.contains { $0?.string?.unlessBlank != nil } || json["partOf"] != nil

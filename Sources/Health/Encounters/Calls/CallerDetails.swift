@@ -6,10 +6,12 @@ struct CallerDetails {
   private(set) var patient: R4.Patient = R4.Patient(unknown: nil)
   private(set) var warnings: [EncounterWarning] = []
 
-  /// Each number and name costs index rows, which must fit into the call's transaction.
+  /// The maximum number of identifiers, names or addresses kept. Each adds index rows, which must fit into the call's
+  /// transaction.
   private static let elementsMax: Int = 4
   private static let memberBytesMax: Int = 8 << 10
-  /// Only operations write the others.
+  /// The Patient fields that are accepted from a caller. Other fields, such as `id` and `link`, are set only by
+  /// operations.
   private static let storedMembers: Set<String> = [
     "meta", "language", "text", "extension", "identifier", "name", "telecom", "gender", "birthDate", "_birthDate",
     "deceasedBoolean", "deceasedDateTime", "address", "maritalStatus", "multipleBirthBoolean", "multipleBirthInteger",
@@ -55,7 +57,7 @@ struct CallerDetails {
       let word = value.string.map { codeText($0).lowercased() }
       return .text(["male", "female", "other", "unknown"].first { $0 == word || String($0.prefix(1)) == word })
     case "identifier" where value["system"]?.string.flatMap { PatientNumber.Scheme(system: $0) } != nil:
-      // A caller does not know the scheme, and the number's range tells it.
+      // Derive the scheme (NHS, CHI or H&C) from the number's range, because a caller may not know which it is.
       guard let number = try? PatientNumber(value["value"]?.string ?? "") else {
         warn("the patient's number is not valid, and is kept as text only: ask the caller again")
         return value["value"].map { ["type": ["text": "invalid number, as it was given"], "value": $0] }
@@ -68,7 +70,7 @@ struct CallerDetails {
     }
   }
 
-  /// Only one record can have a number as a verified one.
+  /// Marks the patient's numbers as unverified, because only one record may hold a given number as verified.
   mutating func dropVerification() {
     guard patient.allNumbers.contains(where: \.isVerified) else { return }
     var identifiers = patient.json.elements("identifier")
@@ -79,7 +81,7 @@ struct CallerDetails {
     warn("the patient's number is stored as not verified, because another record may have it")
   }
 
-  /// Names the details that the record in use lacks, or has otherwise.
+  /// Returns a warning that lists the submitted details which the existing `record` lacks or contradicts.
   func warnings(beside record: R4.Patient, _ id: ResourceID) -> [EncounterWarning] {
     let labels = ["given name", "family name", "date of birth", "gender", "postcode"]
     let new =

@@ -2,7 +2,8 @@ import QuartetBase
 import QuartetJSON
 
 extension JSONValue {
-  /// These name their encounter in `context`. The index of a call's parts lacks them, so they do not follow the call.
+  /// Resource types that refer to their encounter through `context`. They are not indexed by encounter, so they are not
+  /// updated when the call is relinked or entered in error.
   fileprivate static let typesWithContext: [String] = [
     "DocumentReference", "MedicationStatement", "MedicationAdministration", "ChargeItem",
   ]
@@ -14,7 +15,8 @@ extension JSONValue {
 }
 
 extension EncounterStore {
-  /// Names what stays unmarked when an encounter is entered in error.
+  /// Returns a warning that lists the documents and medication records which are left unmarked when their encounter is
+  /// entered in error.
   func warnings(ofUnmarkedContextPartsOf encounter: ResourceID, _ clock: Deadline) async -> [EncounterWarning] {
     do {
       let call: Found<R4.Encounter> = try await read(
@@ -29,7 +31,8 @@ extension EncounterStore {
     }
   }
 
-  /// Returns a patient's resources that have the encounter as their context, or that the caller may not read to tell.
+  /// Returns references to the patient's resources whose `context` is the encounter. Resources that cannot be read are
+  /// included, since their context is unknown.
   func contextParts(of encounter: ResourceID, filedUnder patient: ResourceID, _ clock: Deadline)
     async throws(EncounterError) -> [String]
   {

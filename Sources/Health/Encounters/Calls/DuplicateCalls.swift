@@ -1,24 +1,26 @@
 import QuartetBase
 import QuartetJSON
 
-/// Gives the call that is kept what its duplicate knew: priority, danger, details and patient.
+/// Merges a duplicate call's priority, danger, details and patient into the call that is kept.
 ///
 /// ``CancelEncounter`` applies this in its own transaction if both calls are in one nation, and otherwise runs it as a
 /// second operation. Nobody knows which of two addresses or patients is right, so the details become a note, the
 /// patient becomes a possible record, and warnings ask a person to decide.
 struct DuplicateJoin: EncounterOperation {
   static let name: String = "joinDuplicate"
-  /// Release 0.5.0 gave its last step this label, so its completed joins are not repeated.
+  /// The label from which this step's request id is derived. It matches the last step of release 0.5.0, so that merges
+  /// completed by that release are not repeated.
   static let stepLabel: String = "note duplicate"
 
   var duplicate: ResourceID
   var kept: ResourceID
 
-  // A decision cannot find the following by itself, so they are read beforehand.
+  // `prepared(in:_:)` fetches the following in advance, because `decide` cannot look them up itself.
   private var tasks: [R4.Task] = []
   private var own: Details?
   private var other: Details?
-  /// A restricted patient's details must not reach a call that anybody may read.
+  /// False if the duplicate has a different patient who may be restricted. That patient's details must not be copied to
+  /// a call that anybody may read.
   private var mayCopyDetails: Bool = false
   private var areTasksComplete: Bool = false
   private var patientWarning: EncounterWarning?
@@ -83,7 +85,8 @@ struct DuplicateJoin: EncounterOperation {
     if !areTasksComplete {
       doubts.append("the duplicate may have been more urgent than the call that is kept: compare their priorities")
     }
-    // A callback's priority cannot raise an ambulance, so the most urgent of each sort counts.
+    // Propagate the most urgent ambulance priority and the most urgent other priority separately, because a callback's
+    // priority cannot raise an ambulance task.
     for isAmbulance in [true, false] {
       guard let priority = priorities.filter({ $0.isAmbulance == isAmbulance }).min(by: { $0.rank < $1.rank }) else {
         continue
@@ -114,7 +117,7 @@ struct DuplicateJoin: EncounterOperation {
       isDangerLeft = !isOpen || changed.scene?.text?.utf8.count ?? 0 > AmendEncounter.textBytesMax
       if isDangerLeft { changed = loaded.resource }
     }
-    // The details were read before this transaction, and an amendment or a link may have come between.
+    // The details were read before this transaction. Check that no amendment or patient link has made them stale.
     let isComparable: Bool =
       own != nil && other != nil && own?.call.patient == call.patient && own?.call.place == call.place
       && other?.call.patient == loaded.resource.patient
@@ -185,7 +188,8 @@ extension DuplicateJoin: Prepared, Reducible, FollowedUp {
     await store.syncTasks(namedBy: .notUpdated, in: &performed.warnings, priority: nil, request, clock)
   }
 
-  /// Returns nil for an anonymous caller's record with no allergy on it, which the kept call can do without.
+  /// Returns a warning that the duplicate has a different Patient record. Returns nil if that record is anonymous and
+  /// has no allergies, because the kept call then loses nothing.
   private func otherPatientWarning<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> EncounterWarning?
   {
     guard let own, let patient = own.patientID else { return nil }
@@ -221,8 +225,8 @@ extension DuplicateJoin: Prepared, Reducible, FollowedUp {
 }
 
 extension DecisionView {
-  /// Stops the kept call from offering the patient of a duplicate that is reopened, and says so in a note. Only a person
-  /// may lower its priority or remove a danger.
+  /// Updates the kept call when its duplicate is reopened: removes the duplicate's patients from its possible records,
+  /// and adds a note. Its priority and dangers stay, because only a person may lower or remove those.
   mutating func separate(_ duplicate: R4.Encounter, of records: [ResourceID], from kept: ResourceID)
     throws(DecisionStop)
   {
@@ -252,7 +256,8 @@ extension DecisionView {
 }
 
 extension EncounterStore {
-  /// Runs the join as a step of the request that cancelled the duplicate, so that it happens once.
+  /// Merges a duplicate into the kept call in a separate transaction. The request id is derived from that of the
+  /// cancellation, which makes the merge idempotent.
   func join(_ duplicate: ResourceID, into kept: ResourceID, after cancelling: Request) async -> [EncounterWarning] {
     let clock = Deadline(cancelling.deadline)
     var step: Request = cancelling.step(DuplicateJoin.stepLabel)
@@ -274,7 +279,7 @@ extension EncounterStore {
 }
 
 extension RequestRecord {
-  /// Whether this request cancelled a call, and any join with a kept call was left to a second transaction.
+  /// True if this request cancelled a call, and deferred any merge into the kept call to a second transaction.
   var leavesJoinForLater: Bool {
     operation == CancelEncounter.name && !writes.isEmpty && warnings.contains { $0.code == .unfinished }
   }

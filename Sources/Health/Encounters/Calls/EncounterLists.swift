@@ -29,13 +29,14 @@ extension IndexEntries {
 /// An encounter in a list.
 public struct EncounterFound: Hashable, Sendable {
   public var encounter: ResourceID
-  /// If the exact time is not known: the beginning of the day, month or year that is known, or of 1970.
+  /// When the encounter began. For a partial date this is the start of that day, month or year, and without a date it
+  /// is 1970.
   public var start: Instant
   public var status: EncounterStatus
   public var rank: Int?
   /// Whether ``start`` is the exact time.
   public var isStartKnown = true
-  /// What the record has if that is no exact time: `2026-03`. Nil if it has nothing.
+  /// The stored start if it is only a partial date, such as `2026-03`. Nil if it is exact or missing.
   public var partialStart: String?
 }
 
@@ -62,8 +63,9 @@ extension EncounterFound: ListItem {
 extension EncounterStore {
   /// The encounters that a service has open, oldest first. Those without a start come last.
   ///
-  /// Those that another nation's service transferred stay at home there: they are listed as some node knew them within
-  /// the last second, or longer ago where that keyspace has no majority. The service's own nation has to answer.
+  /// The list includes encounters transferred from other nations, which remain stored there. Those come from stale
+  /// reads, which are up to a second old, or older if that keyspace has no quorum. Only the service's own nation must
+  /// answer.
   public func openEncounters(
     at service: Service, limit: Int = 500, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [EncounterFound] {
@@ -79,7 +81,7 @@ extension EncounterStore {
     return all.prefix(limit).map(\.item)
   }
 
-  /// Encounters as some node of a keyspace knows them; none when no node answers.
+  /// Lists a nation's encounters with a stale read from any node. Returns an empty list if no node answers.
   private func staleItems(
     _ range: KeyRange, of nation: Nation, limit: Int, timeout: Interval
   ) async -> [Listed<EncounterFound>] {

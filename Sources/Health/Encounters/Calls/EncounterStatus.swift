@@ -5,10 +5,10 @@ public enum EncounterStatus: String, Hashable, Sendable, CaseIterable, Encodable
   case onLeave = "onleave"
   case finished, cancelled
   case enteredInError = "entered-in-error"
-  /// Only other systems give it.
+  /// Occurs only in encounters from other systems.
   case unknown
 
-  /// Whether nothing but entering in error can follow.
+  /// True if the encounter has ended. The only remaining transition is to `enteredInError`.
   public var isTerminal: Bool {
     switch self {
     case .finished, .cancelled, .enteredInError: true
@@ -26,7 +26,7 @@ public enum EncounterEvent: String, Hashable, Sendable, CaseIterable, Encodable 
   case dispose
   /// A clinician or a crew is with the patient.
   case attend
-  /// Under observation.
+  /// The patient is put under observation.
   case leave
   case comeBack
   case close

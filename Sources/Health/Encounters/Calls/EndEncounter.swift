@@ -1,14 +1,15 @@
 import QuartetBase
 
-/// Ends an encounter: with an outcome, nothing left to do, and the practice told or a reason why not.
+/// Ends an encounter with an outcome. It must have no open tasks. The operation queues a message to the patient's GP
+/// practice, or records why none is sent.
 public struct CloseEncounter: EncounterOperation {
   public static let name = "closeEncounter"
 
   /// The post event message to the patient's practice.
   public enum Message: Hashable, Sendable, Encodable {
-    /// ODS codes of those who get it: the first for action, the others for information.
+    /// Send the message to these ODS organisation codes: the first for action, the others for information.
     case send(to: [String])
-    /// It is owed to nobody, for example after some dispositions.
+    /// Send no message, for example because the disposition does not require one.
     case suppressed(reason: String)
   }
 
@@ -60,24 +61,24 @@ extension CloseEncounter: FollowedUp {
   }
 }
 
-/// The caller hung up, or it is a second record of one incident.
+/// Cancels an encounter, because the caller hung up or because it duplicates another call about the same incident.
 ///
-/// Its orders stand, and a warning names them. The call that is kept gets a duplicate's priority, danger and details.
-/// Within one nation, that is part of the same transaction. Across nations it is a second one, which any request to
-/// cancel the same duplicate resumes.
+/// Its prescriptions and bookings stay open, and a warning lists them. For a duplicate, the kept call receives its
+/// priority, danger and details. Within one nation that happens in the same transaction. Across nations it takes a
+/// second transaction, which can be retried by cancelling the same duplicate again.
 public struct CancelEncounter: EncounterOperation {
   public static let name = "cancelEncounter"
   public var encounter: ResourceID
   public var reason: String
-  /// The encounter that is kept.
+  /// If this call is a duplicate, the encounter that is kept instead.
   public var duplicateOf: ResourceID?
-  /// Set it to true to end the call's waiting tasks and callbacks too. They must be in the call's nation. A kept call
-  /// must be there too, and have an open task that serves instead.
+  /// Set to true to also cancel the call's waiting tasks and callbacks, which must be in the call's nation. With
+  /// ``duplicateOf``, the kept call must be in that nation too, and have an open task that replaces them.
   public var standsDown: Bool?
 
   private var join: DuplicateJoin?
   private var joinsLater: Bool = false
-  /// The earlier request that cancelled this duplicate and left the join to a second transaction.
+  /// The id of an earlier request that cancelled this duplicate, and deferred the merge into the kept call.
   private var resumed: Identifier?
 
   private enum CodingKeys: CodingKey { case encounter, reason, duplicateOf, standsDown }
@@ -90,7 +91,8 @@ public struct CancelEncounter: EncounterOperation {
 
   public var home: Nation? { encounter.home }
 
-  /// The same request for a role that may cancel a call, but not change the kept call's tasks.
+  /// A fallback for a role that may cancel a call but not change the kept call's tasks: the same operation, with the
+  /// merge deferred to a second transaction. Nil if there is no such fallback.
   var joiningLater: CancelEncounter? {
     guard duplicateOf != nil, standsDown != true, !joinsLater else { return nil }
     var plain: CancelEncounter = self
@@ -115,7 +117,7 @@ public struct CancelEncounter: EncounterOperation {
       try requireKeepable(duplicateOf, insteadOf: loaded, &view)
       changed.json.setExtension(
         R4.Encounter.duplicateURL, "valueReference", .reference(R4.Encounter.type, duplicateOf))
-      // One incident, one call.
+      // Remove the duplicate from the repeat caller index, so that one incident counts as one call.
       _ = try view.forgetCall(encounter)
       if try view.home(of: R4.Encounter.type, duplicateOf) == view.home, !joinsLater {
         try (join ?? DuplicateJoin(encounter, into: duplicateOf)).apply(loaded.resource, ending: ended, &view)
@@ -150,8 +152,9 @@ public struct CancelEncounter: EncounterOperation {
   {
     let about: [String] = ["\(R4.Encounter.type)/\(id)"]
     try view.require(id != encounter, "duplicateOf", "an encounter is no duplicate of itself")
-    // Two desks may each keep the other's: then nobody would be sent. Of another nation's encounter it is not known
-    // for certain what has just become of it, so there the lower id stays.
+    // Two users could each cancel their call as a duplicate of the other's, and then no help would be sent. A
+    // transaction cannot check another nation's encounter, so across nations only the call with the lower id may be
+    // kept.
     guard try view.home(of: R4.Encounter.type, id) == view.home || id < encounter else {
       let text =
         "of two nations' encounters the other can only be cancelled as the duplicate of this one: do so, or cancel this one"

@@ -2,10 +2,10 @@ import QuartetBase
 package import QuartetJSON
 import QuartetModel
 
-/// It should never have been recorded. It is kept, hidden by default, and nothing can follow.
+/// Marks an encounter as recorded by mistake. It stays stored but is hidden by default, and its status is final.
 ///
-/// Its open orders are then cancelled, and what was recorded in it is marked as entered in error too. Warnings name
-/// what is left, and a repeat of the request tries again.
+/// Afterwards, its open prescriptions and bookings are cancelled, and its other resources are marked as entered in
+/// error too. Warnings list whatever could not be changed, and retrying the request attempts those again.
 public struct MarkEnteredInError: EncounterOperation {
   public static let name = "markEnteredInError"
   public var encounter: ResourceID
@@ -39,7 +39,7 @@ extension MarkEnteredInError: FollowedUp {
   }
 }
 
-/// Marks one resource that was recorded in such an encounter.
+/// Marks one resource as entered in error, because its encounter was.
 struct MarkPartInError: EncounterOperation {
   static let name = "markPartInError"
   var type: String
@@ -62,12 +62,13 @@ struct MarkPartInError: EncounterOperation {
 }
 
 extension JSONValue {
-  /// The statuses of these types tell what has happened outside the store, such as that a medicine was given out.
+  /// Resource types that are not marked along with their encounter. Their status records a real-world event, such as
+  /// that a medicine was dispensed.
   fileprivate static let typesWithLifeCycle: Set<String> = [
     R4.Encounter.type, R4.Task.type, R4.MedicationRequest.type, R4.MedicationDispense.type, R4.Appointment.type,
     R4.Communication.type,
   ]
-  /// These types have a `verificationStatus` of this system in the place of a `status`.
+  /// Resource types that use `verificationStatus` instead of `status`, with the code system of that field.
   private static let verificationSystems: [String: String] = [
     "Condition": Vocabulary.conditionVerification, R4.AllergyIntolerance.type: Vocabulary.allergyVerification,
   ]
@@ -77,7 +78,7 @@ extension JSONValue {
     self["status"]?.string == Self.errorCode || self["verificationStatus"]?.codes.contains(Self.errorCode) == true
   }
 
-  /// Whether a resource of an encounter is marked when that is entered in error.
+  /// True if this resource should be marked as entered in error when its encounter is.
   var isMarkedWithItsEncounter: Bool {
     guard let type = resourceType, !Self.typesWithLifeCycle.contains(type) else { return false }
     return Self.verificationSystems[type] != nil || self["status"]?.string != nil
@@ -90,7 +91,7 @@ extension JSONValue {
       return
     }
     setMember("verificationStatus", to: .concept(system, Self.errorCode))
-    // R4 forbids a clinical status beside it.
+    // FHIR R4 forbids a `clinicalStatus` on a resource that is entered in error.
     setMember("clinicalStatus", to: nil)
   }
 }
@@ -98,7 +99,7 @@ extension JSONValue {
 extension EncounterStore {
   /// Cancels the orders of an encounter that was entered in error, and marks what was recorded in it.
   ///
-  /// - Returns: warnings that name what is left.
+  /// - Returns: warnings about the resources that could not be cancelled or marked.
   package func withdrawParts(of encounter: ResourceID, as request: Request) async -> [EncounterWarning] {
     guard let home = encounter.home else { return [] }
     let damage = DamageLog()
@@ -106,7 +107,7 @@ extension EncounterStore {
       store: reportingDamage { damage.note($0) }, encounter: encounter, request: request,
       clock: Deadline(request.deadline))
     var warnings: [EncounterWarning] = []
-    // Bookings are at home with their slots, and a finding may name a home of its own.
+    // Search all nations: a booking is stored in its slot's nation, and a clinical finding may be stored in any.
     for nation in [home] + Nation.allCases.filter({ $0 != home }) { warnings += await withdrawal.run(in: nation) }
     warnings += await self.warnings(
       ofUnmarkedContextPartsOf: encounter, Deadline(min(withdrawal.clock.rest, .seconds(1))))
@@ -123,7 +124,7 @@ extension EncounterStore {
   }
 }
 
-/// Takes back what belongs to one encounter, each resource in a transaction of its own.
+/// Cancels or marks the resources of an encounter that was entered in error, each in its own transaction.
 private struct Withdrawal<Store: KeyValueStore>: Sendable {
   let store: EncounterStore<Store>
   let encounter: ResourceID
@@ -147,7 +148,7 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
     }
     let untouched = [R4.Encounter.type, R4.Task.type, R4.MedicationDispense.type]
     let types = ids.keys.filter { !untouched.contains($0) }.sorted()
-    // A role may lack the right to one type, so each is read by itself.
+    // Handle each type separately, because the caller may have permission for only some of them.
     return await withTaskGroup(of: (type: String, warnings: [EncounterWarning]).self) { group in
       for type in types {
         let ids = ids[type] ?? []
@@ -157,7 +158,8 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
     }
   }
 
-  /// The mistake may lie in one part of a reopened call alone, so a person must decide about the others.
+  /// Warns of the encounters that this one reopens or was reopened as. They are not marked automatically, because the
+  /// mistake may concern only one of them.
   func nameOtherParts(in home: Nation) async -> [EncounterWarning] {
     let type: String = R4.Encounter.type
     do throws(EncounterError) {
@@ -172,7 +174,7 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
     }
   }
 
-  /// An imported id may mean another encounter in another nation.
+  /// Returns true if `nation` has a different encounter with the same imported id.
   private func hasNamesake(in nation: Nation, _ clock: Deadline) async throws(EncounterError) -> Bool {
     guard nation != encounter.home, !encounter.isMadeHere, let id = ResourceID(encounter.text, at: nation) else {
       return false
@@ -235,8 +237,8 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
     return failures.isEmpty ? warnings : await warnings + failures + tellPharmacies(in: nation)
   }
 
-  /// Queues a cancellation behind each prescription's message that has none. A role that may not change the items can
-  /// still do that.
+  /// Queues a cancellation message to the pharmacy for each issued prescription that does not have one yet. This works
+  /// even for a role that may not change the prescription items.
   private func tellPharmacies(in nation: Nation) async -> [EncounterWarning] {
     guard let messages = try? await store.resources(R4.Communication.self, of: encounter, in: nation, clock) else {
       return []
@@ -279,9 +281,10 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
     return EncounterWarning(.notWithdrawn, text)
   }
 
-  // MARK: What was recorded
+  // MARK: Messages and other resources
 
-  /// A practice would file the message under the wrong patient, and a pharmacy would dispense for them.
+  /// Stops the encounter's unsent messages. Otherwise a GP practice would file one under the wrong patient, or a
+  /// pharmacy would dispense for that patient.
   private func stopMessages(_ parts: [(id: ResourceID, json: JSONValue)]) async -> [EncounterWarning] {
     var warnings: [EncounterWarning] = []
     for (id, json) in parts {

@@ -1,11 +1,10 @@
 import QuartetClient
 
 extension EncounterStore {
-  /// The encounter and all that was recorded for it, wherever it is at home: the encounter first, then its
-  /// patient, what names it by nation, type and id, and the places where help was asked for.
-  ///
-  /// - Throws: `unavailable` if a nation is silent. ``despiteSilence(timeout:_:)`` answers without that nation.
-  ///   `damaged` if a part cannot be read. A store from ``reportingDamage(to:)`` reports that part and leaves it out.
+  /// Returns an encounter and its resources from all nations. The order is: the encounter, its patient, the resources
+  /// that refer to it (by nation, type and id), and the patient's Locations.
+  /// - Throws: `unavailable` if a nation is unreachable; use ``despiteSilence(timeout:_:)`` to omit that nation
+  ///   instead. `damaged` if a resource is corrupt; use ``reportingDamage(to:)`` to report and omit it instead.
   public func everything(
     of encounter: ResourceID, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [StoredJSON] {
@@ -38,7 +37,8 @@ extension EncounterStore {
     try await contents(of: encounter, without: types, timeout: timeout) { _ in true }.resources
   }
 
-  /// Lists the same resources, but reads only the parts that may name a place.
+  /// Returns the types and ids of the resources that `everything` returns. It skips reading those that cannot refer to
+  /// a Location.
   package func namesOfEverything(
     of encounter: ResourceID, without types: [String], timeout: Interval
   ) async throws(EncounterError) -> [(type: String, id: ResourceID)] {
@@ -61,7 +61,8 @@ extension EncounterStore {
           found.append(StoredJSON(type: R4.Patient.type, id: read.id, nation: read.nation, json: read.resource.json))
         }
       } catch  where error.code == .notFound || error.code == .conflict {
-        // An imported encounter may name a patient who is not on record, or an id that several nations have.
+        // Omit the patient. An imported encounter may refer to one who is not stored, or to an id that several nations
+        // have.
       }
     }
     var names: [(type: String, id: ResourceID)] = found.map { ($0.type, $0.id) }
@@ -88,7 +89,8 @@ extension EncounterStore {
     return (names + places.map { ($0.type, $0.id) }, found + places)
   }
 
-  /// The resources of one type in one nation that name the encounter, by id. Damaged ones are reported and left out.
+  /// Returns one nation's resources of a type that refer to the encounter, ordered by id. Corrupt ones are reported and
+  /// omitted.
   func resources<Resource: R4Resource>(
     _ type: Resource.Type, of encounter: ResourceID, in nation: Nation, _ clock: Deadline
   ) async throws(EncounterError) -> [(id: ResourceID, resource: Resource)] {
@@ -104,7 +106,8 @@ extension EncounterStore {
     }
   }
 
-  /// Where the patient is, and was: a Location names no encounter, the requests for help name it.
+  /// Returns the patient's current and earlier Locations. A Location does not refer to its encounter, so they are found
+  /// through the references in `resources`.
   private func places(
     namedBy resources: [StoredJSON], _ clock: Deadline
   ) async throws(EncounterError) -> [StoredJSON] {
@@ -119,7 +122,7 @@ extension EncounterStore {
           places.append(
             StoredJSON(type: R4.Location.type, id: found.id, nation: found.nation, json: found.resource.json))
         } catch  where error.code == .notFound {
-          // What was imported may name a place that was not.
+          // Skip it: an imported resource may refer to a Location that was not imported.
         }
       }
     }

@@ -1,15 +1,17 @@
 import QuartetBase
 
-// Every operation that ends a call checks for help that the triage asked for and nobody requested.
+// Every operation that ends a call warns if the triage called for an ambulance or callback that nobody requested.
 //
-// A decision cannot see tasks that have ended, so it always warns. The step after the transaction reads the tasks, and
-// removes the warnings that they disprove. A failed read therefore leaves a warning, and never a false silence.
+// An operation's `decide` cannot see tasks that have ended, so it adds the warning provisionally. The follow-up step
+// after the transaction reads the tasks, and removes the warning if the help was requested. A failed read can therefore
+// cause a needless warning, but never a missing one.
 extension DecisionView {
   private static let reopeningsMax: Int = 8
 
-  /// - Parameter kept: the call that goes on in place of this duplicate, so that its tasks count too.
+  /// Adds a provisional warning if the call's triage asked for an ambulance or a callback.
+  /// - Parameter kept: if `call` is a duplicate, the call that is kept. Its tasks count as requested help too.
   mutating func warnOfUnrequestedHelp(_ call: Loaded<R4.Encounter>, kept: ResourceID? = nil) throws(DecisionStop) {
-    // A reopened call has the triage of the one that it continues, until it gets its own.
+    // A reopened call without its own triage inherits the earlier call's, so follow `partOf` until one has a priority.
     var calls: [Loaded<R4.Encounter>] = [call]
     while let last = calls.last, last.resource.json["priority"] == nil, calls.count <= Self.reopeningsMax,
       let id = last.resource.partOf, let earlier = try loadUnlessDamaged(R4.Encounter.self, id)
@@ -29,7 +31,7 @@ extension DecisionView {
     }
   }
 
-  /// A repeat caller is owed a clinician.
+  /// Warns if a repeat caller's encounter ends unattended, because a repeat caller must reach a clinician.
   mutating func warnUnlessAttended(_ encounter: Loaded<R4.Encounter>) {
     guard encounter.resource.repeatCaller == .yes, !encounter.resource.wasAttended else { return }
     warnings.append(
@@ -41,7 +43,7 @@ extension DecisionView {
 }
 
 extension EncounterStore {
-  /// Removes each warning of missing help that the calls named in it disprove.
+  /// Removes each provisional warning of missing help if one of the calls that it refers to did get that help.
   func confirmMissingHelp<Result>(_ performed: inout Performed<Result>, _ clock: Deadline) async {
     for warning in performed.warnings where [.noAmbulance, .noCallback, .noClinician].contains(warning.code) {
       for call in warning.about.compactMap({ LocalReference($0)?.id }) {
@@ -60,7 +62,8 @@ extension EncounterStore {
     }
     if code == .noAmbulance { return tasks.contains { $0.kind == .dispatch } }
     guard code == .noCallback else { return await hasReachedClinician(call, in: home, tasks, clock) }
-    // Triage raises an open callback, so a less urgent one does not answer the latest triage.
+    // Count a callback only if it is at least as urgent as the latest triage. Triage raises open callbacks, so a less
+    // urgent one was not a response to it.
     let stored = try? await read(R4.Encounter.self, call, includingHidden: true, timeout: clock.rest)
     let rank: Int = stored?.resource.triage?.rank ?? .max
     if tasks.contains(where: { $0.kind == .dispatch || $0.kind == .callback && $0.rank ?? .max <= rank }) {

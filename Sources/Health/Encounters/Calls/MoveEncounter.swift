@@ -1,4 +1,4 @@
-/// A step of the life cycle that carries nothing else: the caller waits, somebody is with the patient, observation.
+/// Changes only an encounter's status: the caller is waiting, a clinician is attending, or observation begins or ends.
 public struct MoveEncounter: EncounterOperation {
   public static let name = "moveEncounter"
   public enum Step: String, Hashable, Sendable, CaseIterable, Encodable {
@@ -31,7 +31,7 @@ extension MoveEncounter.Step {
   }
 }
 
-/// Another service takes over, of whichever nation; the encounter stays where it is at home.
+/// Transfers an encounter to another service in any nation. The encounter remains stored in its home nation.
 public struct TransferCare: EncounterOperation {
   public static let name = "transferCare"
   public var encounter: ResourceID
@@ -72,7 +72,8 @@ extension TransferCare: FollowedUp, Reducible {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
-    // Nothing waits for that nation, so a caller with a long time-out needs the warning too.
+    // Warn if the receiving nation is partitioned. Cap the timeout passed to `isAway`, which ignores partitions for
+    // long timeouts: a transfer never waits for that nation, so every caller needs the warning.
     let patience = min(clock.rest, AbsenceWatch.timeoutMax)
     guard service.nation != home, await store.isAway(service.nation, before: patience) else { return }
     performed.warnings.append(
@@ -85,7 +86,7 @@ extension TransferCare: FollowedUp, Reducible {
 }
 
 extension DecisionView {
-  /// Another status, if it is another.
+  /// Sets the encounter's status. Writes no new version if it already has that status.
   mutating func move(_ loaded: Loaded<R4.Encounter>, to status: EncounterStatus) throws(DecisionStop) -> VersionedID {
     guard loaded.resource.status != status else {
       return VersionedID(type: R4.Encounter.type, id: loaded.id, version: loaded.version)

@@ -1,30 +1,31 @@
-/// Opens an encounter, at home with the service's nation, and says in the same transaction whether the caller has
-/// called before.
+/// Opens an encounter in the service's nation. The result reports whether the patient is a repeat caller, which is
+/// determined in the same transaction.
 public struct OpenEncounter: EncounterOperation {
   public static let name = "openEncounter"
 
-  /// Whom it is about.
+  /// The patient of the new encounter.
   public enum Subject: Hashable, Sendable, Encodable {
-    /// Somebody on record, at home wherever.
+    /// An existing Patient record, in any nation.
     case patient(ResourceID)
-    /// A record made with the encounter: of somebody unknown, or known for the first time.
+    /// A Patient record to create with the encounter, for an unidentified or first-time patient.
     case new(R4.Patient)
   }
 
   public var service: Service
   public var subject: Subject
-  /// What is known at the start; status, subject and service are filled in.
+  /// The initial details of the encounter. The operation fills in its status, subject and service.
   public var encounter: R4.Encounter
   /// `planned`, `arrived` or `in-progress`.
   public var status: EncounterStatus { didSet { isStatusGiven = true } }
-  /// It is no argument, because a request of 0.3.0 must keep its digest.
+  /// True if the caller set ``status`` explicitly. Excluded from `CodingKeys`, so that the argument digest that
+  /// identifies retries is the same as in 0.3.0.
   private var isStatusGiven = true
 
   private enum CodingKeys: CodingKey { case service, subject, encounter, status }
 
   private static let openings: [EncounterStatus] = [.planned, .arrived, .inProgress]
 
-  /// It begins with the status that `encounter` states, or else as `arrived`.
+  /// Creates the operation with the initial status taken from `encounter`, or `arrived` by default.
   public init(at service: Service, for subject: Subject, _ encounter: R4.Encounter) {
     self.init(at: service, for: subject, encounter, status: .arrived)
     isStatusGiven = false
@@ -44,7 +45,7 @@ public struct OpenEncounter: EncounterOperation {
     return try open(&view)
   }
 
-  /// Opens an encounter whose resource has been checked.
+  /// Opens the encounter. The caller must already have validated it with `requireNew`.
   func open(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
     var status = status
     if !isStatusGiven, let stated = encounter.status, Self.openings.contains(stated) { status = stated }
@@ -66,8 +67,8 @@ public struct OpenEncounter: EncounterOperation {
   }
 }
 
-/// Goes on where a finished or cancelled encounter ended: a new one of the same patient that is part of it.
-/// It has the complaint, place, telephone, danger and notes of the old one.
+/// Continues a finished or cancelled encounter by opening a new one for the same patient, linked by `partOf`. The
+/// complaint, address, telephone number, danger and notes are copied.
 public struct ReopenEncounter: EncounterOperation {
   public static let name = "reopenEncounter"
   public var encounter: ResourceID
@@ -97,7 +98,7 @@ public struct ReopenEncounter: EncounterOperation {
     guard let patientID = old.resource.patient else {
       throw .refused(.damaged("an encounter has no patient", [old.reference]))
     }
-    // Whoever has taken the patient's place since is the patient of the new one.
+    // If the patient's record has since been merged, follow the merges to the surviving record.
     var followed = patientID
     var patient = try view.evidence(R4.Patient.self, patientID)
     for _ in 0..<8 {
@@ -121,7 +122,7 @@ public struct ReopenEncounter: EncounterOperation {
         + "and otherwise check the priority and danger that it got from this one"
       view.warnings.append(EncounterWarning(.wasDuplicate, text, about: ["\(R4.Encounter.type)/\(kept)"]))
     }
-    // One incident counts as one call.
+    // Remove the old encounter from the repeat caller index, so that one incident counts as one call.
     _ = try view.forgetCall(encounter)
     return try view.open(draft, of: followed, patient, at: old.resource.service, status: status)
   }
@@ -136,12 +137,13 @@ extension ReopenEncounter: Prepared {
 }
 
 extension DecisionView {
-  /// A new encounter in the role `encounter`, counted as a call of its patient.
+  /// Creates an encounter, and records it as a call of the patient for repeat caller detection.
   mutating func open(
     _ draft: R4.Encounter, id given: ResourceID? = nil, of patientID: ResourceID, _ patient: R4.Patient,
     at service: String?, status: EncounterStatus
   ) throws(DecisionStop) -> Opened {
-    // A link computes the id of the encounter that was opened together with its patient's record.
+    // If a Patient record is created in the same request, omit the time prefix from the encounter's id. Linking the
+    // call later has to recompute that id from the request id.
     let usual =
       staged.isEmpty
       ? ResourceID(home: home, inMinuteOf: request.id, role: "encounter")
@@ -169,9 +171,9 @@ extension DecisionView {
     return Opened(encounter: version, patient: patientID, repeatCaller: verdict)
   }
 
-  /// Gives a new encounter its patient. A call is never refused for what it says of the patient.
-  ///
-  /// - Returns: the stated subject. If that names a record which was merged into the patient's, it names the patient.
+  /// Sets a new encounter's `subject`. A conflicting subject in the draft is replaced and does not fail the call.
+  /// - Returns: the subject that the draft had. A reference to a record that was merged into the patient's is rewritten
+  ///   to point to the patient.
   private mutating func subject(
     stated encounter: inout R4.Encounter, of id: ResourceID, _ patient: R4.Patient
   ) throws(DecisionStop) -> JSONValue? {
@@ -190,7 +192,7 @@ extension DecisionView {
   }
 }
 
-/// An encounter was opened.
+/// The result of opening an encounter.
 public struct Opened: RecordedResult {
   public var encounter: VersionedID
   public var patient: ResourceID

@@ -1,9 +1,10 @@
 import QuartetBase
 import QuartetJSON
 
-// A paper form is entered late, so it must replace nothing that was decided after its time.
+// A request from a paper form is entered some time after the form was written. These checks stop it from overwriting
+// changes made in between.
 extension DecisionView {
-  /// So many versions are compared. A form that is older than all of them counts as outdated.
+  /// The maximum number of earlier versions to examine. A form that is older than all of them is treated as outdated.
   private static var comparedVersionsMax: UInt64 { 24 }
 
   /// Whether the request comes from a paper form that was written before a resource's current version.
@@ -12,7 +13,8 @@ extension DecisionView {
     return isAfterForm(head)
   }
 
-  /// Refuses a paper form if a fact of the resource has changed since the form's time. Other changes do not count.
+  /// Refuses a request from a paper form if the value that `fact` extracts has changed since the form was written.
+  /// Changes to the rest of the resource are ignored.
   mutating func requireNothingNewer<Resource, Fact: Equatable>(
     in loaded: Loaded<Resource>, _ name: String, _ fact: (Resource) -> Fact
   ) throws(DecisionStop) {

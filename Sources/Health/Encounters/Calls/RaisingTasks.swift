@@ -1,11 +1,9 @@
 import QuartetJSON
 
 extension DecisionView {
-  /// Raises the open tasks of an encounter that are less urgent than its new triage. It warns of those that it cannot.
-  ///
-  /// - Parameters:
-  ///   - rank: that of the priority, or a more urgent one for a repeat caller.
-  ///   - kinds: those that the caller's roles may change.
+  /// Raises an encounter's open tasks that are less urgent than its new triage, and warns of any that cannot be raised.
+  /// - Parameter rank: the priority's queue rank, or a more urgent rank for a repeat caller.
+  /// - Parameter kinds: the kinds of task that the caller has permission to change.
   mutating func raiseTasks(of encounter: ResourceID, to priority: Priority, rank: Int, kinds: [R4.Task.Kind])
     throws(DecisionStop)
     -> [VersionedID]
@@ -50,7 +48,8 @@ extension DecisionView {
     return raised
   }
 
-  /// Warns if a task is less urgent than its encounter's triage. The caller has asked for that, so it stays.
+  /// Warns if a task is less urgent than its encounter's triage. The task keeps its priority, since the caller chose
+  /// it.
   mutating func warnIfBelowTriage(_ rank: Int, of encounter: R4.Encounter, task: ResourceID) {
     guard let triage = encounter.rank, triage < rank else { return }
     warnings.append(

@@ -2,23 +2,24 @@ public import QuartetBase
 import QuartetClient
 package import QuartetJSON
 
-/// Opens an encounter for whomever the caller describes, and is never refused for those details.
+/// Opens an encounter for the patient whom the caller describes. Invalid patient details never cause it to fail.
 ///
-/// It uses the record that is certainly the patient's. Otherwise it makes a new one, and warnings name the possible
-/// records and the details that it could not store.
+/// It uses an existing Patient record if that is a certain match, and otherwise creates one. Warnings list possible
+/// matches and any details that could not be stored.
 public struct TakeCall: EncounterOperation {
   public static let name = "takeCall"
   public var service: Service
-  /// What the caller said.
+  /// The patient's details as the caller gave them.
   public var patient: R4.Patient
-  /// It begins with the status that it states, or else as `in-progress`.
+  /// The encounter to open. Its status is kept if it is `planned` or `arrived`, and otherwise becomes `in-progress`.
   public var encounter: R4.Encounter
-  /// Says whether a patient is valid R4, where the caller can tell.
+  /// An optional FHIR R4 validator for the patient's details. The default accepts everything.
   package var isValid: @Sendable (JSONValue) -> Bool = { _ in true }
   private var found: Found = Found()
 
   private enum CodingKeys: CodingKey { case service, patient, encounter }
 
+  /// The result of searching for existing records of the patient.
   private struct Found: Sendable {
     var certain: ResourceID?
     var others: [ResourceID] = []
@@ -39,13 +40,15 @@ public struct TakeCall: EncounterOperation {
     try view.requireNew(encounter, R4.Encounter.type)
     var details = CallerDetails(patient, isValid: isValid)
     var call = encounter
-    // The record in use may have another number, and a link may replace a new one.
+    // Store the telephone numbers on the call itself. An existing Patient record may have different ones, and a new
+    // record may be replaced when the call is linked.
     if !details.phones.isEmpty { call.setTelephone(details.phones.joined(separator: ", ")) }
     let certain = view.request.isMinimal ? nil : found.certain
     if let certain {
       view.warnings += details.warnings(beside: try view.activePatient(certain), certain)
     } else {
-      // An archived copy of this request may have found the patient, and so have given its call another id.
+      // Detect a retry of a request that has since been archived. If that attempt matched an existing patient, its
+      // encounter has a different id from the one created here, so the ids would not collide.
       let earlier = ResourceID(home: view.home, inMinuteOf: view.request.id, role: "encounter")
       guard try view.fresh(Keys.head(R4.Encounter.type, earlier)) == nil else { throw .refused(.archivedRequest) }
       if view.request.isMinimal || found.isNumberTaken || !found.isWhole { details.dropVerification() }
@@ -72,7 +75,8 @@ public struct TakeCall: EncounterOperation {
 }
 
 extension TakeCall: Prepared, Reducible {
-  /// The record may have been merged, or its number registered, since the search.
+  /// Falls back to creating a new record after most errors. Since the search, the matched record may have been merged,
+  /// or the patient's number may have been registered.
   func isReduced(after error: EncounterError) -> Bool { error.code != .deadline && error.code != .requestReused }
 
   func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> TakeCall {
@@ -81,7 +85,8 @@ extension TakeCall: Prepared, Reducible {
     prepared.found.isWhole = RecordReader(store) { .zero }.ranges(relating: described).isEmpty
     guard !prepared.found.isWhole else { return prepared }
     let clock = Deadline(clock.rest / 3)
-    // The search does not wait to hear that all nations answer, as they nearly always do.
+    // Start searching all nations at once, since they are nearly always reachable. Check reachability in parallel, and
+    // restart the search if one is not.
     let everywhere = Swift.Task { await Self.search(for: described, in: store, clock) }
     let nations = try? await store.indexGaps(timeout: clock.rest / 2)
     guard let nations, !nations.silent.isEmpty else {
@@ -99,7 +104,8 @@ extension TakeCall: Prepared, Reducible {
     -> Found
   {
     var reader = RecordReader(store) { clock.rest }
-    // A wrongly traced number must not hide the records that the other details lead to.
+    // Search with the number marked as unverified, so that a wrongly verified number does not exclude records that
+    // match on other details.
     var untraced = CallerDetails(patient) { _ in true }
     untraced.dropVerification()
     guard let related = try? await reader.related(to: untraced.patient).records else { return Found() }

@@ -1,7 +1,7 @@
-/// Saves the answers so far.
+/// Saves the answers to the triage questionnaire so far.
 ///
-/// A request that replaces a response expects that one's version, not the encounter's, which saving need not raise: of
-/// two who replace the same version the second is refused.
+/// When a response is replaced, the request's expected version refers to that response and not to the encounter, whose
+/// version may not change. If two requests expect the same version, the second is refused.
 public struct RecordTriage: EncounterOperation {
   public static let name = "recordTriage"
   public var encounter: ResourceID
@@ -40,8 +40,8 @@ public struct RecordTriage: EncounterOperation {
   }
 }
 
-/// Sets what the triage led to. A repeat caller is given no less than a clinician's callback: a lower priority is
-/// raised to it, and the result says so. An open task of the encounter that is less urgent is raised too.
+/// Records the outcome of triage, and raises the encounter's open tasks that are less urgent. For a repeat caller, a
+/// priority below a clinician's callback is raised to that level, which the result reports.
 public struct SetDisposition: EncounterOperation {
   public static let name = "setDisposition"
   public var encounter: ResourceID
@@ -50,7 +50,8 @@ public struct SetDisposition: EncounterOperation {
   public var priority: Priority
   /// Advice given, if any.
   public var plan: R4.CarePlan?
-  /// The kinds of task that it raises. It is no argument, so a repeat with other roles is the same request.
+  /// The kinds of task to raise. Excluded from `CodingKeys`, so that a retry with different permissions counts as the
+  /// same request.
   private var kinds: [R4.Task.Kind] = [.dispatch, .callback]
 
   private enum CodingKeys: CodingKey { case encounter, disposition, priority, plan }
@@ -95,7 +96,8 @@ public struct SetDisposition: EncounterOperation {
     return disposed
   }
 
-  /// The same request for a caller with fewer rights. It leaves the callbacks first, and then all tasks.
+  /// A fallback for a caller who lacks permission to raise tasks. The first fallback skips callbacks and the second
+  /// skips all tasks. After that it is nil.
   var raisingLess: SetDisposition? {
     guard !kinds.isEmpty else { return nil }
     var plain = self
@@ -117,12 +119,12 @@ extension SetDisposition: FollowedUp {
   }
 }
 
-/// A disposition was set.
+/// The result of ``SetDisposition``.
 public struct Disposed: RecordedResult {
   public var encounter: VersionedID
   /// The rank that the encounter has now.
   public var rank: Int
-  /// Whether it was raised to that of a clinician's callback, because of a repeat caller.
+  /// True if the rank was raised to that of a clinician's callback, because the patient is a repeat caller.
   public var wasRaised: Bool
   /// The open tasks that were raised, in any nation.
   public var raisedTasks: [VersionedID] = []

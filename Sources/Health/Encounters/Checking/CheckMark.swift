@@ -1,31 +1,32 @@
 public import QuartetBase
 import QuartetJSON
 
-/// How far a check has come.
+/// A progress report from a running consistency check.
 public struct CheckStep: Sendable {
   /// The nation whose keyspace is being checked.
   public var nation: Nation
-  /// Rows of it that have been checked.
+  /// The number of that keyspace's rows checked so far.
   public var rows: Int
-  /// How many it has; nil if that is not known.
+  /// The total number of rows in the keyspace, or nil if unknown.
   public var total: Int?
-  /// From here a check can go on that is broken off.
+  /// The checkpoint from which an interrupted check can resume.
   public var mark: CheckMark
 }
 
-/// A place in a check, with what was found up to there.
+/// A checkpoint of a consistency check: its position, and its findings so far.
 public struct CheckMark: Sendable, CustomStringConvertible {
   var cluster = Identifier.zero
   var nation = Nation.england
   /// The last key that was checked; nil before the first.
   var after: Key?
-  /// Of the nation.
+  /// The number of rows checked so far in `nation`.
   var rows = 0
   var tally = CheckTally()
-  /// Resources with an unfinished request: they are read again, because the request's reason is in free text.
+  /// Resources that hold an unfinished cross-nation request. Only their keys are saved and they are read again on
+  /// resuming, because the request's free-text reason must not go into the checkpoint file.
   var unfinished: [RowAddress] = []
 
-  /// The beginning.
+  /// Creates a checkpoint at the start of a check.
   public init() {}
 
   public var description: String { "\(rows) rows of \(nation)" }
@@ -34,13 +35,13 @@ public struct CheckMark: Sendable, CustomStringConvertible {
     (self.nation, after, rows) = (nation, nil, 0)
   }
 
-  /// Increased when the rules change: what was found by others does not count.
+  /// The version of the check's rules. Increment it when they change, to invalidate checkpoints made under older rules.
   private static let rules = 2
   private static var owner: String { "encounters check \(rules) of quartet \(Versions.program)" }
 
-  // MARK: To be kept
+  // MARK: Serialisation
 
-  /// For a file. They tell ids of resources, and no patient's data.
+  /// The checkpoint encoded for saving to a file. It contains resource ids, but no patient data.
   public var bytes: [UInt8] {
     let report = tally.report
     return JSONValue.object(present: [
@@ -59,7 +60,7 @@ public struct CheckMark: Sendable, CustomStringConvertible {
     ]).serialized()
   }
 
-  /// - Throws: `invalid` if the bytes are no mark, or one that another version made.
+  /// - Throws: `invalid` if the bytes are not a checkpoint, or another version of Quartet wrote them.
   public init(_ bytes: [UInt8]) throws(EncounterError) {
     guard let json = try? JSONValue(parsing: bytes), let owner = json["made_by"]?.string else {
       throw .invalid("mark", "it holds something else than an unfinished check")

@@ -3,15 +3,17 @@ import QuartetBase
 /// What a check has found so far. Beyond a bounded number, faults are only counted.
 struct CheckTally {
   var report = CheckReport()
-  /// Of the keyspace that is being checked, by key: each row is one fault, however many resources it is made of.
+  /// The faulty index rows of the current keyspace. Each row counts as one fault, however many resources contribute to
+  /// it.
   var rows: [Key: RowFault] = [:]
-  /// Registered numbers without a resource. If they are recent, their requests may be under way.
+  /// Reserved patient or prescription numbers whose resource does not exist. Recent ones may belong to requests in
+  /// progress.
   var unclaimed: [(at: Instant, fault: CheckFault)] = []
-  /// The latest time that any record tells.
+  /// The latest time in any request record seen so far.
   var latest = SharedRow.epoch
   private var known: Set<CheckFault> = []
 
-  /// Seconds that a number may be registered before its resource is stored.
+  /// The number of seconds that a number may stay reserved without its resource before that is reported.
   private static let patience: Int64 = 3_600
 
   init() {}
@@ -23,7 +25,8 @@ struct CheckTally {
     if let at = found.at { latest = max(latest, at) }
     for fault in found.faults { add(fault) }
     for row in found.rows { add(row) }
-    // Who is in the slot was looked at before, and is named as missing in the row.
+    // Report a busy slot without an appointment only if no appointment was found for it earlier. If one was, the real
+    // fault is the slot's holder row, which is already recorded.
     for (key, fault) in found.idle where rows[key]?.holders.isEmpty ?? true { add(fault) }
     for left in found.unfinished where report.unfinished.count < CheckReport.limit && !report.unfinished.contains(left)
     {
@@ -40,7 +43,7 @@ struct CheckTally {
 
   private func isOverdue(_ at: Instant) -> Bool { latest.seconds(since: at) > Self.patience }
 
-  /// The same words about the same resources are the same fault, found from two sides.
+  /// Adds a fault, unless an identical one about the same resources was already found while checking another row.
   private mutating func add(_ fault: CheckFault) {
     if !fault.about.isEmpty {
       guard !known.contains(fault) else { return }
@@ -59,7 +62,7 @@ struct CheckTally {
     }
   }
 
-  /// Takes in what an earlier part of the check has found.
+  /// Restores a fault from a saved checkpoint.
   mutating func restore(_ fault: CheckFault) {
     known.insert(fault)
     report.faults.append(fault)
@@ -67,13 +70,13 @@ struct CheckTally {
 
   mutating func end(_ nation: Nation) {
     for key in rows.keys.sorted() {
-      // Two rows of one resource may be wrong in the same words.
+      // Bypass deduplication, because two index rows of one resource can have faults with identical messages.
       for fault in rows[key]?.faults(in: nation) ?? [] { report.add(fault) }
     }
     rows = [:]
   }
 
-  /// After the last keyspace.
+  /// Completes and returns the report. Call this after the last keyspace.
   mutating func end() -> CheckReport {
     for one in unclaimed where isOverdue(one.at) { add(one.fault) }
     unclaimed = []

@@ -2,31 +2,34 @@ import QuartetBase
 import QuartetJSON
 import QuartetModel
 
-/// The rows that rules look at beside the one that is checked.
+/// A cache of the other rows that the checker's rules consult while they check one row.
 ///
-/// A rule asks for a row as if all were in memory. If one is not, it is added to ``lacking``, and what the rule found does
-/// not count: it runs again when the row has been read. Rows are kept in the form that rules use. When there are too many,
-/// those go that were not asked for lately.
+/// Rules look rows up synchronously. On a cache miss the key is added to ``lacking``, the rule's findings are
+/// discarded, and the rule runs again once the row has been fetched. Rows are cached in parsed form, and those not used
+/// recently are evicted when the cache is full.
 struct CheckedRows {
+  /// The parsed current version of a resource.
   struct Body {
     var facts: Facts
     var entries: [IndexEntry]
-    /// Resources that it refers to.
+    /// The resources that this one refers to.
     var references: [LocalReference]
-    /// Why it stands in no list.
+    /// The reason why the resource is missing from the list or queue where it belongs, if it is.
     var gap: ListingGap?
   }
 
+  /// A parsed head row, which holds the metadata of one version of a resource.
   struct Head {
-    /// Nil when it cannot be read.
+    /// Nil if the row cannot be parsed.
     var head: ResourceHead?
-    /// When the resource's first version was written. Of an earlier version: when the next took its place.
+    /// The revision that created the row. For the current head, that is when the resource was created. For an earlier
+    /// version's head, it is when that version was superseded.
     var created: Revision
-    /// When the row was last written. A change of the data key writes it again.
+    /// The revision at which the row was last written, which includes re-encryption with a new data key.
     var changed: Revision
   }
 
-  /// A row that many resources share, without what they say.
+  /// A compact summary of an index row that lists many resources. It keeps only the hashes of the entries.
   struct Shared {
     var horizon: Instant
     fileprivate var newest: Instant?
@@ -40,14 +43,14 @@ struct CheckedRows {
 
     func holds(_ entry: SharedRow.Entry) -> Bool { entries.contains(entry.hashValue) }
 
-    /// Whether there is room for a call that it has forgotten.
+    /// Returns true if an evicted call would fit into the row again, within both its size limit and its time window.
     func hasRoom(for call: SharedRow.Entry) -> Bool {
       let newest = max(newest ?? call.at, call.at)
       return entries.count < SharedRow.callsMax && call.at > newest.adding(seconds: -RepeatCaller.windowSeconds)
     }
   }
 
-  /// What a call adds to rows of recent calls.
+  /// The entries that one call contributes to the index of recent calls.
   struct Call {
     var entries: [IndexEntry] = []
     var changed = Revision.zero
@@ -55,10 +58,10 @@ struct CheckedRows {
 
   private enum Seen {
     case absent
-    /// Its value was not read.
+    /// The row exists, but its value was not read.
     case there
     case row(KeyValue)
-    /// It is a resource's or a request's own row, and its value does not open.
+    /// The row belongs to a resource or request (not an index), and its value cannot be decrypted.
     case unopened
     case body(Body?)
     case oldBody(Facts?)
@@ -73,20 +76,22 @@ struct CheckedRows {
     }
   }
 
-  /// More rows are not kept when no rule waits for any; twice as many in all.
+  /// The size at which `forget()` starts a new cache generation. Two generations are kept, so about twice as many rows
+  /// stay in memory.
   private let keptMax: Int
   private let indexes: [IndexEntries]
-  /// All rows there are, if they are at hand.
+  /// Every row of every keyspace, if the caller has them in memory. Lookups then never miss.
   private let all: [RowAddress: KeyValue]?
   private var recent: [RowAddress: Seen] = [:]
   private var earlier: [RowAddress: Seen] = [:]
   private var weight = 0
   private(set) var lacking: Set<RowAddress> = []
-  /// Ranges of which the keys are lacking, by how these begin.
+  /// The key prefixes that rules have asked to list, and that are yet to be fetched.
   private(set) var lackingRanges: Set<RowAddress> = []
-  /// Whether everything was there that was asked for since this was set.
+  /// Becomes false on a cache miss. The caller resets it before running a rule.
   var isComplete = true
-  /// Whether a row was asked for, since this was cleared, that does not open. What it holds may be right.
+  /// Becomes true when a rule looks up a row that cannot be decrypted, whose content may still be valid. The caller
+  /// resets it.
   var hasMetUnopened = false
 
   init(_ secrets: IndexKeys, keptMax: Int = CheckLimits().kept, all: [RowAddress: KeyValue]? = nil) {
@@ -95,12 +100,12 @@ struct CheckedRows {
     self.all = all
   }
 
-  /// The most rows that there were at once.
+  /// The peak number of cached rows.
   private(set) var countMax = 0
 
   var secrets: IndexKeys { indexes[0].secrets }
 
-  // MARK: What is asked
+  // MARK: Lookups
 
   mutating func isThere(_ key: Key, of nation: Nation) -> Bool {
     switch find(RowAddress(nation, key), needsValue: false) {
@@ -109,12 +114,12 @@ struct CheckedRows {
     }
   }
 
-  /// The row as it is.
+  /// Returns a row's raw value.
   mutating func bytes(_ key: Key, of nation: Nation) -> [UInt8]? {
     if case .row(let row)? = find(RowAddress(nation, key)) { row.value?.bytes ?? [] } else { nil }
   }
 
-  /// Nil also when the body is not JSON of the type and id of its key.
+  /// Returns a resource's parsed current version. Nil if it is missing, or is not JSON with the type and id in its key.
   mutating func body(_ name: ResourceName, of nation: Nation) -> Body? {
     let address = RowAddress(nation, Keys.body(name.type, name.id))
     switch find(address) {
@@ -135,7 +140,7 @@ struct CheckedRows {
       references: json.localReferences, gap: ListingGap(ofStored: json))
   }
 
-  /// What the rules ask of a version that was superseded; nil also when it is not JSON.
+  /// Returns the checked fields of an earlier version. Nil if it is missing or is not JSON.
   mutating func oldFacts(_ name: ResourceName, _ version: UInt64, of nation: Nation) -> Facts? {
     let address = RowAddress(nation, Keys.oldBody(name.type, name.id, version))
     switch find(address) {
@@ -169,7 +174,7 @@ struct CheckedRows {
     }
   }
 
-  /// Without its result.
+  /// Returns a request's record, with its `result` field cleared.
   mutating func record(_ request: Identifier, of nation: Nation) -> RequestRecord? {
     let address = RowAddress(nation, Keys.request(request))
     switch find(address) {
@@ -196,12 +201,12 @@ struct CheckedRows {
     }
   }
 
-  /// Nil also when it cannot be read.
+  /// Returns the summary of a shared index row. Nil if the row is missing or cannot be parsed.
   mutating func shared(_ key: Key, of nation: Nation) -> Shared? {
     if case .shared(let shared)? = find(RowAddress(nation, key)) { shared } else { nil }
   }
 
-  /// Keys that begin with `prefix`: the first ``keysMax``.
+  /// Returns the first ``keysMax`` keys that begin with `prefix`.
   mutating func keys(_ prefix: Key, of nation: Nation) -> [Key] {
     let address = RowAddress(nation, prefix)
     if case .keys(let keys)? = recent[address] ?? earlier[address] { return keys }
@@ -218,7 +223,7 @@ struct CheckedRows {
 
   static let keysMax = 1_000
 
-  // MARK: What is known
+  // MARK: Cache management
 
   private mutating func find(_ address: RowAddress, needsValue: Bool = true) -> Seen? {
     if case .unopened? = recent[address] ?? earlier[address] { hasMetUnopened = true }
@@ -248,18 +253,18 @@ struct CheckedRows {
     countMax = max(countMax, recent.count + earlier.count)
   }
 
-  /// - Parameter row: nil: there is none.
+  /// Caches a fetched row. Pass nil if the row does not exist.
   mutating func learn(_ address: RowAddress, _ row: KeyValue?) {
     lacking.remove(address)
     guard let row else { return keep(.absent, at: address) }
     if RowCipher.Fault(standIn: row.value?.bytes) != nil, ["r", "v", "rq", "rc"].contains(address.key.parts[0]) {
       return keep(.unopened, at: address)
     }
-    // These may be long.
+    // Shared index rows can be large, so cache only their summary.
     keep(Keys.type(ofEntriesIn: address.key) == nil ? .row(row) : .shared(Shared(row)), at: address)
   }
 
-  /// That there is a row, or that there is none.
+  /// Caches whether a row exists, without its value.
   mutating func learn(_ address: RowAddress, isThere: Bool) {
     if recent[address] == nil { keep(isThere ? .there : .absent, at: address) }
   }
@@ -269,7 +274,8 @@ struct CheckedRows {
     keep(.keys(keys), at: prefix)
   }
 
-  /// Lets go of rows, if there are many, that were not asked for lately. To be called when no rule waits for rows.
+  /// Evicts the rows that were not used recently, if the cache is full. Call this only when no rule is waiting for
+  /// rows.
   mutating func forget() {
     guard all == nil, weight > keptMax else { return }
     earlier = recent

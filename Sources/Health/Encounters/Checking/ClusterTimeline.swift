@@ -1,21 +1,22 @@
 import QuartetBase
 import QuartetModel
 
-/// Which times the cluster had at which revisions of a keyspace, as far as records of requests tell.
+/// Maps a keyspace's revisions to cluster time, using a sample of its request records.
 ///
-/// Ids of requests are drawn by lot, so the first records by key are a sample of all. Clients of earlier versions wrote the time
-/// that their own machine showed: how wrong that was can be seen between the records of others.
+/// Clients of earlier versions stamped records with their local clock. Comparing such a record with the sampled ones
+/// before and after it reveals that clock's error. Request ids are random, so the first records in key order serve as
+/// the sample.
 struct ClusterTimeline: Sendable {
-  /// In the order of revisions.
+  /// The samples, sorted by revision.
   private var marks: [(revision: Revision, time: Instant)] = []
 
   static let sampleMax = 500
-  /// Seconds by which a time may be wrong before it is named.
+  /// The clock error, in seconds, up to which nothing is reported.
   private static let tolerance: Int64 = 60
 
   init() {}
 
-  /// - Parameter rows: of ``Keys/requests``.
+  /// - Parameter rows: request records from the range ``Keys/requests``.
   init(_ rows: [KeyValue], of nation: Nation) {
     for row in rows {
       guard let request = row.key.lastPart.flatMap({ Identifier($0) }),
@@ -27,7 +28,8 @@ struct ClusterTimeline: Sendable {
     marks.sort { $0.revision < $1.revision }
   }
 
-  /// By how many seconds at least a time was ahead when it was written, below zero behind; nil if it may have been right.
+  /// Returns the minimum error in seconds of a time written at `revision`: positive if the clock was fast, negative if
+  /// slow. Returns nil if the time may have been within the tolerance.
   func error(of time: Instant, at revision: Revision) -> Int64? {
     let next = marks.firstIndex { $0.revision >= revision } ?? marks.count
     let ahead = next < marks.count ? time.seconds(since: marks[next].time) : 0

@@ -3,18 +3,19 @@ import QuartetClient
 import QuartetModel
 
 extension EncounterStore {
-  /// What a rebuild did.
+  /// The row counts of an index rebuild.
   public struct Rebuilt: Hashable, Sendable {
-    /// Rows put right.
+    /// The number of rows repaired.
     public var mended = 0
-    /// Rows that somebody changed meanwhile: nothing was done to them.
+    /// The number of rows skipped because they changed concurrently, or because the repair does not fit into a
+    /// transaction.
     public var passedOver = 0
-    /// Rows that two resources claim, or that the keys do not open: a human has to decide.
+    /// The number of rows that need manual attention, because two resources claim them or they cannot be decrypted.
     public var left = 0
   }
 
-  /// Makes every index row what the resources say. Services may go on meanwhile: a row is written only if neither it nor
-  /// the resources that it is made from have changed since they were read.
+  /// Rebuilds every index row from the stored resources. This is safe while services are running: a row is written only
+  /// if neither it nor its source resources have changed since they were read.
   public func rebuildIndexes(timeout: Interval = .seconds(10)) async throws(EncounterError) -> Rebuilt {
     try await requireOwnKeys(timeout: timeout)
     var rebuild = IndexRebuild(self, timeout)
@@ -23,15 +24,16 @@ extension EncounterStore {
   }
 }
 
-/// A rebuild of all index rows: first what resources have and is not there, then what is there and no resource has.
+/// Rebuilds a nation's indexes. It first scans the resources to write missing or wrong index rows, and then scans the
+/// indexes to delete orphaned rows.
 struct IndexRebuild<Store: KeyValueStore> {
   private let store: EncounterStore<Store>
   private let timeout: Interval
   private var pages: PageCheck<Store>
   private(set) var done = EncounterStore<Store>.Rebuilt()
-  /// Rows of calls that have forgotten more than they had to.
+  /// The keys of recent-call index rows that lack evicted calls for which they have room.
   private var forgetful: Set<Key> = []
-  /// Rows that are made anew at once, each of up to ``SharedRow/callsMax`` calls.
+  /// The number of recent-call rows to rebuild in one batch. Each holds up to ``SharedRow/callsMax`` calls.
   private static var forgetfulMax: Int { 100 }
 
   init(_ store: EncounterStore<Store>, _ timeout: Interval) {
@@ -74,7 +76,8 @@ struct IndexRebuild<Store: KeyValueStore> {
     }
   }
 
-  /// - Parameter content: what must stand in a row, given the row that does.
+  /// Repairs the given index rows, each in its own transaction.
+  /// - Parameter content: computes a row's correct content from its key and current value.
   private mutating func mend(
     _ keys: [Key], of nation: Nation, _ content: (inout RowCheck, Key, KeyValue?) -> Mend?
   ) async throws(EncounterError) {
@@ -90,7 +93,7 @@ struct IndexRebuild<Store: KeyValueStore> {
           return check.rows.hasMetUnopened ? nil : mend
         }
       }
-      // A row in a form that the key file lacks may be right.
+      // Leave a row alone if the key file cannot read its form of encryption, because its content may be correct.
       let fault = RowCipher.Fault(standIn: row?.value?.bytes)
       guard let mend = found, fault == nil || fault == .notGenuine else {
         done.left += 1
@@ -108,8 +111,10 @@ struct IndexRebuild<Store: KeyValueStore> {
     }
   }
 
-  /// A row that is put rests on its resources as they were read. One that is taken out does not: if somebody has
-  /// mended it since, its revision is another one.
+  /// Returns the transaction that repairs one row, or nil if it would be too large.
+  ///
+  /// A put requires that the row and its source resources are unchanged. A delete checks only the row, because a
+  /// concurrent fix would have changed the row's revision.
   private static func transaction(_ key: Key, _ row: KeyValue?, _ mend: Mend) -> Transaction? {
     var compares = [Compare(key: key, relation: .equal, target: .modRevision(row?.modRevision ?? .zero))]
     guard let bytes = mend.bytes else {
@@ -123,7 +128,7 @@ struct IndexRebuild<Store: KeyValueStore> {
     return Transaction(compares: compares, success: [.put(key: key, value: Value(bytes), wantsPrevious: false)])
   }
 
-  /// Registers a number that a resource has and nobody has claimed.
+  /// Restores the missing reservation of a resource's patient or prescription number, unless another resource holds it.
   private mutating func register(_ claim: Findings.Claim, _ home: Nation) async throws(EncounterError) {
     guard claim.isFree else {
       done.left += 1
@@ -140,9 +145,9 @@ struct IndexRebuild<Store: KeyValueStore> {
     if isClaimed { done.mended += 1 } else { done.passedOver += 1 }
   }
 
-  // MARK: Forgotten calls
+  // MARK: Evicted calls
 
-  /// Makes rows anew from all the calls there are. It reads the records of all calls once.
+  /// Rebuilds the recent-call rows in `forgetful` from scratch, in one scan of all callers' hashed details (`rc/`).
   private mutating func remember(of nation: Nation) async throws(EncounterError) {
     guard !forgetful.isEmpty else { return }
     var built: [Key: SharedRow] = [:]

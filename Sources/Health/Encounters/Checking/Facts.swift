@@ -9,7 +9,7 @@ struct ResourceName: Hashable, Comparable, CustomStringConvertible {
   var description: String { "\(type)/\(id)" }
 }
 
-/// What the rules ask of a version.
+/// The fields of one resource version that the checker's rules need. Most apply only to certain resource types.
 struct Facts {
   var digest: Digest
   var status: String?
@@ -17,50 +17,52 @@ struct Facts {
   var clockStart: Instant?
   var rank: Int?
   var kind: R4.Task.Kind?
-  /// Of an encounter: whether what its status asks for is there.
+  /// Encounter: whether it has the disposition and the outcome that some statuses require.
   var hasDisposition = false
   var hasOutcome = false
   var isRepeatCaller = false
   var encounter: ResourceID?
-  /// Of a task: what for, and whose place it took.
+  /// Task: the kind of help requested, and the task in another nation that this one replaces.
   var need: String?
   var origin: ResourceID?
-  /// Of a task or a patient: who took its place.
+  /// Task or Patient: the resource that replaced this one in a handover or merge.
   var successor: ResourceID?
   var slot: ResourceID?
-  /// A request's addresses, latest first, or the one that a task was moved to.
+  /// ServiceRequest: its Locations, latest first. Task: the Location that it was redirected to.
   var places: [ResourceID] = []
   var focus: ResourceID?
   var scene: SceneSafety?
   var requestedChanges: [RequestedChange] = []
   var appliedChanges: [ResourceID: Instant] = [:]
   var duplicateOf: ResourceID?
-  /// Of what a request over a border holds.
+  /// The unfinished cross-nation request that is stored in this resource, if any.
   var intent: BorderIntent?
-  /// Of a patient: records that were merged into it, or are about to be.
+  /// Patient: the records that were, or are being, merged into this one.
   var replaced: [ResourceID] = []
-  /// Of an item of a prescription that was issued here.
+  /// MedicationRequest: true if it is an item of an electronic prescription that Quartet issued.
   var isElectronic = false
   /// The pharmacy of a dispense.
   var pharmacy: String?
   /// The units that an open task has.
   var units: [Unit] = []
-  /// Whose it is, if it says so in another way than by a record's id and names no encounter.
+  /// The patient reference, if the resource has no encounter and identifies its patient by something other than a
+  /// record id.
   var described: PatientReference?
   var isFoundByEncounter = false
-  /// The encounter for which it was recorded, and the Reference by which it names its patient.
+  /// The resource's encounter, and its FHIR Reference to its patient.
   var partOfCall: (encounter: ResourceID, named: JSONValue)?
   var isOpenOrder = false
   /// The patient of an encounter.
   var subject: JSONValue = .null
-  /// The encounter of a resource that would be marked with it, and is not marked.
+  /// The resource's encounter, if the resource is not marked as entered in error but should be whenever that encounter
+  /// is.
   var unmarkedPartOf: ResourceID?
-  /// A patient's alerts, and those that the record denies.
+  /// Patient: its alerts, and the alerts that the record explicitly clears.
   var alerts: [PatientAlert] = []
   var deniedAlerts: [PatientAlert] = []
-  /// Only a patient has one.
+  /// Patient: the numbers and demographic details that are used for matching.
   var identity: PersonIdentity?
-  /// The times of a slot that is on offer.
+  /// Slot: its schedule, service and times, unless it was withdrawn.
   var offer: (schedule: ResourceID, service: String, start: Instant, end: Instant)?
 
   init(_ type: String, _ bytes: [UInt8], _ json: JSONValue) {
@@ -99,7 +101,7 @@ struct Facts {
       scene = task.danger
       requestedChanges = task.requestedChanges
       appliedChanges = task.appliedChanges
-      // Only the code of the service is looked at.
+      // `.england` is a placeholder, because the rules use only the service's code.
       if task.status?.isOpen == true, let service = task.service.flatMap({ Service(.england, $0) }) {
         units = ([task.lead].compactMap { $0 } + task.support).compactMap { Unit($0, of: service) }
       }
@@ -139,7 +141,7 @@ struct Facts {
 }
 
 extension JSONValue {
-  /// Every reference in it that leads into the store, each once.
+  /// The distinct references in this value that point to resources in this cluster.
   var localReferences: [LocalReference] {
     var found: [LocalReference] = []
     collectReferences(into: &found)

@@ -1,22 +1,23 @@
 import QuartetBase
 
-/// What the rules say of one row.
+/// The result of applying the checker's rules to one row.
 struct Findings {
   var faults: [CheckFault] = []
-  /// Rows of indexes that are not what the resources say.
+  /// Index rows that disagree with the stored resources.
   var rows: [RowFault] = []
-  /// The same of filing rows and rows by the plain spelling. Older programs neither write nor delete these: that is no fault.
+  /// Mismatches in the newer indexes: resources by patient, and patients by unaccented name. These do not count as
+  /// faults, because older clients do not maintain those indexes.
   var plainRows: [RowFault] = []
-  /// Slots that are busy with nobody in them, by the key of the row that names who is.
+  /// Slots that are busy without an appointment, keyed by the index row that should name the appointment.
   var idle: [Key: CheckFault] = [:]
   var unfinished: [Unfinished] = []
-  /// A number that is registered for a resource that is not there: since when.
+  /// Numbers that are reserved for a resource that does not exist, with the time of each reservation.
   var unclaimed: [(at: Instant, fault: CheckFault)] = []
-  /// Rows of calls that have forgotten more than they had to. That is no fault.
+  /// Recent-call index rows that lack an evicted call for which they have room. This is not a fault.
   var forgetful: Set<Key> = []
-  /// Numbers that a resource has and that are not registered for it.
+  /// Patient or prescription numbers that a resource uses, but that are not reserved for it.
   var claims: [Claim] = []
-  /// Of a request.
+  /// The time of the request, if the row is a request record.
   var at: Instant?
   var resources = 0
   var versions = 0
@@ -26,13 +27,13 @@ struct Findings {
     var registry: Nation
     var key: Key
     var owner: String
-    /// Whether they are registered for nobody.
+    /// True if the number is not reserved for any resource.
     var isFree: Bool
   }
 
   var isClean: Bool { faults.isEmpty && rows.isEmpty && idle.isEmpty && unclaimed.isEmpty && unfinished.isEmpty }
 
-  /// Without what another look at the same row did not find.
+  /// Returns the findings of a second check of the same row, keeping only the faults that both checks found.
   func confirmed(by other: Findings) -> Findings {
     var both = other
     both.faults = other.faults.filter { faults.contains($0) }
@@ -42,16 +43,16 @@ struct Findings {
   }
 }
 
-/// A row of an index that is not what the resources say. Several resources may find the same row wrong.
+/// An index row that disagrees with the stored resources. The checks of several resources may report the same row.
 struct RowFault: Hashable {
   var key: Key
   var rule: Int
   var message: String
-  /// Resources that the row is made of.
+  /// The resources from which the row is derived.
   var about: Set<String>
-  /// Of a row that names one holder: all that should be named.
+  /// For a row that allows a single holder, such as a slot's booking: all resources that claim it.
   var holders: Set<String> = []
-  /// Whether no resource has such a row. A resource that does knows better.
+  /// True if the row appears to be orphaned. `add` clears this when a resource turns out to need the row.
   var isUnwanted = false
 
   mutating func add(_ other: RowFault) {

@@ -2,21 +2,22 @@ import QuartetBase
 import QuartetClient
 import QuartetModel
 
-/// Checks keyspaces page by page, and reads what the rules need of other rows in batches.
+/// Checks keyspaces page by page, and fetches the other rows that the rules need in batches.
 ///
-/// Services go on meanwhile. What seems wrong may have changed between two reads: it is looked at once more, with all rows of
-/// its keyspace as of one revision, before it is reported.
+/// Services keep writing during a check, so an apparent fault may be caused by a change between two reads. Each suspect
+/// row is therefore checked again, against a single revision of its keyspace, before it is reported.
 struct PageCheck<Store: KeyValueStore> {
-  /// What was found in a page of rows.
+  /// A page of rows with its findings.
   struct Page {
     var reply: Reply<RangeResult>
     var found: [Findings] = []
-    /// Requests between nations that were broken off, and how they were ended.
+    /// The interrupted cross-nation requests that were completed or rolled back while checking this page.
     var settled: [Identifier: Settlement] = [:]
   }
 
   private(set) var reader: RowReader<Store>
-  /// Completes requests between nations that were broken off, or takes them back; nil: nobody does.
+  /// The user on whose behalf interrupted cross-nation requests are completed or rolled back. If nil, they are left as
+  /// they are.
   private let settler: Agent?
   private var check: RowCheck
 
@@ -74,7 +75,8 @@ struct PageCheck<Store: KeyValueStore> {
     }
   }
 
-  /// Heads need only know whether there is a body. One question answers that for a page.
+  /// Prefetches whether each head row (`v/`) in the page has its resource row (`r/`). Existence is all that the rule
+  /// needs, so one keys-only range read covers the page.
   private mutating func learnBodies(of rows: [KeyValue], _ nation: Nation) async throws(EncounterError) {
     let prefix = Array("v/".utf8)
     let bodies = rows.filter { $0.key.bytes.starts(with: prefix) }.map {
@@ -92,7 +94,7 @@ struct PageCheck<Store: KeyValueStore> {
     }
   }
 
-  // MARK: Once more
+  // MARK: Rechecking suspect rows
 
   private mutating func lookAgain(
     at doubtful: [RowReader<Store>.Judged], of nation: Nation, _ page: inout Page
@@ -101,12 +103,12 @@ struct PageCheck<Store: KeyValueStore> {
     let left = now.values.flatMap(\.unfinished)
     if try await settle(left, &page) { now = try await reader.asItIs(doubtful.map(\.row.key), of: nation) }
     for (row, found) in doubtful {
-      // What is not there any more breaks no rule.
+      // Drop the findings for a row that has been deleted since the first check.
       if let now = now[row.key] { page.found.append(found.confirmed(by: now)) }
     }
   }
 
-  /// - Returns: whether something was settled, so that the rows are others now.
+  /// Completes or rolls back overdue cross-nation requests. Returns true if any was, so that rows must be read again.
   private func settle(_ unfinished: [Unfinished], _ page: inout Page) async throws(EncounterError) -> Bool {
     guard let settler else { return false }
     var isAny = false

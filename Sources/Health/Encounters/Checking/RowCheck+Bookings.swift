@@ -1,17 +1,18 @@
 import QuartetBase
 
-// Rule 2 over time: a slot that two patients had at once is a fault, also when one of them was sent away since.
+// Checks invariant 2 (one booking per slot) against history. A past double booking is a fault even if one of the
+// appointments has since been cancelled.
 extension RowCheck {
-  /// From when to when an appointment had a slot.
+  /// The range of revisions during which an appointment held a slot.
   private struct Hold {
     var name: ResourceName
     var from: Revision
-    /// The first revision at which it had the slot no more.
+    /// The first revision at which the appointment no longer held the slot.
     var until: Revision
   }
 
-  /// Looks at the version by which an appointment got its slot. The same request has made the slot busy, which was not so
-  /// before. Otherwise the slot's own history tells who else had it.
+  /// Checks the version in which an appointment acquired its slot. All is well if the same request changed the slot to
+  /// busy. Otherwise the slot's history is searched for appointments that held it at the same time.
   mutating func checkBooking(
     _ name: ResourceName, _ version: UInt64, _ head: ResourceHead, _ facts: Facts, since before: Facts?
   ) {
@@ -41,7 +42,7 @@ extension RowCheck {
     return write.version == 1 || rows.oldFacts(slot, write.version - 1, of: nation)?.status != SlotStatus.busy.rawValue
   }
 
-  /// Appointments that had the slot, by the requests that changed it.
+  /// Returns the appointments that have held the slot, found through the requests that changed the slot.
   private mutating func holders(_ slot: ResourceName) -> [Hold] {
     var found: [Hold] = []
     for request in requests(thatWrote: slot) {
@@ -68,11 +69,11 @@ extension RowCheck {
     return Hold(name: name, from: begin ?? .zero, until: Revision(.max))
   }
 
-  // MARK: Any version
+  // MARK: Version lookups
 
   /// Returns the requests that wrote the versions of a resource, oldest first.
   ///
-  /// A damaged head may claim billions of versions, so the walk ends after some that are missing or not read yet.
+  /// A corrupt head row may claim billions of versions, so the loop stops after 64 that are missing or not yet fetched.
   mutating func requests(thatWrote name: ResourceName) -> [Identifier] {
     let missingMax = 64
     var requests: [Identifier] = []

@@ -1,15 +1,15 @@
 import QuartetBase
 
-// Requests over a border that did not come to their end.
+// Checks for cross-nation requests (handovers, rebookings and merges) that were left unfinished.
 extension RowCheck {
-  /// Notes what holds the intent of a request, for it to be settled; and finds what versions of this library left half done that
-  /// wrote no intent.
+  /// Collects a resource's stored intent, so that its request can be completed or rolled back. Also detects requests
+  /// left unfinished by older library versions, which stored no intent.
   mutating func checkBorders(_ name: ResourceName, _ head: ResourceHead, _ facts: Facts) {
     if let intent = facts.intent {
       found.unfinished.append(Unfinished(type: name.type, id: name.id, intent: intent))
       return note(name, "a request over a border is half done")
     }
-    // Younger than a minute it may still be under way.
+    // Skip a resource that changed in the last minute, because its request may still be in progress.
     guard !head.isImported, now.seconds(since: head.at) >= BorderIntent.patience else { return }
     switch name.type {
     case R4.Task.type: checkTaken(name, facts)
@@ -24,8 +24,8 @@ extension RowCheck {
     report(rule, message, name, others, isNote: true)
   }
 
-  /// A task that can be claimed, or was served, though the one whose place it takes was never given up for it: two services
-  /// send an ambulance, or have sent one.
+  /// Reports a handover that did not end the original task, so that both tasks are open or completed. Two services
+  /// would then send, or have sent, an ambulance.
   private mutating func checkTaken(_ name: ResourceName, _ facts: Facts) {
     func isAnswered(_ facts: Facts) -> Bool {
       let status = facts.status.flatMap { TaskStatus(rawValue: $0) }
@@ -39,8 +39,8 @@ extension RowCheck {
       ["\(name.type)/\(id)"])
   }
 
-  /// A booking that was taken over from another nation, and the old one, which still holds its slot. Nothing in them says that
-  /// they belong together; the digest in the record of the request does.
+  /// Reports a rebooking across nations whose old appointment still holds its slot. The two appointments do not refer
+  /// to each other, so they are matched by the argument digest in the request record.
   private mutating func checkBookedTwice(_ name: ResourceName, _ facts: Facts) {
     guard let first = versionHead(name, 1), let record = rows.record(first.request, of: nation),
       record.operation == TakeOverBooking.name, facts.status == AppointmentStatus.booked.rawValue,
@@ -59,7 +59,8 @@ extension RowCheck {
     }
   }
 
-  /// A record that names another as merged into it, which is active and knows nothing of it.
+  /// Reports an incomplete merge: this record says that it replaces another nation's record, which shows no sign of the
+  /// merge.
   private mutating func checkAnnounced(_ name: ResourceName, _ facts: Facts) {
     for id in facts.replaced {
       guard let home = id.home, home != nation, let other = self.facts(name.type, id), other.successor == nil,

@@ -1,7 +1,8 @@
 import QuartetBase
 import QuartetJSON
 
-// Programs before 0.3.0 were allowed to break these rules, so each finding is a note.
+// Workflow rules for dispatch, callbacks, prescribing and booking. Releases before 0.3.0 did not enforce them, so
+// violations are reported as notes instead of faults.
 extension RowCheck {
   mutating func checkDeskRules(_ name: ResourceName, _ head: ResourceHead, _ facts: Facts) {
     switch name.type {
@@ -27,10 +28,11 @@ extension RowCheck {
       ["\(encounter)"], isNote: true)
   }
 
-  /// Looks at the slots that begin while this one lasts, in its first day.
+  /// Reports other slots of the same schedule that start during this one. Only its first 24 hours are examined.
   private mutating func checkOverlap(_ name: ResourceName, _ facts: Facts) {
     guard let offer = facts.offer else { return }
-    // The first eight of a time's fifteen digits stand for 10,000 seconds.
+    // List the slots by key prefix. A key holds the start as 15 digits of milliseconds, so each 8-digit prefix covers
+    // 10,000 seconds.
     let last = min(offer.end, offer.start.adding(seconds: 86_400)).milliseconds / 10_000_000
     for block in stride(from: offer.start.milliseconds / 10_000_000, through: last, by: 1) {
       for key in rows.keys(Keys.slots(offer.service, beginning: padded(block, 8)), of: nation) {
@@ -67,7 +69,8 @@ extension RowCheck {
     report(4, "its encounter has another open callback", name, ["\(R4.Task.type)/\(other.id)"], isNote: true)
   }
 
-  /// Each dispense has made a version of its item, under the same request.
+  /// Reports an item that several pharmacies have dispensed. Each dispense also writes a version of the item, so the
+  /// dispenses are found through the requests in the item's history.
   private mutating func checkOnePharmacy(_ name: ResourceName, _ head: ResourceHead) {
     guard head.version > 2 else { return }
     var pharmacies: Set<String> = []

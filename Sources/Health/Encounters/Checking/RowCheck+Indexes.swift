@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetJSON
 import QuartetModel
 
-// Rules that concern index rows. What a resource's rows must be is told by `IndexEntries` alone.
+// Checks that index rows and resources agree. `IndexEntries` alone defines which rows a resource should have.
 extension RowCheck {
   // MARK: From a resource to its rows
 
@@ -12,7 +12,7 @@ extension RowCheck {
       case .own(let value): checkOwn(entry.key, value.serialized(), about: [owner])
       case .shared(let item, let kind):
         let row = rows.shared(entry.key, of: nation)
-        // Calls up to the horizon are forgotten.
+        // The row must contain the entry, unless it is a call at or before the row's horizon and so was evicted.
         if let row, row.holds(item) { continue }
         if let row, kind == .calls, item.at <= row.horizon {
           if row.hasRoom(for: item) { found.forgetful.insert(entry.key) }
@@ -42,7 +42,7 @@ extension RowCheck {
     add(fault)
   }
 
-  /// Whether a resource of this keyspace has the row.
+  /// Returns true if the resource should have an index row with this key.
   mutating func holds(_ name: ResourceName, _ key: Key) -> Bool {
     rows.body(name, of: nation)?.entries.contains { $0.key == key } ?? false
   }
@@ -65,7 +65,7 @@ extension RowCheck {
   }
 
   private mutating func checkShared(_ key: Key, _ type: String, _ row: SharedRow) {
-    // A row that has forgotten all its calls remembers how far back it forgot.
+    // An empty row is valid: after all its calls are evicted, it still records the eviction horizon.
     guard !row.entries.isEmpty else { return }
     var isRight = zip(row.entries, row.entries.dropFirst()).allSatisfy { $0 < $1 }
     var owners: Set<String> = []
@@ -91,7 +91,8 @@ extension RowCheck {
 
   private mutating func reportUnwanted(_ key: Key) {
     var about: Set<String> = []
-    // Keys end with ids; that of a patient's number ends with a code, which says nothing.
+    // Mention the key's last component only if it is a generated id. Some keys end with the hash of a patient's number
+    // instead, which would not help the reader.
     if let last = key.lastPart, let id = ResourceID(last), id.isMadeHere { about = [last] }
     var fault = RowFault(
       key: key, rule: Self.rule(of: key), message: "a row of a resource that has none, or is not there", about: about)

@@ -2,7 +2,8 @@ import QuartetBase
 import QuartetJSON
 
 extension RowCheck {
-  /// Links by earlier releases, and by roles that may not change orders, leave such resources. So it is a note.
+  /// Reports a resource that was not updated when its call was linked to another patient. This is only a note, because
+  /// earlier releases, and roles that may not change prescriptions or bookings, leave such resources behind.
   mutating func checkLink(_ name: ResourceName, _ facts: Facts) {
     guard let (encounter, named) = facts.partOfCall else { return }
     let standing: LinkStanding = rows.standing(of: named, in: encounter, near: nation)

@@ -1,20 +1,20 @@
 import QuartetBase
 import QuartetModel
 
-/// What an index row must be.
+/// The correct content of an index row.
 struct Mend {
-  /// Nil: there is no such row.
+  /// The row's value, or nil if the row should not exist.
   var bytes: [UInt8]?
-  /// Rows that it was made of, with their revisions. While they are the same, so is this.
+  /// The rows from which the value was computed, with their revisions. The value is valid while these are unchanged.
   var sources: [Key: Revision] = [:]
 }
 
-// What must stand in an index row, made from the resources that it concerns.
+// Computes the correct content of index rows from their resources, for an index rebuild.
 extension RowCheck {
-  /// - Parameters:
-  ///   - names: resources that have the row, as far as somebody has said so.
-  ///   - row: as it stands.
-  /// - Returns: nil when several resources claim one place: a human has to decide.
+  /// Returns the correct content of the index row at `key`.
+  /// - Parameter names: the resources that the check has associated with this row.
+  /// - Parameter row: the row as currently stored.
+  /// - Returns: nil if several resources claim a row that allows one holder. A person must resolve that.
   mutating func mend(_ key: Key, from names: Set<String>, _ row: KeyValue?) -> Mend? {
     if let type = Keys.type(ofEntriesIn: key) {
       let row = row.flatMap { SharedRow($0.value?.bytes ?? []) } ?? SharedRow()
@@ -45,7 +45,8 @@ extension RowCheck {
     return holders.count > 1 ? nil : mend
   }
 
-  /// - Parameter horizon: zero for a row that is made of all the calls there are.
+  /// Computes an index row that lists several resources from the resources `ids`.
+  /// - Parameter horizon: calls up to this time are omitted as evicted. Pass the epoch to consider all calls.
   mutating func shared(_ key: Key, of type: String, _ ids: Set<String>, forgottenUpTo horizon: Instant) -> Mend {
     var row = SharedRow()
     row.horizon = horizon
@@ -63,7 +64,7 @@ extension RowCheck {
         sources.append((entry.at, source.0, source.1))
       }
     }
-    // Years of calls have the same key; the row rests on those that it names.
+    // Years of calls can map to the same row, so make the repair depend only on the calls that the row still lists.
     if key.isOfCalls { sources.removeAll { $0.at <= row.horizon } }
     return Mend(
       bytes: row.bytes, sources: Dictionary(sources.map { ($0.key, $0.revision) }) { first, _ in first })

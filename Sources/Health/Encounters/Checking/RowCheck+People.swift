@@ -1,7 +1,8 @@
 import QuartetBase
 import QuartetIdentifiers
 
-// Rule 18: each resource is in one person's record. A person decides these cases, so each finding is a note.
+// Checks invariant 18: each resource belongs to exactly one person. Resolving a violation takes human judgement, so
+// each is reported as a note instead of a fault.
 extension RowCheck {
   mutating func checkOwner(_ name: ResourceName, _ facts: Facts) {
     if let reference = facts.described {
@@ -12,7 +13,7 @@ extension RowCheck {
     }
     checkAlertsWereCarried(name, facts)
     guard let identity = facts.identity, identity.isActive else { return }
-    // Rule 10 guards verified numbers.
+    // Skip verified numbers, whose uniqueness is checked under invariant 10.
     for number in identity.numbers where !identity.verified.contains(number) {
       let people = people(with: number).filter(\.identity.isActive).map { "\($0.name)" }.sorted()
       guard people.count > 1 else { continue }
@@ -20,7 +21,7 @@ extension RowCheck {
     }
     for id in facts.replaced {
       guard let other = patient(id, near: nation), other.facts.successor == nil, other.facts.intent == nil,
-        // The rules of requests over a border speak of the others.
+        // Only imported records are reported here. `checkBorders` covers the others.
         rows.head(name, of: nation)?.head?.isImported == true
       else { continue }
       report(
@@ -28,7 +29,8 @@ extension RowCheck {
     }
   }
 
-  /// Programs up to 0.3.0 could leave a death or restriction behind on a merged record.
+  /// Reports a merged record whose death or restriction alert is missing from the surviving record. Releases up to
+  /// 0.3.0 could cause that.
   private mutating func checkAlertsWereCarried(_ name: ResourceName, _ facts: Facts) {
     guard let id = facts.successor else { return }
     for alert in [PatientAlert.deceased, .restricted] where facts.alerts.contains(alert) {
@@ -40,7 +42,7 @@ extension RowCheck {
     }
   }
 
-  /// The people who have a number now, after all merges.
+  /// Returns the people who have this NHS, CHI or H&C number, each as the record that survives all merges.
   private mutating func people(with number: PatientNumber) -> [(name: ResourceName, identity: PersonIdentity)] {
     var people: [(name: ResourceName, identity: PersonIdentity)] = []
     let prefix = Keys.patients(ofNumber: rows.secrets.code(of: number)).start

@@ -2,7 +2,7 @@ import QuartetBase
 
 // Rule 19: work that spans transactions is complete. The second transaction may still be under way, so these are notes.
 extension RowCheck {
-  /// Compares an open task that was taken over with its call and request.
+  /// Checks that an open task taken over from another nation has its call's current address and danger.
   mutating func checkCopiedFacts(_ name: ResourceName, _ task: Facts) {
     guard task.kind == .dispatch, task.isOpenTask, task.intent == nil, task.origin != nil, let id = task.encounter,
       let call = facts(R4.Encounter.type, id)
@@ -17,7 +17,7 @@ extension RowCheck {
       ["\(R4.Encounter.type)/\(id)"], isNote: true)
   }
 
-  /// Follows each change that a task holds to the open task that must apply it.
+  /// Checks that each requested change stored on a task has been applied to its open target task, following handovers.
   mutating func checkRequestedChanges(_ holder: ResourceName, _ facts: Facts) {
     for change in facts.requestedChanges {
       var next: ResourceID? = change.target
@@ -35,7 +35,8 @@ extension RowCheck {
     }
   }
 
-  /// Looks for the second transaction of a request that cancelled a duplicate, while the kept call is open.
+  /// Checks that a cancelled duplicate's deferred merge into the kept call has run. Skipped once the kept call has
+  /// ended.
   mutating func checkJoin(_ record: RequestRecord) {
     guard record.leavesJoinForLater, let duplicate = record.encounter,
       let kept = facts(R4.Encounter.type, duplicate)?.duplicateOf, let home = kept.home,

@@ -1,9 +1,9 @@
 import QuartetBase
 import QuartetModel
 
-// Rules that concern the records of requests and the registries of numbers.
+// Checks request records, and the reservations of patient and prescription numbers.
 extension RowCheck {
-  // MARK: 9 and 12
+  // MARK: Request records and messages (invariants 9 and 12)
 
   mutating func checkRequest(_ text: String, _ revision: Revision) {
     let label = "request/\(text)"
@@ -49,7 +49,7 @@ extension RowCheck {
     }
   }
 
-  // MARK: 15, calls
+  // MARK: Recent calls (invariant 15)
 
   mutating func checkCall(_ text: String, _ bytes: [UInt8]) {
     guard let id = ResourceID(text, at: nation), CallerMarks.read(bytes) != nil else {
@@ -58,17 +58,18 @@ extension RowCheck {
     checkEntries(rows.call(id, of: nation).entries, owner: "\(R4.Encounter.type)/\(id)")
   }
 
-  // MARK: 3 and 10, registries
+  // MARK: Number reservations (invariants 3 and 10)
 
-  /// Claims without a resource: of a process that died between the claim and its transaction. A retry completes them, or
-  /// a command releases them.
+  /// Finds a reservation whose resource does not exist, because a process died between reserving the number and storing
+  /// the resource. Retrying the request completes it, or an operator can release the number.
   mutating func checkClaim(_ row: KeyValue, rule: Int) {
     guard let claim = ClaimRow(row.value?.bytes ?? []) else {
       return report(rule, "a registry's row cannot be read", [])
     }
     guard let owner = LocalReference(claim.owner), !rows.isThere(Keys.head(owner.type, owner.id), of: claim.home)
     else { return }
-    // A source's id outlives its archived resource, so that it is not stored again.
+    // The reservation of a source system's id deliberately outlives its archived resource, to stop it being imported
+    // again.
     if row.key.isOfSourceID, rows.isComplete, departure(of: owner, from: [claim.home]) != nil { return }
     let fault = CheckFault(
       rule: owner.type == R4.Patient.type ? 10 : 3, nation: nation,
@@ -76,7 +77,7 @@ extension RowCheck {
     found.unclaimed.append((claim.at, fault))
   }
 
-  /// That a number which a resource has is registered for it.
+  /// Checks that a number which a resource uses is reserved for that resource.
   mutating func checkRegistered(_ key: Key, at registry: Nation, rule: Int, owner: String) {
     let claim = rows.bytes(key, of: registry).flatMap { ClaimRow($0) }
     guard claim?.isOf(owner, at: nation) != true else { return }

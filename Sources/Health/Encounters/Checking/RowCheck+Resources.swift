@@ -1,6 +1,6 @@
 import QuartetBase
 
-// Rules that concern a resource as it stands.
+// Checks the current version of each resource.
 extension RowCheck {
   mutating func checkResource(_ name: ResourceName) {
     found.resources += 1
@@ -10,7 +10,7 @@ extension RowCheck {
     }
     let row = rows.head(name, of: nation)
     let head = row?.head
-    // One that cannot be read is told of the head.
+    // Report only a missing head row here. `checkHead` reports one that cannot be parsed.
     if row == nil { report(5, "the head is missing", name) }
     if let head {
       checkVersion(name, head, body.facts)
@@ -40,7 +40,7 @@ extension RowCheck {
     if let head { checkBorders(name, head, body.facts) }
   }
 
-  // MARK: 6, 7 and 8, what a status asks for
+  // MARK: Requirements of each status (invariants 6, 7 and 8)
 
   private mutating func checkConditions(_ name: ResourceName, _ facts: Facts) {
     switch name.type {
@@ -64,7 +64,7 @@ extension RowCheck {
     if status == .received, facts.lease?.isHeld != true { report(7, "claimed by nobody", name) }
     guard status.isOpen, let id = facts.encounter else { return }
     let encounter = ResourceName(type: R4.Encounter.type, id: id)
-    // One of another nation is looked at below.
+    // `checkWorkElsewhere` handles tasks whose encounter is in another nation.
     guard (id.home ?? nation) == nation, let owner = rows.body(encounter, of: nation)?.facts else { return }
     if owner.status.flatMap({ EncounterStatus(rawValue: $0) })?.isTerminal == true {
       report(6, "open, while its encounter has ended", name, ["\(encounter)"])
@@ -74,13 +74,14 @@ extension RowCheck {
     }
   }
 
-  // MARK: 11, references
+  // MARK: References (invariant 11)
 
   private mutating func checkReferences(_ name: ResourceName, _ body: CheckedRows.Body, isImported: Bool) {
     for reference in body.references where reference.mustExist || isImported {
       let homes = reference.id.home.map { [$0] } ?? ([nation] + Nation.allCases.filter { $0 != nation })
       let head = Keys.head(reference.type, reference.id)
-      // One that is not here is looked for in the others only then.
+      // Stop at the first cache miss, so that another nation is read only once the target is known to be absent from
+      // this one.
       var isThere = false
       for home in homes where !isThere {
         isThere = rows.isThere(head, of: home)
@@ -95,7 +96,7 @@ extension RowCheck {
     }
   }
 
-  // MARK: 2, slots
+  // MARK: Slots (invariant 2)
 
   private mutating func checkSlot(_ name: ResourceName, _ facts: Facts) {
     let key = Keys.holder(ofSlot: name.id)
@@ -109,10 +110,10 @@ extension RowCheck {
     }
   }
 
-  // MARK: 4 and 6, tasks for encounters of other nations
+  // MARK: Tasks for encounters of other nations (invariants 4 and 6)
 
-  /// A task that was taken over, and whose encounter has ended or has another open task for the same need. Unless it
-  /// was handed over as well it may be the trace of a process that died between the two.
+  /// Reports an open task taken over from another nation whose encounter has ended, or has another open task for the
+  /// same need. It is only a note if the handover never completed, since a process may have died midway.
   private mutating func checkWorkElsewhere(_ name: ResourceName, _ facts: Facts) {
     guard facts.kind != nil, facts.intent == nil, facts.status.flatMap({ TaskStatus(rawValue: $0) })?.isOpen == true,
       let encounter = facts.encounter, let home = encounter.home, home != nation
@@ -128,14 +129,15 @@ extension RowCheck {
       let task = rows.body(ResourceName(type: other.type, id: other.id), of: home),
       task.entries.contains(where: { $0.key == key })
     else { return }
-    // One that has an origin of its own is on its way back, or was left there half way.
+    // If the other task also has an origin, it comes from a handover back to the home nation, which may be unfinished.
     let isAskedAnew = task.facts.origin == nil
     report(
       4, "open, while another nation's service has a task for the same need", name, ["\(other.type)/\(other.id)"],
       isNote: !isAskedAnew || !isHandedOver(name.id))
   }
 
-  /// Whether each task from the one that was asked for to this one was given up for the next.
+  /// Returns true if every handover that led to this task completed, so that each earlier task names the next as its
+  /// successor.
   private mutating func isHandedOver(_ task: ResourceID) -> Bool {
     var task = task
     for _ in 0..<32 {
@@ -146,15 +148,15 @@ extension RowCheck {
     return false
   }
 
-  // MARK: 10, merged records
+  // MARK: Merged records (invariant 10)
 
-  /// Records that were merged into each other in a circle leave somebody without any. That a record was replaced stays true,
-  /// so that it does not matter when each keyspace was looked at.
+  /// Reports a cycle of merges, which leaves a person without an active record. A record stays replaced once it is
+  /// merged, so the keyspaces need not be read at the same moment.
   private mutating func checkMerged(_ name: ResourceName, _ facts: Facts) {
     var circle = [name.id]
     var next = facts.successor
     while let id = next, !circle.contains(id) {
-      // Told once, of its lowest id.
+      // Report a cycle only once, from the record with the lowest id.
       if id < name.id { return }
       circle.append(id)
       next = self.facts(name.type, id)?.successor

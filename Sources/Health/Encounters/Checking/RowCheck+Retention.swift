@@ -1,6 +1,6 @@
 import QuartetBase
 
-// What archiving and erasure leave behind is no fault.
+// Keeps the checker from reporting the expected effects of archiving and erasure as faults.
 extension RowCheck {
   /// Returns why a resource may be missing, or nil if it must exist.
   mutating func departure(of reference: LocalReference, from homes: [Nation]) -> String? {
@@ -13,7 +13,7 @@ extension RowCheck {
     return nil
   }
 
-  /// Replaces the faults of a call that is half moved with one note.
+  /// Replaces the faults of a partly archived or partly recalled call with a single note.
   mutating func excuseUnfinishedMoves() {
     guard found.faults.contains(where: { !$0.isNote }) || !found.idle.isEmpty else { return }
     for home in Nation.allCases {

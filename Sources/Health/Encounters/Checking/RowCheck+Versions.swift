@@ -1,14 +1,14 @@
 import QuartetBase
 import QuartetJSON
 
-// Rules 5 to 9 as far as they concern a version of a resource and the one before.
+// Checks each version of a resource, and its changes from the previous version (invariants 5 to 9).
 extension RowCheck {
-  /// A version, with what it is compared to.
+  /// The version of a resource that is being checked.
   private struct Version {
     var number: UInt64
     var head: ResourceHead
     var facts: Facts
-    /// Of the current version.
+    /// The head of the resource's current version.
     var current: ResourceHead
   }
 
@@ -43,10 +43,10 @@ extension RowCheck {
     check(name, Version(number: version, head: head, facts: facts, current: current))
   }
 
-  /// Whether the history may have such a version.
+  /// Checks that a version in the history belongs to an existing resource, and is older than its current version.
   private mutating func checkPlace(_ name: ResourceName, _ version: UInt64) {
     guard let row = rows.head(name, of: nation) else {
-      // With a body that is told of the body.
+      // If the resource's body exists, `checkResource` reports the missing head.
       if !rows.isThere(Keys.body(name.type, name.id), of: nation) { report(5, "the head is missing", name) }
       return
     }
@@ -54,7 +54,7 @@ extension RowCheck {
     report(5, "version \(version) is in the history, and the current one is \(head.version)", name)
   }
 
-  /// The current version.
+  /// Checks the current version of a resource.
   mutating func checkVersion(_ name: ResourceName, _ head: ResourceHead, _ facts: Facts) {
     check(name, Version(number: head.version, head: head, facts: facts, current: head))
   }
@@ -93,7 +93,7 @@ extension RowCheck {
     }
     guard before.kind != nil else { return }
     if before.clockStart != now.clockStart { report(8, "version \(number) has another start of its clock", name) }
-    // One operation alone may lower a place in a queue.
+    // Only `DowngradePriority` may make a task less urgent, which means a higher rank.
     if (before.rank ?? 9) < (now.rank ?? 9),
       rows.record(version.head.request, of: nation)?.operation != DowngradePriority.name
     {
@@ -117,13 +117,14 @@ extension RowCheck {
       case nil: return true
       }
     case R4.MedicationRequest.type:
-      // Stopping the rest of an item has no event in the table either.
+      // Allow stopping a partly dispensed item, a transition that the life cycle table does not list.
       let isStopped =
         before.status == PrescriptionStatus.active.rawValue && now.status == PrescriptionStatus.stopped.rawValue
       return isStopped || allows(LifeCycles.prescription)
     case R4.Appointment.type: return allows(LifeCycles.appointment)
     case R4.Slot.type:
-      // Withdrawing has no event in the table, because a public enum gets no new case.
+      // Allow withdrawing a slot. The life cycle table omits it, because adding a case to the public event enum would
+      // break clients.
       let isWithdrawn = before.status == SlotStatus.free.rawValue && now.status == SlotStatus.busyUnavailable.rawValue
       return isWithdrawn || allows(LifeCycles.slot)
     case R4.Communication.type: return allows(LifeCycles.message)
@@ -131,7 +132,7 @@ extension RowCheck {
     }
   }
 
-  // MARK: 9, the request that wrote it
+  // MARK: The request that wrote a version (invariant 9)
 
   private mutating func checkRecord(_ name: ResourceName, _ head: ResourceHead) {
     guard let record = rows.record(head.request, of: nation) else {

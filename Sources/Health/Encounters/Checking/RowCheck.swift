@@ -2,13 +2,14 @@ import QuartetBase
 import QuartetJSON
 import QuartetModel
 
-/// Applies the rules to a keyspace's rows, one at a time. Pure: what a rule needs of other rows comes from ``rows``.
+/// Checks a keyspace's rows, one at a time, against the numbered invariants in REFERENCE.md. It does no I/O: the rules
+/// look up other rows in the cache ``rows``.
 struct RowCheck {
   private(set) var nation: Nation
-  /// Against which it is told what is under way.
+  /// The current time, used to decide whether a request may still be in progress.
   var now: Instant
   var rows: CheckedRows
-  /// Of the keyspace that is being checked.
+  /// Maps revisions of the current keyspace to cluster time.
   var timeline = ClusterTimeline()
   var found = Findings()
   var isEncrypted = false
@@ -19,16 +20,16 @@ struct RowCheck {
     self.now = now
   }
 
-  /// What begins the keys of operations' rows. Others belong to somebody else.
+  /// The first key components of the rows that encounter operations write. Other keys may belong to other applications.
   static let words: Set<String> = ["r", "v", "h", "hv", "rq", "rc", "un", "meta", "ix", "q", "u", "ob"]
 
-  /// Whether an operation may have written it.
+  /// Returns true if the key has a prefix that encounter operations write.
   static func isOfOperations(_ key: Key) -> Bool {
     let parts = key.parts
     return key.isFiling || parts.count > 1 && words.contains(parts[0])
   }
 
-  /// - Returns: nil if it lacks rows.
+  /// Applies the rules to one row. Returns nil if other rows must be fetched first.
   mutating func judge(_ row: KeyValue, of nation: Nation) -> Findings? {
     self.nation = nation
     found = Findings()
@@ -57,7 +58,8 @@ struct RowCheck {
     default: report(15, "a row that no operation writes", [])
     }
     if rows.isComplete { excuseUnfinishedMoves() }
-    // Nobody knows which index rows such a resource has, and a rebuild would take its task out of the queue.
+    // Discard index faults if a resource could not be decrypted. Its correct index rows are unknown, and a rebuild
+    // based on these faults would remove its task from the queue.
     if rows.hasMetUnopened {
       found.rows.removeAll()
       found.plainRows.removeAll()
@@ -91,7 +93,7 @@ struct RowCheck {
     }
   }
 
-  // MARK: What was found
+  // MARK: Reporting
 
   mutating func report(_ rule: Int, _ message: String, _ about: [String], isNote: Bool = false) {
     found.faults.append(CheckFault(rule: rule, nation: nation, message, about: about, isNote: isNote))
@@ -103,7 +105,7 @@ struct RowCheck {
     report(rule, message, ["\(name)"] + others, isNote: isNote)
   }
 
-  // MARK: Resources elsewhere
+  // MARK: Resources in any nation
 
   /// Returns nil if the resource is missing or its id names no nation.
   mutating func facts(_ type: String, _ id: ResourceID) -> Facts? {

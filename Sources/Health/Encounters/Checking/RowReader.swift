@@ -2,22 +2,22 @@ import QuartetBase
 import QuartetClient
 import QuartetModel
 
-/// How much of a store is in memory at once.
+/// Limits on the number of rows that a check holds in memory.
 struct CheckLimits: Sendable {
-  /// Rows of a page.
+  /// The number of rows per page.
   var page = 500
-  /// Rows that rules wait for at once.
+  /// The number of cache misses to collect before fetching them.
   var lacking = 1_024
-  /// Rows that are kept because other rules may ask for them.
+  /// The number of rows to cache for later lookups.
   var kept = 8_192
 }
 
-/// Applies the rules to rows, and reads in batches what they need of others.
+/// Runs the checker's rules on rows, and fetches the other rows that they need in batches.
 struct RowReader<Store: KeyValueStore>: Sendable {
   let store: EncounterStore<Store>
   let timeout: Interval
   let limits: CheckLimits
-  /// Of the keyspace that is being checked.
+  /// Maps revisions of the current keyspace to cluster time.
   private(set) var timeline = ClusterTimeline()
 
   init(store: EncounterStore<Store>, timeout: Interval, limits: CheckLimits) {
@@ -34,15 +34,16 @@ struct RowReader<Store: KeyValueStore>: Sendable {
     timeline = ClusterTimeline(rows, of: nation)
   }
 
-  /// The cluster's time. While no node tells it nothing is taken for left half done.
+  /// Returns the cluster time. If no node answers, it returns the epoch, so that no request is considered overdue.
   func now(of nation: Nation) async -> Instant {
     await store.now(orElse: store.clock(), of: nation, within: Deadline(timeout)) ?? SharedRow.epoch
   }
 
-  /// What one look found in a row of a keyspace.
+  /// A row with the findings of one check.
   typealias Judged = (row: KeyValue, found: Findings)
 
-  /// Applies the rules to as many rows as may wait for others at once.
+  /// Checks a prefix of `rows`, and returns the findings for it. The prefix ends once `limits.lacking` other rows need
+  /// to be fetched.
   func judge(
     _ rows: ArraySlice<KeyValue>, of nation: Nation, asOf revision: Revision, _ check: inout RowCheck
   ) async throws(QuartetError) -> [Judged] {
@@ -67,7 +68,7 @@ struct RowReader<Store: KeyValueStore>: Sendable {
     return judged
   }
 
-  /// What `question` finds with all rows of a keyspace as of one revision.
+  /// Evaluates `question` against one revision of a keyspace, fetching rows and rerunning it until none is missing.
   func answer<Value>(
     of nation: Nation, asOf revision: Revision, _ question: (inout RowCheck) -> Value
   ) async throws(QuartetError) -> Value {
@@ -80,7 +81,7 @@ struct RowReader<Store: KeyValueStore>: Sendable {
     }
   }
 
-  /// What the rules say of rows now, with all rows of their keyspace as of one revision.
+  /// Reads the given rows again, and checks them against a single, current revision of their keyspace.
   func asItIs(_ keys: [Key], of nation: Nation) async throws(EncounterError) -> [Key: Findings] {
     try await store.reading { () async throws(QuartetError) in
       var attempt = 0
@@ -88,7 +89,7 @@ struct RowReader<Store: KeyValueStore>: Sendable {
         do throws(QuartetError) {
           return try await asOfOneRevision(keys, of: nation)
         } catch {
-          // The revision was given up meanwhile.
+          // Retry if the revision was compacted during the check.
           attempt += 1
           guard error.code == .compacted, attempt < 5 else { throw error }
         }
@@ -112,7 +113,7 @@ struct RowReader<Store: KeyValueStore>: Sendable {
     return found
   }
 
-  // MARK: Rows that were lacking
+  // MARK: Fetching missing rows
 
   private struct Question: Sendable {
     var nation: Nation

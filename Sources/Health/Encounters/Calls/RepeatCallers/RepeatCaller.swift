@@ -1,25 +1,28 @@
-/// What is known of earlier calls of a caller, by the rules of the Repeat Caller Service.
+/// The result of checking a patient's recent calls, by the rules of the NHS Repeat Caller Service.
 public struct RepeatCaller: Hashable, Sendable {
   public enum Answer: String, Hashable, Sendable, CaseIterable {
     /// Fewer than two earlier calls.
     case no
-    /// Two or more earlier calls of the same verified number, or that agree in four of the five demographics.
+    /// Two or more earlier calls match on the verified NHS, CHI or H&C number, or on four of the five demographic
+    /// details.
     case yes
-    /// Two or more, if those are counted that agree in three of five: ask the caller.
+    /// Two or more earlier calls match, but only if three of the five demographic details suffice. Confirm with the
+    /// caller.
     case partial
 
-    /// The answer for people. `no` says only what is recorded: the caller may have given other details, or none.
+    /// The answer as display text. `no` is worded cautiously, because earlier calls may have had different details or
+    /// none.
     package var text: String { self == .no ? "not established from the calls recorded here" : rawValue }
   }
 
   public var answer: Answer
   /// The earlier calls found, newest first.
   public var earlier: [ResourceID]
-  /// Nations of whose calls not all are known: none of their nodes answered, or calls that would count were forgotten.
-  /// Ask the caller.
+  /// Nations whose calls could not be fully checked, because no node answered or because relevant calls were evicted
+  /// from the index. Ask the caller about earlier calls.
   public var unheard: [Nation]
 
-  /// How long a call counts.
+  /// How far back earlier calls are counted.
   public static let windowSeconds: Int64 = 96 * 3_600
 
   public init(answer: Answer, earlier: [ResourceID], unheard: [Nation]) {
@@ -30,7 +33,7 @@ public struct RepeatCaller: Hashable, Sendable {
 }
 
 extension DecisionView {
-  /// A repeat caller reaches a clinician at least.
+  /// Returns the queue rank of a priority. For a repeat caller it is at least as urgent as a clinician's callback.
   func rank(of priority: Priority, for encounter: R4.Encounter) -> Int {
     encounter.repeatCaller == .yes ? min(priority.rank, Priority.clinicianCallbackRank) : priority.rank
   }
