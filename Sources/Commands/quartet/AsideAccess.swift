@@ -1,7 +1,7 @@
 import QuartetCLI
 import QuartetNode
 
-/// What `quartet aside` needs of a node's data directory.
+/// Implements the file operations of `quartet aside` on a node's data directory.
 enum AsideAccess {
   static let engine = AsideEngine(
     list: { directory in try SetAsideFiles(in: directory).list() },

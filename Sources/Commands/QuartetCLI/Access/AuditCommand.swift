@@ -61,6 +61,7 @@ enum AuditCommand {
     return printer.finish()
   }
 
+  /// Parses a time option, given as a time, a date or an age such as "2h ago". Returns nil if the option is absent.
   static func time(_ option: String, _ invocation: Invocation) throws(CommandFailure) -> WallTime? {
     guard let typed = invocation.text(option)?.trimmed else { return nil }
     let length = typed.lowercased().hasSuffix("ago") ? String(typed.dropLast("ago".count)) : typed
@@ -72,7 +73,8 @@ enum AuditCommand {
       if Quantities.hasAmbiguousUnit(length) { throw .usage("\(option) \(error.text)") }
     }
     let text = WrittenMoment.withDates(typed, now: Clock.wall())
-    // A restore needs a moment.
+    // A date alone means the start of that day for `--since`, and its end for `--until`. The `--time` of a restore must
+    // include the time of day.
     let wholeDay = (option == "--time" ? nil : try? WrittenDay(text)).map {
       "\($0) \(option == "--since" ? "00:00" : "23:59:59")"
     }
@@ -83,7 +85,7 @@ enum AuditCommand {
     }
   }
 
-  /// Text is printed as it comes. JSON is one document.
+  /// Prints audit entries. Text lines are printed as they arrive; JSON entries are collected into one document.
   private struct Printer {
     let invocation: Invocation
     var revisions = 0
@@ -141,7 +143,7 @@ enum AuditCommand {
 
 extension Stamp {
   var timeText: String { UTCText.time(milliseconds: time.milliseconds, showsFraction: true) }
-  /// Without TLS no name is proven.
+  /// The writer's authenticated name, or "-" if there is none, as in a cluster without TLS.
   var writerText: String { writer.name.isEmpty ? "-" : writer.description }
 
   static func members(_ stamp: Stamp?) -> [JSONMember] {

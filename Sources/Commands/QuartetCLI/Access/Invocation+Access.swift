@@ -5,9 +5,9 @@ import QuartetNetwork
 import QuartetOperating
 import QuartetRights
 
-/// What the commands about rights share.
+/// Helpers for the commands that manage permissions.
 extension Invocation {
-  /// A principal as `audit` prints it, from that or from a certificate's URI, in any letter case.
+  /// Normalises a principal's name or a certificate's URI to the lower-case form that `quartet audit` prints.
   static func principalText(_ word: String) -> String {
     TLSName(uri: word.trimmed)?.principal.description ?? word.trimmed.lowercased()
   }
@@ -23,7 +23,8 @@ extension Invocation {
     try await withClient { client, _ in try await ControlEditor(client).rows }
   }
 
-  /// Writes the changes that `edit` returns, and waits until the nodes enforce them. Returns whether there were any.
+  /// Writes the permission changes that `edit` returns, waits for the nodes to apply them, and warns of any node that
+  /// has not. Returns false if there was nothing to change.
   func changeAccess(_ edit: (AccessChange) throws -> [ControlRows.Change]) async throws -> Bool {
     let caller = try credentials()?.name.principal
     return try await withClient { client, _ in
@@ -37,7 +38,8 @@ extension Invocation {
     }
   }
 
-  /// The change is made, so a failure to look at the nodes must not be reported as its own.
+  /// Warns of the nodes that have not applied `revision`. The change is already committed, so a failure to query the
+  /// nodes is only a warning.
   func warnOfNodesBehind(_ revision: Revision, _ editor: ControlEditor) async {
     do {
       let behind = try await editor.nodesBehind(revision)
@@ -49,7 +51,8 @@ extension Invocation {
     }
   }
 
-  /// Tells somebody who has taken a holder's access away what the same last name can still do.
+  /// After `holder` has lost access, lists the commands that would also revoke principals whose names end in the same
+  /// component, since they may belong to the same person or service.
   func tellOfNamesakes(of holder: Principal, _ access: AccessChange) {
     for command in access.commandsForNamesakes(of: holder) {
       console.say("Access remains under a similar name. If it is the same holder's, run '\(command)'")
@@ -69,7 +72,7 @@ extension OptionSpec {
 }
 
 extension Invocation {
-  /// Returns the name under which a typed role is granted.
+  /// Normalises a role name from the command line. With `--serve`, adds the prefix that limits it to `quartet serve`.
   func role(_ typed: String) -> String {
     let name = typed.trimmed.lowercased()
     return has("--serve") ? Role.servePrefix + Role.plainName(name) : name

@@ -66,7 +66,7 @@ enum RoleCommands {
       guard !typed.isEmpty || !amounts.isEmpty else {
         throw CommandFailure.usage("give at least one right, as in write:wales:rota/, or a share")
       }
-      // A leader of an older release would take the row, and ignore the share.
+      // Quotas need feature level 3: a leader of an older release would store the role but ignore its quota.
       if !amounts.isEmpty, try await invocation.withClient({ try await ClusterRecord($0, $1).level }) < 3 {
         throw CommandFailure(
           .notApplied, "refused",

@@ -2,21 +2,23 @@ import QuartetBase
 import QuartetRights
 import QuartetTopology
 
-/// A right as somebody has typed it: `ACCESS:KEYSPACE:PREFIX`.
+/// A permission parsed from a command-line argument of the form `ACCESS:KEYSPACE:PREFIX`.
 ///
-/// A prefix may be any text, so a slip in it would give a right to no key, and nobody would notice.
+/// Any text is a valid key prefix, so a typing mistake would silently give a permission that matches no key. The parser
+/// therefore refuses likely mistakes, or warns of them.
 struct TypedRight {
   private static let form: String = "a right is ACCESS:KEYSPACE:PREFIX, as in write:wales:rota/"
   private static let keyspaces: [String] = ["*"] + ClusterDescription.standardKeyspaces
-  /// Keys may hold these, but more often they are meant as a pattern, a list, a quote or a variable.
+  /// Characters that cause a warning. They are legal in keys, but are more often meant as a wildcard, list separator,
+  /// quote or shell variable.
   private static let doubtfulCharacters: Set<Character> = Set("*?%^$[]{}<>|\\,; #\"'`“”‘’…")
 
   let right: Right
-  /// Says why the right may not be what was meant.
+  /// A warning if the prefix looks like a mistake, or nil.
   let warning: String?
 
   init(_ typed: String) throws(CommandFailure) {
-    // A right that was read from a file may bring the end of its line.
+    // Strip trailing newlines, which an argument read from a file may have.
     var word = typed
     while word.last?.isNewline == true { word.removeLast() }
     try Self.requireOneRight(word)
@@ -59,7 +61,8 @@ struct TypedRight {
     throw .usage("'\(word)' holds the invisible character \(name): take it out")
   }
 
-  /// Nothing is cut off in silence, because a shorter prefix gives a right to more keys.
+  /// Refuses a prefix that is too long, has surrounding spaces, or ends in `*`, `,` or `;`. The prefix is not trimmed
+  /// automatically, because a shorter one would permit more keys.
   private static func requirePlainEnds(of prefix: String) throws(CommandFailure) {
     guard prefix.utf8.count <= Limits.keyBytesMax else {
       throw .usage("a prefix has at most \(Limits.keyBytesMax) bytes, as a key has")

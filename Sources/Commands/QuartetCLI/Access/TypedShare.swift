@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetRights
 import QuartetWire
 
-/// The options of `role set` that give a share.
+/// The quota options of `quartet role set`.
 enum TypedShare {
   private static let kibibyte: Int = 1 << 10
 
@@ -14,7 +14,7 @@ enum TypedShare {
       return OptionSpec(option(for: resource), "N", "The quota of \(what). Default \(standard).", .wholeNumber)
     } + [OptionSpec("--standard-share", nil, "Reset the role's quotas to the defaults.")]
 
-  /// Returns the amounts that change. Zero stands for the standard.
+  /// Returns the quotas that the command line changes. Zero resets a quota to its default.
   static func read(from invocation: Invocation) throws(CommandFailure) -> [SharedResource: Int] {
     var amounts: [SharedResource: Int] = [:]
     for resource in SharedResource.allCases {
@@ -28,7 +28,7 @@ enum TypedShare {
     return amounts
   }
 
-  /// Returns the options that set this share.
+  /// Formats a role's quotas as the options that would set them, one per line.
   static func lines(of share: ResourceAmounts) -> [String] {
     SharedResource.allCases.filter { (1..<ResourceAmounts.unbounded).contains(share[$0]) }
       .map { "\(option(for: $0)) \(share[$0] / unit(of: $0))" }

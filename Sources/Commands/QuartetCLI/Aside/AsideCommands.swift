@@ -6,7 +6,7 @@ import QuartetStorage
 import QuartetSystem
 import QuartetWire
 
-/// `quartet aside …`
+/// `quartet aside …`: lists, exports and discards the divergent writes that a node has set aside.
 enum AsideCommands {
   static let spec = CommandSpec(
     "aside", "Recover divergent writes that only one node still has",
@@ -72,14 +72,15 @@ enum AsideCommands {
     ],
     action: .blocking { try remove($0) })
 
-  // MARK: actions
+  // MARK: Actions
 
   private static func showList(_ invocation: Invocation) throws -> ExitCode {
     let (engine, directory) = try place(invocation)
     let histories = try engine.list(directory)
     let files = TruncatedFiles(directory, PosixFiles())
     let names = try files.list()
-    // Programs take every item of the plain list for acknowledged writes.
+    // List truncated commands only with `--all`, because scripts assume that every item in the default list holds
+    // acknowledged writes.
     let showsAll = invocation.has("--all")
     let truncated = showsAll ? try names.compactMap { try TruncatedCommands($0, in: files) } : []
     if invocation.isJSON {
@@ -155,7 +156,7 @@ enum AsideCommands {
     return .ok
   }
 
-  // MARK: words
+  // MARK: Arguments and output
 
   private static func place(_ invocation: Invocation) throws(CommandFailure) -> (AsideEngine, String) {
     guard let engine = invocation.engine.aside else {
@@ -171,12 +172,12 @@ enum AsideCommands {
     return (engine, directory)
   }
 
-  /// A history or the commands of one truncation, as far as export and discard treat them alike.
+  /// Data to export or discard: either a divergent history, or the commands removed by one truncation of the Raft log.
   private struct Item {
     let id: String
     let keyspace: String
     let text: String
-    /// What one line of the export describes.
+    /// The noun for one line of the export: "change" or "command".
     let unit: String
     let export: String?
     var isDamaged = false

@@ -2,10 +2,11 @@ import QuartetBase
 public import QuartetModel
 public import QuartetWire
 
-/// What `quartet aside` does in a node's data directory, also beside the running node. The executable hands it in.
+/// The operations that `quartet aside` performs on a node's data directory, which also work while the node is running.
+/// The executable supplies their implementations.
 public struct AsideEngine: Sendable {
   public var list: @Sendable (_ directory: String) throws -> [AsideHistory]
-  /// Hands each change of a history to the closure, in order.
+  /// Calls `body` for each changed row of the divergent history `id`, in order.
   public var changes: @Sendable (_ directory: String, _ id: String, _ body: (StateRow) throws -> Void) throws -> Void
   public var noteExport: @Sendable (_ directory: String, _ id: String, _ text: String) throws -> Void
   public var discard: @Sendable (_ directory: String, _ id: String, _ text: String) throws -> Void

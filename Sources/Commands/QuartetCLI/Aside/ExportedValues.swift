@@ -3,7 +3,7 @@ import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 
-/// Gives the values of one export their fields, and counts those that nobody could review.
+/// Converts stored values to JSON fields for `quartet aside export`, and counts those that could not be decrypted.
 final class ExportedValues {
   private let cipher: RowCipher?
   private var encryptedCount = 0

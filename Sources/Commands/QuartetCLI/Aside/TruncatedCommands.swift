@@ -3,7 +3,7 @@ import QuartetJSON
 import QuartetModel
 import QuartetStorage
 
-/// The commands of one truncation, as `quartet aside` shows them.
+/// The uncommitted commands that a node removed in one truncation of its Raft log, formatted for `quartet aside`.
 struct TruncatedCommands {
   static let mark = "perhaps never acknowledged"
 
@@ -102,7 +102,7 @@ struct TruncatedCommands {
     return .object([ByteForm.automatic.member("key", compare.key.bytes), JSONMember("is", .string(relation)), target])
   }
 
-  /// Uses the fields of a history's export. Returns nil for a read.
+  /// Returns a put or delete as JSON, with the same field names as the export of a divergent history. Nil for a read.
   private static func change(_ operation: Operation, _ leases: [Key: LeaseID], _ values: ExportedValues) -> JSONValue? {
     let form = ByteForm.automatic
     switch operation {

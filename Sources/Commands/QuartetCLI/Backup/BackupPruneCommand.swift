@@ -62,7 +62,7 @@ enum BackupPruneCommand {
     return .ok
   }
 
-  /// Names the slips that would remove nearly everything.
+  /// Returns warnings for mistakes that would remove nearly all backups: a very short `--keep`, or a wrong clock.
   private static func warnings(keep: Interval, cutoff: WallTime, _ repositories: [Repository]) -> [String] {
     if keep < day {
       return ["this keeps less than a day, only \(Quantities.text(keep)). The unit m is minutes, and mo is months"]
@@ -71,7 +71,7 @@ enum BackupPruneCommand {
     return isAfterAll ? ["the cut-off is later than every backup: check this machine's clock"] : []
   }
 
-  /// Warns of the keyspaces that have no recent proof, and throws if none has one.
+  /// Warns of each keyspace without a recent successful test restore, and throws if no keyspace has had one.
   private static func checkProofs(
     of repositories: [Repository], _ plans: [Pruning], _ console: Console
   ) throws(CommandFailure) {

@@ -34,7 +34,7 @@ enum BackupVerifyCommand {
   /// The results for all repositories together.
   private struct Findings {
     var verdict = Repository.Verdict()
-    /// It is nil if no restore was tried.
+    /// The number of rows that the test restores produced, or nil if none was run.
     var restoredRows: Int?
     /// The latest time to which every keyspace of one repository can be restored.
     var recoveryPoint: WallTime?
@@ -52,7 +52,7 @@ enum BackupVerifyCommand {
   private static func run(_ invocation: Invocation) throws -> ExitCode {
     let console = invocation.console
     let begun = Clock.now()
-    // The files are listed now, and the trial may take hours.
+    // Measure the recovery point's age from this time, when the files are listed. The test restore may take hours.
     let listed = Clock.wall()
     let keyspaces = try RestoreCommand.keyspaces(invocation)
     let keys = try RestoreCommand.keys(invocation)
@@ -114,7 +114,8 @@ enum BackupVerifyCommand {
     return trial
   }
 
-  /// Runs the trial, and leaves a proof in the repository. Returns no reports if it has failed.
+  /// Runs the test restore, and records its success in the repository for `backup prune`. Faults are added to
+  /// `verdict`. Returns an empty array if the restore failed.
   private static func prove(
     _ repository: Repository, by trial: Restoring, _ keyFile: IndexKeyFile?, in work: WorkDirectory,
     _ verdict: inout Repository.Verdict
@@ -130,7 +131,8 @@ enum BackupVerifyCommand {
     if let keyFile {
       let misfits = try RestoredStates(in: work.path).misfits(of: keyFile, readsAllRows: true)
       verdict.faults += misfits.map { ArchiveError(.wrongKey, $0) }
-      // Older series may be the only ones that the key file still opens, so they must not be pruned.
+      // Record no success if the key file does not match the restored data. That would allow older backup series to be
+      // pruned, and they may be the only ones that the key file can decrypt.
       guard misfits.isEmpty else { return reports }
     }
 

@@ -9,9 +9,10 @@ import QuartetSystem
 /// `quartet restore`
 enum RestoreCommand {
   private static let reportName = "report.txt"
-  /// The restore goes on while its files are removed, and may make one more meanwhile.
+  /// How often to delete the temporary files after a signal. The restore keeps running during the deletion, and may
+  /// create another file.
   private static let removalAttempts = 3
-  /// By the shells' convention, a process that a signal ends exits with this plus its number.
+  /// By shell convention, a process killed by a signal exits with this value plus the signal's number.
   private static let signalExitBase: Int32 = 128
 
   static let keyOption = OptionSpec(
@@ -153,7 +154,7 @@ enum RestoreCommand {
     return "\(parent)/quartet-scratch-\(Identifier.random().hex)"
   }
 
-  /// An interrupted restore must leave no patient data behind.
+  /// On SIGINT, SIGTERM or SIGHUP, deletes `path` and exits, so that an interrupted restore leaves no patient data.
   static func removeOnSignal(_ path: String) throws {
     var signals = Signals.heard(among: [SIGINT, SIGTERM, SIGHUP])
     signals.block()
@@ -190,7 +191,8 @@ enum RestoreCommand {
     return text.split(separator: ",", omittingEmptySubsequences: false).map { String($0).trimmed }
   }
 
-  /// Only a person's certificate can change control rows.
+  /// Parses a comma-separated list of people. Other kinds of principal are refused, because only a person's certificate
+  /// can change the cluster metadata.
   private static func people(_ option: String, _ invocation: Invocation) throws(CommandFailure) -> [Principal] {
     try words(option, invocation).map { (word) throws(CommandFailure) in
       guard let name = Principal(Invocation.principalText(word)), name.kind == .person else {
@@ -207,7 +209,7 @@ enum RestoreCommand {
       if Restoring.isNodeDirectory(path) {
         restoring.nodeDirectories.append(path)
       } else if paths.count > 1, path.hasSuffix("/lost+found") {
-        // A pattern such as survivors/* matches it at the root of a volume.
+        // Skip lost+found, which a shell pattern such as survivors/* matches at the root of a volume.
         continue
       } else if expectsOnlyNodes {
         throw CommandFailure.badData("'\(path)' is no data directory of a node: it has no raft.db")
@@ -230,7 +232,7 @@ enum RestoreCommand {
     return Restoring.keyspaces.filter { $0 == name || $0 == "system" }
   }
 
-  /// Returns the point of each keyspace that is restored. `--at` overrides `--time`.
+  /// Returns the recovery point of each keyspace to restore. `--at` overrides `--time`.
   private static func points(_ invocation: Invocation) throws(CommandFailure) -> [String: Restoring.Point] {
     let common = try commonPoint(invocation)
     var points = Dictionary(uniqueKeysWithValues: try keyspaces(invocation).map { ($0, common) })

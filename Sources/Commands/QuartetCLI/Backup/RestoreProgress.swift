@@ -25,7 +25,7 @@ struct RestoreProgress {
     let now = Clock.now()
     if keyspace != self.keyspace {
       self.keyspace = keyspace
-      // The work on a keyspace begins when the one before it has reported for the last time.
+      // Time this keyspace from the previous keyspace's last progress report, which is when its work began.
       keyspaceBegun = lastUpdate
     }
     lastUpdate = now

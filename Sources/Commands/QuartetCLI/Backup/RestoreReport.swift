@@ -3,15 +3,15 @@ import QuartetEncounters
 import QuartetJSON
 import QuartetRestore
 
-/// The report that `quartet restore` prints at its end, and keeps as `report.txt`. A plan has the same.
+/// The report that `quartet restore` prints and saves as `report.txt`. With `--plan` it is only printed.
 struct RestoreReport {
   let outcome: Restoring.Outcome
   let points: [String: Restoring.Point]
   let undone: UndoneTally
-  /// It is nil for a plan.
+  /// The output directory (`--into`), or nil with `--plan`.
   let directory: String?
   var took: Interval
-  /// Why services cannot read the restored data with the given key file.
+  /// The reasons why services could not read the restored data with the given key file. Empty if none were found.
   var keyMisfits: [String] = []
 
   private var keyspaces: [Restoring.Report] { outcome.reports }
@@ -20,13 +20,13 @@ struct RestoreReport {
   private var restored: [Restoring.Report] { keyspaces.filter { points[$0.keyspace] != nil } }
   private var rows: Int { keyspaces.reduce(0) { $0 + $1.rows } }
 
-  /// The time that the restore was asked to go back to. The point of `system` stands for all.
+  /// The time given with `--time`, taken from the recovery point of `system`, which every restore includes.
   private var requestedTime: WallTime? {
     guard case .time(let time)? = points["system"] else { return nil }
     return time
   }
 
-  /// Throws if the requested time lies before all data, because that must be a mistake.
+  /// Throws if `--time` is earlier than all the data. The restore would be empty, so the time must be a mistake.
   func checkTime() throws(CommandFailure) {
     guard let time = requestedTime else { return }
     let hasLaterData = undone.requests > 0 || keyspaces.contains { $0.undoneRevisions > 0 }
@@ -37,7 +37,7 @@ struct RestoreReport {
 
   // MARK: Losses and warnings
 
-  /// Says what a keyspace may have lost.
+  /// Returns the report's sentences on which writes of a keyspace are undone or may be lost.
   private static func statement(of report: Restoring.Report) -> String {
     let statement = report.isBeforeEnd ? statementBeforeEnd(of: report) : statementAtEnd(of: report)
     guard report.seen > report.known else { return statement }
@@ -135,7 +135,7 @@ struct RestoreReport {
     return table
   }
 
-  /// Names the other source that confirms the most revisions.
+  /// Returns the table cell that names, among the sources not restored from, the one that confirms the latest revision.
   private static func witness(of report: Restoring.Report) -> String {
     let others = report.confirmed.filter { $0.key != report.source }
     // The name breaks a tie, so that the text does not depend on the dictionary's order.
@@ -189,7 +189,7 @@ struct RestoreReport {
     return (access?.members ?? []).reduce(into: common) { $0.setMember($1.name, to: $1.value) }
   }
 
-  /// A plan reads too little to count rows and keys.
+  /// Returns null with `--plan`, which does not read enough data to count rows and keys.
   private func unlessPlan(_ count: JSONValue) -> JSONValue { isPlan ? .null : count }
 
   private func json(of report: Restoring.Report) -> JSONValue {
@@ -220,6 +220,6 @@ struct RestoreReport {
 }
 
 extension Restoring.Report {
-  /// Whether the sources know revisions after the point, which the restore has undone.
+  /// True if the sources have revisions after the recovery point. The restore undoes those.
   fileprivate var isBeforeEnd: Bool { revision < known }
 }

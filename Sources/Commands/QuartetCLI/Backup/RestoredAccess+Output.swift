@@ -1,7 +1,7 @@
 import QuartetJSON
 import QuartetRestore
 
-/// The part of a restore's report that says who gets in.
+/// Formats the section of the restore report that lists who has access to the new cluster.
 extension RestoredAccess {
   var lines: [String] {
     var lines = ["Who gets in:", "  administrators: \(administratorsText)"]

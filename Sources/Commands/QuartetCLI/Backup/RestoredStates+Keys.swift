@@ -4,9 +4,9 @@ import QuartetModel
 import QuartetRestore
 
 extension RestoredStates {
-  /// Says why services could not work on these states with a key file.
-  ///
-  /// - Parameter readsAllRows: otherwise only the fingerprints are checked, which tell the newest data key.
+  /// Checks the key file against the restored data, and returns a message for each mismatch that would stop services.
+  /// - Parameter readsAllRows: if true, scans all rows to check every data key in use. If false, checks only each
+  ///   nation's key fingerprint, which identifies the newest data key.
   func misfits(of file: IndexKeyFile, readsAllRows: Bool) throws -> [String] {
     guard let path = file.path else { return [] }
     var misfits: [String] = []

@@ -3,7 +3,7 @@ import QuartetBase
 import QuartetJSON
 import QuartetRestore
 
-/// The commands `backup list` and `backup prune` show a series in the same way.
+/// Formats backup series as a table or as JSON, for `backup list` and `backup prune`.
 extension Series {
   var bytes: UInt64 { UInt64(files.reduce(0) { $0 + $1.bytes }) }
 

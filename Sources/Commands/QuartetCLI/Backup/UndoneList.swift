@@ -6,13 +6,13 @@ import QuartetRestore
 import QuartetStorage
 import QuartetSystem
 
-/// Writes `undone.csv`: a line for each request that was carried out after the point of a restore.
+/// Writes `undone.csv`, which has a line for each request that ran after a restore's recovery point.
 ///
-/// A line's details may stand in later rows or in another nation, so they are added at the end. Until then the lines
-/// wait on the disk, because a day's requests would not fit into memory.
+/// The details of a request may be in later rows or in another nation's keyspace, so they are looked up at the end.
+/// Until then the lines are kept in a temporary table on disk, because a day's requests would not fit in memory.
 final class UndoneList {
   static let name = "undone.csv"
-  /// Programs may read the first eleven by their places.
+  /// The CSV header. Scripts may read the first eleven columns by position, so keep their order.
   private static let columns = [
     "left", "keyspace", "revision", "time", "operation", "request", "user", "organisation",
     "writer", "units", "resources", "change", "unit", "priority", "service", "place", "medicine", "patient", "phone",
@@ -21,12 +21,12 @@ final class UndoneList {
 
   private static let recentDetailsMax: Int = 4_096
 
-  /// The parts of the list, in their order.
+  /// The sections of the file, in order: requests to follow up, finished ones, and those with no real-world effect.
   private enum Part: UInt8 {
     case toFollowUp, over, withoutEffect
   }
 
-  /// The order of the lines that have no priority. They come after those that have one.
+  /// Sort ranks for requests that have no clinical priority. They start at 100, to sort after those that have one.
   private enum Unranked: UInt8 {
     case cancellation = 100
     case other, call
@@ -41,14 +41,15 @@ final class UndoneList {
   }
 
   private let directory: String
-  /// The last version of each resource that was written after the point.
+  /// The last version of each resource that was written after the recovery point.
   private let laterRows: ScratchTable
   private let waiting: ScratchTable
   private var count: UInt64 = 0
-  /// The requests of one call follow each other closely, and have the same details.
+  /// A cache of details, keyed by a request's subjects and nation. The requests of one call are close together in the
+  /// history, and have the same details.
   private var recentDetails: [[String]: (last: UndoneDetails, restored: UndoneDetails)] = [:]
 
-  /// - Parameter directory: it gets the list and its temporary files.
+  /// - Parameter directory: where `undone.csv` and the temporary tables are written.
   init(in directory: String) throws {
     self.directory = directory
     laterRows = try ScratchTable(path: "\(directory)/later-rows.db")
@@ -100,9 +101,9 @@ final class UndoneList {
 
   // MARK: Writing the file
 
-  /// - Parameters:
-  ///   - progress: receives the number of lines that are done, and their total.
-  ///   - restored: returns the value that a key of a keyspace has in the restored state.
+  /// Adds the details to every line, sorts the lines by urgency, and writes the file.
+  /// - Parameter progress: receives the number of finished lines, and the total.
+  /// - Parameter restored: returns the restored value of a key in the named keyspace.
   func finish(progress: (Int, Int) -> Void = { _, _ in }, restored: @escaping (Key, String) throws -> Value?) throws {
     let atPoint: UndoneDetails.Lookup = { key, nation in try restored(key, nation.description)?.bytes }
     let atEnd: UndoneDetails.Lookup = { [laterRows] key, nation in
@@ -137,7 +138,7 @@ final class UndoneList {
       cells += [hasEffect ? last.priority : "", last.service, last.place, last.medicine, last.patient, last.phone]
       cells += [last.lastStatus, shown.isEmpty ? "nothing" : shown]
 
-      // Nobody waits for what was done, or for what was both asked for and cancelled after the point.
+      // No follow-up is needed if the work was completed, or was both requested and cancelled after the recovery point.
       let isOver = last.isCompleted || (last.isCancelled && shown.isEmpty)
       if hasEffect, isOver { part = .over }
       if hasEffect, let urgency = last.rank { rank = UInt8(clamping: urgency) }

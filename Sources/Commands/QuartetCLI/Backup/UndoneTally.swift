@@ -3,19 +3,19 @@ import QuartetEncounters
 import QuartetModel
 import QuartetRetention
 
-/// Counts the requests that were carried out after the point of a restore, and passes them on to the list.
+/// Counts the requests that ran after a restore's recovery point, and adds them to `undone.csv`.
 final class UndoneTally {
-  /// It is nil for a plan.
+  /// The writer of `undone.csv`, or nil with `--plan`.
   private let list: UndoneList?
   private(set) var requests: Int = 0
-  /// How many of them have had each effect outside the store.
+  /// The number of undone requests for each kind of real-world effect, such as a call or a cancellation.
   private(set) var effects: [UndoneOperation.Effect: Int] = [:]
 
-  /// How many of them have a record that does not open. Their lines say little.
+  /// The number of undone requests whose record cannot be decrypted. Their lines in the list lack most details.
   private(set) var unreadable: Int = 0
-  /// The patients who were erased after the point, and are back.
+  /// The patients who were erased after the recovery point. The restore brings their data back.
   private(set) var erased: Set<String> = []
-  /// The legal holds that were placed after the point, and not released.
+  /// The legal holds that were placed after the recovery point, and not released.
   private(set) var holds: [Key: ResourceAddress] = [:]
   private let keys: IndexKeys
   private let hasKeyFile: Bool
@@ -26,12 +26,14 @@ final class UndoneTally {
     hasKeyFile = keys?.path != nil
   }
 
-  /// Returns the plain value. Rows from before a switch are in clear, whatever the key file lists today.
+  /// Decrypts `value` if it is encrypted. Rows from before encryption was enabled are plaintext, and are accepted even
+  /// if the current key file no longer allows plaintext.
   func opened(_ value: Value, at key: Key, of nation: Nation) -> Value {
     value.isEncrypted ? RowCipher(keys, of: nation).opened(value, at: key) : value
   }
 
-  /// Takes the rows of one revision. Returns the row that keeps their operation from running again.
+  /// Records the rows of one undone revision. If they belong to an encounter operation, returns the marker row that
+  /// stops its request from running again in the restored cluster.
   func add(_ keyspace: String, _ stored: [StateRow]) throws -> (key: Key, value: Value)? {
     guard let nation = Nation(keyspace) else {
       for row in stored { holds[row.key] = row.value == nil ? nil : LegalHolds.patient(heldBy: row.key) }
@@ -64,7 +66,7 @@ final class UndoneTally {
     )
   }
 
-  /// Takes a plain write that had a request id.
+  /// Records an undone key-value write that had a request id.
   func add(_ keyspace: String, _ request: Identifier, _ revision: Revision) throws {
     requests += 1
     try list?.add(plainWrite: request, in: keyspace, at: revision)

@@ -14,12 +14,13 @@ struct CertificateFolder {
 
   var files: TLSFiles { TLSFiles(certificate: "\(directory)/\(stem).pem") }
 
-  /// The certificate that is there already.
+  /// Returns the folder's existing certificate, or nil if it has none.
   func present() throws -> Certificate? {
     LocalFiles.exists(files.certificate) ? try Certificate.chain(in: try SmallFile(files.certificate))[0] : nil
   }
 
-  /// The root or authority of this folder, if it may sign now.
+  /// Loads this folder's root or intermediate CA for signing. Throws unless its key matches and its certificate is
+  /// valid.
   func issuer() throws -> (issuer: Issuer, host: String, root: Certificate) {
     let chain = try Certificate.all(in: files.certificate)
     let key = try PrivateKey(path: files.key)
@@ -34,18 +35,19 @@ struct CertificateFolder {
     return (issuer, host, verified[verified.count - 1])
   }
 
-  /// Writes the files, each in one step.
-  /// - Parameter key: a new key. An older one is kept under another name, and so is its certificate.
-  /// - Returns: where a certificate with another key was put.
+  /// Writes the certificate chain, key and root, each file atomically. If the existing certificate has a different key,
+  /// that certificate and its key are kept under other names.
+  /// - Parameter key: a newly generated private key, or nil if there is none to write.
+  /// - Returns: the path of the old certificate, if it was kept.
   func store(_ chain: [Certificate], key: PrivateKey?, root: Certificate) throws -> String? {
     try LocalFiles.makeDirectory(directory)
-    // The file may hold a second root while the root is changed.
+    // Keep the existing roots: `root.pem` may hold two during a root rotation.
     let roots = LocalFiles.exists(files.root) ? try Certificate.all(in: files.root) : []
     var replaced: String?
     if let old = try present(), old.keyHash != chain[0].keyHash {
       let aside = TLSFiles(certificate: "\(directory)/\(stem).\(old.keyHash.short).pem")
       try LocalFiles.replace(aside.certificate, with: try LocalFiles.contents(of: files.certificate))
-      // The administrator may have put the key that is now certified in the place of the old one.
+      // Move the key file aside too, unless the administrator has already replaced it with the new certificate's key.
       if LocalFiles.exists(files.key), (try? PrivateKey(path: files.key))?.belongs(to: chain[0]) != true {
         try LocalFiles.moveKeeping(files.key, to: aside.key)
       }

@@ -29,7 +29,7 @@ enum CheckCertificate {
     case .unreachable(let reason): throw CommandFailure(.unreachable, "unreachable", "\(address): \(reason)")
     case .failed(let error): return report(nil, problem: "\(error)", invocation)
     case .node(let node):
-      // Only an answer shows that the node accepts us.
+      // The handshake does not prove that the node accepts our certificate, so send a request as well.
       let client = try invocation.client(nodes: ["\(address)"], tls: files, timeout: timeout)
       defer { client.close() }
       do {

@@ -2,22 +2,22 @@ import QuartetBase
 import QuartetNetwork
 import QuartetSystem
 
-/// Makes or renews the certificate of one folder.
+/// Issues or renews the certificate in one `CertificateFolder`.
 struct Issuing {
   let folder: CertificateFolder
-  /// nil: the default of its kind.
+  /// The lifetime in days, or nil for the default of that kind of certificate.
   var days: Int?
   var wantsNewKey = false
-  /// Whether new names may be such as Java refuses. A renewal keeps its names in any case.
+  /// Allows a new name that is not a valid domain name, which Java rejects. A renewal keeps its name regardless.
   var allowsAnyName = false
 
   struct Issued {
     var certificate: Certificate
     var hasNewKey: Bool
-    /// Where the certificate of the key before was put.
+    /// The path where the previous certificate was kept, if the key has changed.
     var replaced: String?
     var isAdministrator = false
-    /// The key is new because the authority's key has changed.
+    /// True if a new key was generated because the issuing authority's key has changed.
     var followsNewAuthority = false
   }
 
@@ -37,7 +37,8 @@ struct Issuing {
     return Issued(certificate: root.certificate, hasNewKey: true)
   }
 
-  /// - Parameter request: the file of a signing request, whose key stays with its owner.
+  /// Issues or renews a supplier's intermediate CA.
+  /// - Parameter request: the path of a certificate signing request. If given, no private key is generated here.
   @discardableResult
   func authority(
     of supplier: String, permitting: [String] = [], request: String? = nil, ofAdministrators: Bool = false,
@@ -70,7 +71,8 @@ struct Issuing {
       throw CommandFailure.usage("NAME takes 1 to 63 \(allowed)")
     }
     let previous = try previous { $0.name == name }
-    // An authority gets a new key when its supplier was attacked. The keys below it may have been stolen too.
+    // Generate a new key if the authority's key has changed. That happens after its supplier was attacked, so the
+    // holder's key may have been stolen too.
     let hasNewAuthority = previous?.isSigned(by: issuer.certificate) == false
     let (subject, key) = try subject(after: previous, isNew: wantsNewKey || hasNewAuthority)
     let made = try issuer.certificate(
@@ -99,11 +101,12 @@ struct Issuing {
     return present
   }
 
-  /// The key to certify, and the same again if it is new.
+  /// Chooses the key to certify. Also returns the private key if it is newly generated and must be saved.
   private func subject(after previous: Certificate?, isNew: Bool) throws -> (Issuer.Subject, PrivateKey?) {
     let hasKey = LocalFiles.exists(folder.files.key)
     if hasKey, !isNew { return (.key(try PrivateKey(path: folder.files.key)), nil) }
-    // The key has gone to its holder, whom a certificate for another key would lock out.
+    // The private key has been handed to its holder, so certify the previous certificate's public key again. A
+    // certificate for a new key would lock the holder out.
     if let previous, !isNew { return (.holder(previous), nil) }
     guard !hasKey || previous != nil else {
       throw CommandFailure(.notApplied, "exists", "'\(folder.files.key)' exists without a certificate: move it away")

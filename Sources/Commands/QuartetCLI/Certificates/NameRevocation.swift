@@ -5,7 +5,8 @@ import QuartetNetwork
 import QuartetOperating
 import QuartetRights
 
-/// `quartet cert revoke NAME`. The attacker's key is not known, so every key of the name is refused but those listed.
+/// `quartet cert revoke NAME`: revokes a principal by name, for when the compromised key is not known. Every
+/// certificate with that name is refused, except those whose keys were allowed with `--accept`.
 enum NameRevocation {
   static func run(_ name: Principal, _ invocation: Invocation) async throws -> ExitCode {
     guard name.kind != .token else { throw CommandFailure.usage("that is a token: run 'quartet token revoke \(name)'") }
@@ -21,7 +22,8 @@ enum NameRevocation {
       let old = editor.rows.revokedNames[name]
       var (row, out) = (invocation.has("--undo") ? nil : old, [String]())
       if !invocation.has("--undo") {
-        // Without --accept the name is revoked anew, and with it a key that was accepted since.
+        // Create the revocation if there is none. Repeating the command without `--accept` replaces it, which also
+        // revokes any keys accepted since.
         if old == nil || (successor == nil && old?.accepted.isEmpty == false) {
           row = RevokedRow(
             name: name.description, by: caller.name.uri, at: UTCText.time(Clock.wall()),
@@ -65,7 +67,8 @@ enum NameRevocation {
       "warning: no node has seen \(name), and no grant names it: check its spelling in 'quartet cluster credentials'")
   }
 
-  /// The revocation is made, so a failure to look at the tokens must not be reported as its own.
+  /// Reports the access that the revoked principal may still have, through similar names or tokens that it issued. The
+  /// revocation is already committed, so a failure to read the tokens is only a warning.
   private static func tellWhatRemains(of name: Principal, _ editor: ControlEditor, _ invocation: Invocation) async {
     invocation.tellOfNamesakes(of: name, AccessChange(editor.rows))
     guard let issuers = try? await editor.tokenIssuers() else {

@@ -74,7 +74,8 @@ enum RenewCommand {
     return failures.isEmpty ? .ok : .partly
   }
 
-  /// Another cluster's revocations would say nothing about these holders.
+  /// Reads the cluster metadata, which lists the revocations. First checks that the authorities belong to this cluster,
+  /// because another cluster's revocations would not apply to their certificates.
   private static func controlRows(
     for authorities: [CertificateFolder], _ invocation: Invocation
   ) async throws -> ControlRows {

@@ -8,11 +8,11 @@ struct RenewalPlan {
   enum Action: Equatable {
     case keep
     case renew(Validity)
-    /// Its holder is revoked, isolated or removed.
+    /// Not renewed, because the certificate's holder is revoked, isolated or removed.
     case exclude(String)
-    /// It is due, and rightly left to expire.
+    /// Due for renewal, but deliberately left to expire.
     case skip(String)
-    /// It is due, and somebody must act.
+    /// Due for renewal, but cannot be renewed until an operator acts.
     case fail(String)
   }
 
@@ -29,20 +29,22 @@ struct RenewalPlan {
     }
   }
 
-  /// A weekly timer then acts before the warning, which comes at 30 days.
+  /// A certificate is due for renewal this many days before it expires. A weekly job then renews it before the expiry
+  /// warning starts, at 30 days.
   static let dueDays: Int64 = 40
-  /// No lifetime is below 90 days, because warnings begin only in its last third.
+  /// The lifetimes of renewed certificates, in days. Expiry warnings start only in the last third of a lifetime, so a
+  /// 30-day warning needs at least 90.
   static let lifetimes: ClosedRange<Int> = 90...110
   private static let dayMilliseconds: Int64 = 86_400_000
 
   private(set) var items: [Item] = []
   private(set) var warnings: [String] = []
-  /// Why some files could not be read.
+  /// An error message for each certificate file that could not be read.
   private(set) var unreadable: [String] = []
   private let now = Clock.wall()
 
-  /// - Parameter people: the persons to renew, by their principal or its last part.
-  /// - Parameter rows: they say who is revoked, isolated or removed.
+  /// - Parameter people: the people to renew, each as a full principal or as its last component.
+  /// - Parameter rows: the cluster metadata, which records who is revoked, isolated or removed.
   init(_ authorities: [CertificateFolder], people: [String], rows: ControlRows) throws {
     for authority in authorities { try addHolders(of: authority) }
     for person in people where !items.contains(where: { Self.isPerson($0.name, called: person) }) {
@@ -67,7 +69,7 @@ struct RenewalPlan {
     for entry in try LocalFiles.names(in: authority.directory).sorted() {
       for kind in [TLSName.Kind.node, .service, .person] {
         let folder = CertificateFolder("\(authority.directory)/\(entry)", stem: kind.rawValue)
-        // One unreadable file must not let all other certificates expire.
+        // Record an unreadable file and continue, so that it does not block the renewal of all other certificates.
         do {
           guard let certificate = try folder.present(), let name = certificate.name else { continue }
           items.append(Item(authority: authority, folder: folder, certificate: certificate, name: name))
@@ -90,7 +92,8 @@ struct RenewalPlan {
         "it was made for under \(Self.lifetimes.lowerBound) days: 'quartet cert \(item.name.kind)' extends it")
     }
 
-    // The file may have been planted, or its key stolen together with the authority's former one.
+    // Refuse a certificate that the authority's current key did not sign. An attacker may have planted the file, or
+    // stolen its key together with the authority's previous key.
     guard item.certificate.isSigned(by: authority) else {
       return .fail("this authority's key did not sign it: 'quartet cert \(item.name.kind)' gives it a new key")
     }
@@ -102,7 +105,8 @@ struct RenewalPlan {
     return .renew(validity)
   }
 
-  /// Somebody chose its short life, unless it ends with the authority's certificate in its file.
+  /// Returns true if the certificate was deliberately issued with a short lifetime. A lifetime that was merely capped
+  /// by its authority's expiry does not count.
   private static func isTemporary(_ item: Item) throws -> Bool {
     let validity = item.certificate.validity
     let days = (validity.until.milliseconds - validity.from.milliseconds) / dayMilliseconds
@@ -121,8 +125,8 @@ struct RenewalPlan {
     return row.state == .member ? nil : "the node is \(row.state.rawValue)"
   }
 
-  /// Returns the lifetime that ends on the day on which the fewest others do. The search begins at a place that
-  /// depends on the name, so that suppliers who renew on the same day seldom choose the same date.
+  /// Returns a lifetime in days that ends on the day when the fewest other certificates expire. A hash of the name
+  /// breaks ties, so that suppliers who renew on the same day seldom choose the same date.
   private func lifetime(for name: TLSName) -> Int {
     let choices = Array(Self.lifetimes)
     let first = Int(Digest(of: Array(name.uri.utf8)).bytes[0]) % choices.count

@@ -75,7 +75,8 @@ enum RevokeCommands {
       }
       let out = try await check.nodesTakenOut(of: cluster, revoked: before.revocations, client)
       let row = RevokedRow(name: name, by: check.caller.name.uri, at: UTCText.time(Clock.wall()), reason: reason)
-      // Two administrators must not revoke each other at once.
+      // Make the write conditional on the caller's own chain not being revoked meanwhile, so that two administrators
+      // cannot revoke each other concurrently.
       let own = check.caller.context.chain.map { ControlRows.Change.unchanged(.revoked($0.keyHash)) }
       _ = try await editor.write([.revoked(hash, row)] + own, as: check.caller.name.principal)
       if let holder = certificate?.name?.principal, holder.kind != .node, before.revokedNames[holder] == nil {
@@ -88,7 +89,8 @@ enum RevokeCommands {
 
   private static func target(_ word: String) throws -> (Digest, Certificate?) {
     if let hash = Digest(hexadecimal: word.lowercased()) { return (hash, nil) }
-    // In a file of the wrong order the first certificate is that of a whole supplier.
+    // `chain(in:)` refuses a file in the wrong order. Its first certificate would be the authority's, and revoking that
+    // would lock out a whole supplier.
     let certificate = try Certificate.chain(in: try SmallFile(word))[0]
     return (certificate.keyHash, certificate)
   }
@@ -114,7 +116,7 @@ enum RevokeCommands {
     let (rows, accepted) = try await invocation.withClient { client, cluster in
       let rows = try await ControlEditor(client).rows
       guard !rows.revoked.isEmpty, let caller = try invocation.credentials() else { return (rows, [TLSIdentity]()) }
-      // The list is worth having also if the nodes cannot be asked.
+      // Ignore a failed probe: the revocations are still worth listing without the nodes' current certificates.
       let nodes = try? await TLSProbe.nodes(of: cluster, client, as: caller, within: .seconds(1))
       return (rows, (nodes ?? []).map(\.identity).filter { $0.revocation(among: rows.revocations) == nil })
     }

@@ -24,7 +24,7 @@ enum ShowCertificate {
       _ = try Certificate.chain(in: try SmallFile(files.certificate))
     } catch {
       problems.append("\(error)")
-      // The other checks go on as if the order were right.
+      // Put the authorities last, so that the remaining checks can run despite the file's wrong order.
       chain = chain.filter { !$0.isAuthority } + chain.filter(\.isAuthority)
     }
     if invocation.has("--tls-key") || LocalFiles.exists(files.key) {

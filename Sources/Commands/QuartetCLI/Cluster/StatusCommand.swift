@@ -32,14 +32,15 @@ enum StatusCommand {
     let client = try invocation.client(of: file, timeout: .seconds(1))
     defer { client.close() }
     while true {
-      // Read again each time: a node that was started again may have another address.
+      // Reread the cluster file on each refresh, because a restarted node may have a new address.
       let cluster = try invocation.findCluster().cluster
       var view = await ClusterView.askUntilSure(client, cluster)
       if let own = try? invocation.credentials()?.context {
         view.ownChain = own.roots.holder(of: own.chain)?.chain.map(\.validity) ?? []
       }
-      // Only `quartet dev` records its nodes' processes, and its cluster is meant to have the development keys. A
-      // monitor's certificate may lack permission for the check, and each refusal would raise an alert.
+      // Check whether the cluster uses the public development keys. Skip a `quartet dev` cluster, which is meant to use
+      // them and is the only kind with process ids in its file. Also skip unless the caller is a person: a monitor's
+      // certificate may lack permission for the check, and each refusal would raise an alert.
       let isPerson = (try? invocation.credentials())?.name.principal.kind == .person
       if isPerson, view.isAnswered, cluster.nodes.allSatisfy({ $0.pid == 0 }) {
         view.keyWarning = await developmentKeyWarning(client)
@@ -60,7 +61,8 @@ enum StatusCommand {
     }
   }
 
-  /// A fingerprint does not change, so a stale read will do. A role that may not read it gets no warning.
+  /// Returns a warning if any nation's stored key fingerprint is that of the development keys. Fingerprints do not
+  /// change, so a stale read is enough. A caller without permission to read them gets no warning.
   private static func developmentKeyWarning(_ client: QuartetClient) async -> String? {
     let reads: [Task<Bool, Never>] = Nation.allCases.map { nation in
       Task {

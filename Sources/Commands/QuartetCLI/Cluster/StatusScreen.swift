@@ -2,10 +2,11 @@ import QuartetBase
 import QuartetOperating
 import QuartetWire
 
-/// The status for a terminal. With up to seven nodes it fits 80 × 24, so that `--watch` keeps the verdict in sight.
+/// The brief form of `quartet cluster status`, for a terminal. With up to seven nodes it fits 80 × 24 characters, so
+/// that the verdict at the top stays visible with `--watch`.
 struct StatusScreen {
   private static let width: Int = 80
-  /// The cursor takes the last row.
+  /// The usable rows of a 24-row terminal, whose last row holds the cursor.
   private static let height: Int = 23
   private static let nodesThatFit: Int = 7
 
@@ -13,7 +14,7 @@ struct StatusScreen {
 
   var lines: [String] {
     let head: [String] = Self.wrap(view.verdict, atMost: 4) + (view.nextStep.map { Self.wrap($0, atMost: 3) } ?? [])
-    // Three blank lines, the table's heading and the last line are always there.
+    // Count the rows left for notes. The 5 fixed rows are three blank lines, the table's heading and the footer.
     let room: Int = Self.height - head.count - min(view.nodes.count, Self.nodesThatFit) - 5
     let (notes, omitted) = notes(within: room)
     let end: String =
@@ -22,7 +23,8 @@ struct StatusScreen {
     return Array([head, notes, table, [end]].filter { !$0.isEmpty }.joined(separator: [""]))
   }
 
-  /// The most important come first. A note may be shortened, so that a long one does not hide all others.
+  /// Fits the warnings and other notes into `room` rows, most important first, and counts those omitted. A long note is
+  /// truncated, so that it does not hide all the others.
   private func notes(within room: Int) -> (lines: [String], omitted: Int) {
     let urgent: [String] = (view.writesPossible ? [] : [view.summary]) + view.warnings
     let others: [[String]] = [view.changes, view.drainLines, view.placementLines, view.backupLines]

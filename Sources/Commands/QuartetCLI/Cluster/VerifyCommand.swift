@@ -27,7 +27,7 @@ enum VerifyCommand {
       let lastLogged = Mutex(Clock.now())
       let report = try await VerifyReport.verify(invocation.text("--keyspace"), client, cluster, timeout: timeout) {
         text in
-        // A log gets a line every ten seconds.
+        // Without a terminal, print a progress line at most every ten seconds.
         let isLogged = lastLogged.withLock { last in
           guard !console.isInteractive, Clock.now() - last >= .seconds(10) else { return false }
           last = Clock.now()

@@ -5,9 +5,9 @@ import QuartetRestore
 import QuartetSystem
 import QuartetTopology
 
-/// What `--backup` and `--restored` add to `quartet dev`.
+/// Implements the `--backup` and `--restored` options of `quartet dev`.
 struct DevBackups: Sendable {
-  /// Both paths are from the root.
+  /// The absolute paths given by `--backup` and `--restored`.
   let repository: String?
   let restored: String?
   private let layout: DevLayout
@@ -31,7 +31,8 @@ struct DevBackups: Sendable {
   var key: String { "\(layout.directory)/backup.key" }
   private var certificate: String { "\(layout.directory)/backup.pem" }
 
-  /// The table for a node's settings file. One node of each of the first two suppliers writes.
+  /// Returns the `[backup]` section of a node's settings file, or "" if the node writes no backups. The writers are one
+  /// node of each of the first two suppliers.
   func settings(of node: NodeDescription, among nodes: [NodeDescription]) -> String {
     let writers = [nodes.first, nodes.first { $0.supplier != nodes.first?.supplier }]
     guard let repository, writers.contains(node) else { return "" }
@@ -39,7 +40,8 @@ struct DevBackups: Sendable {
       "\n[backup]\ndirectory = \(SettingsValue.text(repository))\ncertificate = \(SettingsValue.text(certificate))\n"
   }
 
-  /// A key that is there is kept, because earlier backups need it.
+  /// Copies restored state files into the data directories, and creates the backup directory and key pair. An existing
+  /// key is kept, because earlier backups need it.
   func prepare(for nodes: [NodeDescription]) throws {
     if let restored {
       if let used = nodes.map({ layout.data($0.id.name) }).first(where: Restoring.isNodeDirectory) {

@@ -6,19 +6,21 @@ import QuartetJSON
 import QuartetNetwork
 import Synchronization
 
-/// Lets synthetic calls arrive and be worked, so that the board has something to show.
+/// Simulates emergency calls and their dispatch for `quartet dev --calls`, so that the dispatch board shows activity.
 final class DevCalls: Sendable {
   private let console: Console
   private let toldCauses = Mutex<Set<EncounterError.Code>>([])
 
   init(console: Console) { self.console = console }
 
-  /// The calls have a service of their own, because nobody works on the tasks of the loaded encounters.
+  /// The ODS code of the simulated calls' ambulance service. It is separate from the services of the preloaded
+  /// encounters, whose tasks are never dispatched.
   static let serviceCode: String = "Z1999"
 
   private static let agent = Agent(
     user: "synthetic desk", role: "dispatcher", organisation: "", software: "quartet dev")
-  /// The more urgent a call is, the fewer seconds it waits. A category stands here as often as it comes.
+  /// Priority categories, each with the mean wait before a call is claimed. More urgent calls wait less. Entries are
+  /// repeated to weight the random choice.
   private static let categories: [(code: String, waitSeconds: Double)] = [
     ("C1", 12), ("C2", 30), ("C2", 30), ("C2", 30), ("C2", 30), ("C3", 60), ("C3", 60), ("C4", 90),
   ]
@@ -34,17 +36,18 @@ final class DevCalls: Sendable {
     "Abdominal pain", "Road collision",
   ]
 
-  /// Runs until it is cancelled.
+  /// Starts about `rate` calls a minute, until the task is cancelled.
   func run(perMinute rate: Int, in store: EncounterStore<some KeyValueStore>) async {
     guard rate > 0, let service = Service(.england, Self.serviceCode) else { return }
     await withDiscardingTaskGroup { group in
-      // A unit that an earlier run has left on a task is not asked for again.
+      // Start the callsigns at a random number, to avoid units that an earlier run left assigned to a task.
       var unit = Int.random(in: 100..<9_000)
       repeat {
         unit += 1
         group.addTask { [self, unit] in
           do { try await work(at: service, callsign: "S\(unit)", in: store) } catch {
-            // Somebody may take calls on the board, or stop nodes for a long time. So each cause is told once.
+            // Report each error code only once. Errors are expected and repeat: a user may claim calls on the board, or
+            // stop nodes for a long time.
             guard let error = error as? EncounterError, !Task.isCancelled,
               toldCauses.withLock({ $0.insert(error.code).inserted })
             else { return }
@@ -70,7 +73,7 @@ final class DevCalls: Sendable {
     else { return }
     var encounter = R4.Encounter(.emergency)
     encounter.json.setMember("reasonCode", to: Self.complaints.randomElement().map { [["text": .string($0)]] })
-    // Ofcom keeps these numbers free for fiction.
+    // Ofcom reserves the telephone numbers 07700 900xxx for fictional use.
     let patient = R4.Patient(unknown: .init(phone: "07700 900\(Int.random(in: 100...999))", relationship: "caller"))
     let call = try await perform(OpenEncounter(at: service, for: .new(patient), encounter)).encounter.id
     let place = R4.Location("\(spot), \(street)", postcode: "ZZ99 \(Int.random(in: 1...9))ZZ")

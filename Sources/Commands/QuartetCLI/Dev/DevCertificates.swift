@@ -12,24 +12,24 @@ struct DevCertificates {
 
   init(_ layout: DevLayout) { directory = "\(layout.directory)/tls" }
 
-  /// What commands use.
+  /// The administrator's certificate, which `quartet` commands use.
   var person: TLSFiles { folder(Self.administrators, "developer", .person).files }
 
-  /// What the processes of `quartet serve` use.
+  /// The service certificate that the `quartet serve` processes use.
   var server: TLSFiles { folder(Self.administrators, "serve", .service).files }
 
   private func folder(_ supplier: String, _ name: String, _ kind: TLSName.Kind) -> CertificateFolder {
     CertificateFolder("\(directory)/\(TLSName.label(ofSupplier: supplier))/\(name)", stem: kind.rawValue)
   }
 
-  /// The table for a node's settings file.
+  /// Returns the `[tls]` section of a node's settings file.
   func settings(of node: NodeDescription) -> String {
     let files = folder(node.supplier.name, node.id.name, .node).files
     let lines = [("root", files.root), ("certificate", files.certificate), ("key", files.key)]
     return "\n[tls]\n" + lines.map { "\($0) = \(SettingsValue.text($1))\n" }.joined()
   }
 
-  /// Makes what is missing and renews the rest. Keys are kept, so revocations stay in force.
+  /// Issues missing certificates, and renews the others except the root. Keys are kept, so revocations stay in force.
   func issue(for nodes: [NodeDescription]) throws {
     let root = CertificateFolder(directory, stem: "root")
     if !LocalFiles.exists(root.files.certificate) { try Issuing(into: root).root(of: Self.cluster) }
@@ -42,7 +42,7 @@ struct DevCertificates {
       try issuing.authority(of: supplier, ofAdministrators: supplier == Self.administrators, by: root)
     }
     for node in nodes {
-      // A certificate has a name in lower case and without a final dot.
+      // Normalise the host name for the certificate: lower case, and no trailing dot.
       let host = try Address(parsing: node.httpAddress).host.lowercased().split(separator: ".").joined(separator: ".")
       try Issuing(into: folder(node.supplier.name, node.id.name, .node)).holder(
         .node, node.id.name, nation: node.nation, addresses: [host],

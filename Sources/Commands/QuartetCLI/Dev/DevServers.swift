@@ -8,7 +8,7 @@ import QuartetSystem
 struct DevServers {
   private let plan: DevPlan
   private let console: Console
-  /// The keys are the names of nodes.
+  /// The process id of each running server, by node name.
   private var processes: [String: Int32] = [:]
 
   private static let portsAboveClient: UInt16 = 3
@@ -18,7 +18,7 @@ struct DevServers {
     self.console = console
   }
 
-  /// Returns where the node's server can listen.
+  /// Returns the listen address for a node's server, or nil if the node is not on loopback or the port is unavailable.
   func address(for node: ClusterFile.Node, among nodes: [ClusterFile.Node]) -> String? {
     guard let client = try? Address(parsing: node.client), client.isLoopback, client.port < .max - Self.portsAboveClient
     else { return nil }
@@ -29,7 +29,7 @@ struct DevServers {
     return nil
   }
 
-  /// Starts the servers that do not run, or only that of one node. The cluster's file must have been written.
+  /// Starts each server that is not running, or only the server of the node `name`. The cluster file must exist.
   mutating func start(beside nodes: [ClusterFile.Node], only name: String? = nil, executable: String) throws {
     for node in nodes {
       guard let address = node.serve, processes[node.name] == nil, name == nil || name == node.name else { continue }
@@ -66,7 +66,7 @@ struct DevServers {
     }
   }
 
-  /// They keep no state, so nothing is gained by waiting for them.
+  /// Kills all servers with SIGKILL. They store no state, so they need no graceful shutdown.
   mutating func killAll() {
     for pid in processes.values { Glibc.kill(pid, SIGKILL) }
     for pid in processes.values { _ = ChildProcess.wait(pid) }

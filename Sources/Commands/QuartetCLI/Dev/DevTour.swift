@@ -6,12 +6,12 @@ import QuartetSynthetic
 
 /// The commands that `quartet dev` offers a newcomer. The README shows the same lines, and a test runs them.
 struct DevTour {
-  /// With so many synthetic encounters, tasks wait in England's dispatch queue.
+  /// The number of synthetic encounters needed for England's dispatch queue to have tasks to list.
   static let encountersNeeded: Int = 60
 
   let cluster: ClusterFile
   let encounters: Int
-  /// The program's name in a shell.
+  /// The name or path by which the printed commands invoke `quartet`.
   let program: String
 
   var lines: [String] {
@@ -44,7 +44,7 @@ struct DevTour {
     return cluster.nodes.filter { $0.supplier != supplier }.compactMap(\.serve).first
   }
 
-  /// The first supplier without which the running nodes are still a majority.
+  /// The supplier that the tour kills: the first one whose loss leaves a majority of the nodes running.
   private var expendableSupplier: String? {
     cluster.nodes.map(\.supplier).first { supplier in
       2 * cluster.nodes.count { $0.pid != 0 && $0.supplier != supplier } > cluster.nodes.count
@@ -64,7 +64,7 @@ struct DevTour {
     ]
   }
 
-  /// Returns the text as one word of a shell.
+  /// Quotes `text`, if necessary, so that a shell reads it as one word.
   static func quoted(_ text: String) -> String {
     guard !text.allSatisfy({ $0.isLetter || $0.isNumber || "/._-".contains($0) }) else { return text }
     return "'" + text.split(separator: "'", omittingEmptySubsequences: false).joined(separator: #"'\''"#) + "'"

@@ -10,25 +10,25 @@ import QuartetWire
 
 /// Runs `quartet fhir export`.
 struct FHIRExport {
-  /// What was written of one keyspace.
+  /// The result of exporting one keyspace.
   private struct Part {
     var keyspace: String
     var revision: Revision
     var count: Int
-    /// It is false if a damaged row was left out.
+    /// False if a corrupt row was skipped.
     var isWhole: Bool
-    /// Nil unless one node's own state was taken.
+    /// With `--max-age`, the reply that gives the serving node and the age of its data. Otherwise nil.
     var stale: StaleReply<ReadResult.Value>?
-    /// The resources whose calls could not be read.
+    /// Exported resources that may name the wrong patient, because their encounter could not be read.
     var unchecked: [String] = []
   }
 
-  /// What a patient's export may lack.
+  /// Data that the export may be missing, and the export's entries in the access log.
   private struct Gaps {
     var archived: [EncounterWarning] = []
     var doubtful: [String] = []
     var silent: [Nation] = []
-    /// Whose data it is. It is empty for an export of everybody's.
+    /// The patient or encounter to record in the access log. Empty if the export covers all patients.
     var subjects: [Access.Subject] = []
     var isRecorded = true
   }
@@ -89,13 +89,14 @@ struct FHIRExport {
     let keyspace: @Sendable (Nation) -> LastKnownKeyspace<Keyspace> = {
       LastKnownKeyspace(client.keyspace("\($0)"), maxAge: maxAge, node: node)
     }
-    // A keyspace that is too old is found before anything is written.
+    // Check the age of every keyspace first, so that one that is too stale fails before any output is written.
     var states: [StaleReply<ReadResult.Value>] = []
     for nation in nations { states.append(try await state(of: keyspace(nation), maxAge: maxAge)) }
     var (selection, gaps) = try await selection(in: EncounterStore(secrets: keys) { keyspace($0) })
     gaps.isRecorded = try await record(gaps.subjects, of: nations, client, keys)
     for (nation, state) in zip(nations, states) {
-      // These reads have no bound on their age, or a long export would fail halfway.
+      // Keep reading from the node that passed the age check, but without the age limit. Otherwise a long export would
+      // exceed the limit halfway.
       let pinned = LastKnownKeyspace(client.keyspace("\(nation)"), maxAge: Bounds.intervalMax, node: state.node)
       let asOf = revision == .zero ? state.revision : revision
       var part = try await write(
@@ -106,7 +107,8 @@ struct FHIRExport {
     return (parts, gaps)
   }
 
-  /// It comes before the export, which may be broken off half way.
+  /// Records the export in the access log, and returns true if that succeeded. Call it before writing any data, so that
+  /// an interrupted export is logged too.
   private func record(_ subjects: [Access.Subject], of nations: [Nation], _ client: QuartetClient, _ keys: IndexKeys)
     async throws -> Bool
   {
@@ -118,7 +120,7 @@ struct FHIRExport {
     return (try? await accesses.flush(timeout: .seconds(1))) != nil
   }
 
-  /// Finds a node whose state is young enough. The reply names that node, its revision and its age.
+  /// Finds a node whose data is no older than `maxAge`. The reply gives that node, its revision and the data's age.
   private func state(
     of keyspace: LastKnownKeyspace<Keyspace>, maxAge: Interval
   ) async throws(CommandFailure) -> StaleReply<ReadResult.Value> {
@@ -174,7 +176,7 @@ struct FHIRExport {
       }
       return (selection, gaps)
     }
-    // Every resource is read, because an older program may have written one without its index rows.
+    // Scan all resources instead of using the index, because an older release may have stored some without index rows.
     let found = try await store.despiteSilence(timeout: timeout) {
       try await $0.record(of: patient, scanning: Nation.allCases, timeout: timeout)
     }
@@ -188,7 +190,7 @@ struct FHIRExport {
     return (selection, gaps)
   }
 
-  /// The record that an option names.
+  /// Resolves the value of `option` to a resource id. Returns nil if the option is absent.
   private func id<Store>(
     _ type: String, _ option: String, in store: EncounterStore<Store>
   ) async throws(CommandFailure) -> ResourceID? {
@@ -198,7 +200,7 @@ struct FHIRExport {
     do throws(EncounterError) {
       return try await called.find(type, in: store, timeout: timeout)
     } catch {
-      // Others may refer to what was never stored.
+      // Accept an id that was not found, because other resources may refer to a record that was never stored.
       guard error.code == .notFound, called.source == nil, let id = ResourceID("\(called.id)") else {
         throw CommandFailure(error)
       }
@@ -206,7 +208,7 @@ struct FHIRExport {
     }
   }
 
-  /// The report goes to standard error. As JSON it goes to standard output if the data does not.
+  /// Prints the summary to standard error. With both `--json` and `--out`, it goes to standard output instead.
   private func report(_ parts: [Part], _ gaps: Gaps) {
     let count = parts.reduce(0) { $0 + $1.count }
     let unchecked = parts.flatMap(\.unchecked)

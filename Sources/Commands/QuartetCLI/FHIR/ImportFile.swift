@@ -2,13 +2,13 @@ import Glibc
 import QuartetImport
 import QuartetSystem
 
-/// A file that the command line names, or standard input. What can be read only once, as a pipe, is kept in a file
-/// without a name while it is imported.
+/// An input of `quartet fhir import`: a file, or standard input. An input that can be read only once, such as a pipe,
+/// is copied to an unlinked temporary file so that it can be reopened.
 final class ImportFile: ImportInput {
-  /// As the user named it.
+  /// The name for messages: the path as the user gave it, or "standard input".
   let name: String
   private let path: String?
-  /// Of the file without a name.
+  /// The file descriptor of the temporary copy, if one was made.
   private var kept: Int32?
 
   init(_ word: String) {
@@ -24,7 +24,7 @@ final class ImportFile: ImportInput {
     return plain.hasSuffix(".ndjson") || plain.hasSuffix(".jsonl")
   }
 
-  /// Sees whether it can be read.
+  /// Throws if the path is unreadable or is a directory.
   func check() throws(FileProblem) {
     guard let path else { return }
     guard access(path, R_OK) == 0 else { throw FileProblem("read", path) }
@@ -39,7 +39,7 @@ final class ImportFile: ImportInput {
       var status = stat()
       guard fstat(source, &status) == 0 else { throw FileProblem("read", name) }
       if status.st_mode & S_IFMT == S_IFREG {
-        // Standard input may have been read in part.
+        // Start standard input at its current offset, since part of it may have been consumed already.
         return FileStream(source, name, isOwned: source != 0, from: source == 0 ? lseek(0, 0, SEEK_CUR) : 0)
       }
       let copy = try Self.copy(of: source, name)
@@ -57,7 +57,7 @@ final class ImportFile: ImportInput {
     let copy = template.withUnsafeMutableBufferPointer { $0.baseAddress.map { mkstemp($0) } ?? -1 }
     guard copy >= 0 else { throw FileProblem("write", folder) }
     _ = fcntl(copy, F_SETFD, FD_CLOEXEC)
-    // Nobody else ever sees patients' data in it, and nothing is left of it.
+    // Unlink the file before writing patient data to it, so that nobody can open it by name and nothing is left behind.
     template.withUnsafeBufferPointer { path in _ = path.baseAddress.map { unlink($0) } }
     var chunk = [UInt8](repeating: 0, count: 256 << 10)
     while true {
@@ -76,7 +76,7 @@ final class ImportFile: ImportInput {
   }
 }
 
-/// Reads a file from an offset on. Other readers of the same file are not affected.
+/// Reads a file in chunks from a given offset. It uses `pread`, so several streams can share one descriptor.
 final class FileStream: ImportStream {
   private let descriptor: Int32
   private let name: String

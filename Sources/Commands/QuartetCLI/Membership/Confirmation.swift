@@ -2,14 +2,15 @@ import Glibc
 import QuartetOperating
 import QuartetTopology
 
-/// The question that a command asks on a terminal before it does what cannot be undone.
+/// A yes/no prompt that a command shows on a terminal before an irreversible action.
 struct Confirmation {
-  /// What the person must agree to, a line each.
+  /// The consequences that the user must accept, one per line.
   let risks: [String]
 
   init(_ risk: String) { risks = [risk] }
 
-  /// For `apply`. An outdated topology file would otherwise remove nodes for good.
+  /// Builds the prompt of `quartet cluster apply`, which lists removed nodes, lowered survival goals and placement
+  /// changes. Without it, an outdated topology file would remove nodes permanently.
   init(removed: [String], goalsBefore: [SurvivalGoal], goalsAfter: [SurvivalGoal], placement: [String] = []) {
     let lowered = goalsBefore.filter { old in
       !goalsAfter.contains { $0.dimension == old.dimension && ($0.thenOneNodeMore || !old.thenOneNodeMore) }
@@ -19,7 +20,7 @@ struct Confirmation {
       + lowered.map { "This gives up the goal '\($0.word)'." } + placement
   }
 
-  /// Returns at once if there is nothing to agree to, or nobody to ask.
+  /// Asks the user, and throws unless the answer is yes. Does not ask if there are no risks or there is no terminal.
   func obtain(_ console: Console) throws(CommandFailure) {
     guard !risks.isEmpty, console.isInteractive, isatty(STDIN_FILENO) == 1 else { return }
     for risk in risks { console.say(risk) }

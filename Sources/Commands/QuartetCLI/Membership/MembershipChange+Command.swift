@@ -5,9 +5,12 @@ import QuartetNetwork
 import QuartetOperating
 import QuartetTopology
 
-/// What `replace`, `add`, `remove` and `apply` share: the plan is shown, confirmed, written and watched.
+/// The steps common to `quartet cluster replace`, `add`, `remove` and `apply`: show the plan, ask for confirmation,
+/// record the membership change, and wait for it to complete.
 extension MembershipChange {
-  /// - Parameter asksFirst: on a terminal, ask before a node is removed or a goal lowered.
+  /// Plans the membership change that `edit` describes, and carries it out unless `--plan` is given.
+  /// - Parameter asksFirst: on a terminal, ask before removing a node, lowering a survival goal or changing a local
+  ///   quorum.
   static func run(
     _ invocation: Invocation, asksFirst: Bool = false, edit: (inout MembershipChange) async throws -> Void
   ) async throws -> ExitCode {

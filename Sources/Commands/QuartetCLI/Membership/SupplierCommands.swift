@@ -232,13 +232,14 @@ enum SupplierCommands {
     }
   }
 
-  /// Prints the plan for people, and returns it for programs.
+  /// Prints the plan as text unless `--json` is given, and returns it as JSON for `finish`.
   private static func show(_ steps: [String], _ notes: [String], _ invocation: Invocation) -> JSONValue {
     if !invocation.isJSON { for line in steps.map({ "Plan: \($0)" }) + notes { invocation.console.line(line) } }
     return ["state": "planned", "steps": .array(steps.map { .string($0) })]
   }
 
-  /// - Parameter done: the last line; nil if it was only planned.
+  /// Prints the command's result.
+  /// - Parameter done: the closing line of the text output, or nil with `--plan`.
   private static func finish(_ json: JSONValue, _ done: String?, _ invocation: Invocation) -> ExitCode {
     var json = json
     if done != nil { json.setMember("state", to: "done") }

@@ -32,7 +32,7 @@ enum UpgradeCommand {
       }
     })
 
-  /// A status does not state the protocol, so it is inferred from what each version has added.
+  /// Infers a node's protocol version, which its status does not report, from the fields that each version added.
   static func protocolVersion(of status: NodeStatus) -> UInt16 {
     guard let detail = status.detail else { return 1 }
     guard let facts = detail.facts else { return 2 }

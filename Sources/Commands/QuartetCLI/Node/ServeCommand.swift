@@ -64,14 +64,14 @@ enum ServeCommand {
     settings.credentials = own
     let suppliers = Set(found.cluster.nodes.map { Principal.label(ofSupplier: $0.supplier) })
       .union([own?.name.supplier].compactMap(\.self))
-    // A supplier may run a server without a node, so this is no refusal.
+    // An unknown supplier is only a warning, because a supplier may run a FHIR server without running a node.
     for label in Set(settings.otherServers.compactMap(\.supplier)).subtracting(suppliers).sorted() {
       invocation.console.say(
         "warning: --other-server names the supplier '\(label)', which runs no node of the cluster file. If that is a "
           + "slip, boards will send tokens to this server after its supplier is isolated")
     }
     let parent = try invocation.integer("--with-parent", in: 1...Int32.max)
-    // No thread exists yet, so every thread inherits the mask.
+    // Block the signals before any thread starts, so that every thread inherits the signal mask.
     var signals = Signals.heard(among: [SIGTERM, SIGINT])
     signals.block()
     Signals.ignore(SIGPIPE)
@@ -114,12 +114,14 @@ enum ServeCommand {
       await server.finishRecording()
       kill(getpid(), SIGTERM)
     }
-    // The task ends this wait, and so does a second Ctrl-C.
+    // Wait for the SIGTERM that the task above sends once the access log is written. A second Ctrl-C also ends the
+    // wait.
     _ = signals.wait()
     return .ok
   }
 
-  /// The cluster page shows the verdict of `cluster status`, so that the two cannot disagree.
+  /// Returns the JSON for the `/cluster` web page. It reuses the verdict of `cluster status`, so the two cannot
+  /// disagree.
   private static func pageStatus(_ view: ClusterView) -> JSONValue {
     let problems: [JSONMember] = view.nodes.compactMap { node in
       view.problem(of: node).map { JSONMember(node.name, .string($0)) }
@@ -139,7 +141,8 @@ enum ServeCommand {
     return survey
   }
 
-  /// Everything is loaded by now. A start would accept an expired certificate, but nobody else would.
+  /// Completes `--check`, after all files have loaded, by checking the certificates' dates. The server would start with
+  /// an expired certificate, but nodes and callers would reject it.
   private static func check(_ settings: FHIRServer.Settings, _ invocation: Invocation) throws(CommandFailure)
     -> ExitCode
   {
@@ -180,7 +183,8 @@ enum ServeCommand {
       }
       settings.otherServers.append(other)
     }
-    // Without the cluster's TLS nobody can be proven, so nothing may lead other machines here.
+    // Without TLS in the cluster, callers cannot be authenticated. So refuse every option that would expose the server
+    // to other machines.
     guard hasTLS || address.isLoopback && !hasHTTPS && settings.url == nil else {
       throw .usage(
         "the cluster has no TLS, so only this machine is served, without --url or HTTPS: see 'quartet help tls'")

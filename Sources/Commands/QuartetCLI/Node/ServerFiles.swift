@@ -6,15 +6,15 @@ import QuartetNetwork
 import QuartetServe
 import QuartetSystem
 
-/// Takes up the changed certificates and key file of `quartet serve`, and logs what needs attention.
+/// Reloads the certificates and key file of `quartet serve` when they change, and logs any problems with them.
 struct ServerFiles: Sendable {
   private let server: FHIRServer
   private let settings: FHIRServer.Settings
   private let invocation: Invocation
   private let log: LogWriter
-  /// It is nil for the development keys, and for a pipe, which can be read only once.
+  /// The key file to reload. Nil for the development keys, and for a pipe, which can be read only once.
   private let keyPath: String?
-  /// The hash of the key file that was last taken up.
+  /// The hash of the key file when it was last loaded, used to detect a change.
   private var keysInUse: Digest?
 
   init(_ server: FHIRServer, _ settings: FHIRServer.Settings, _ invocation: Invocation, log: LogWriter) {
@@ -25,7 +25,7 @@ struct ServerFiles: Sendable {
     keyPath = IndexKeyFile.path(in: invocation).flatMap { Self.isRegularFile($0) ? $0 : nil }
   }
 
-  /// The disk may hang, so this has a thread of its own.
+  /// Reloads the files every second, and logs each new warning. It uses its own thread, because a disk read may hang.
   func keepReloading() throws {
     _ = try WorkerThread(name: "files") {
       var files = self
@@ -39,7 +39,7 @@ struct ServerFiles: Sendable {
     }
   }
 
-  /// Returns why files are not used.
+  /// Reloads the certificates. If one fails to load, the previous one stays in use and a warning is returned.
   private func reloadCertificates() -> [String] {
     guard let own = settings.credentials else { return [] }
     var warnings: [String] = []
@@ -53,7 +53,7 @@ struct ServerFiles: Sendable {
     return warnings
   }
 
-  /// Returns why the file is not used.
+  /// Reloads the key file if it has changed. On failure, the previous keys stay in use and a warning is returned.
   private mutating func reloadKeys() -> [String] {
     guard let keyPath else { return [] }
     do {

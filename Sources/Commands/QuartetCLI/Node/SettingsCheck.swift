@@ -30,7 +30,8 @@ enum SettingsCheck {
       ["'\(path)' has valid settings for node \(configuration.node.id)."])
   }
 
-  /// Returns the warnings. Unlike a start, it refuses an expired certificate, because no peer would accept the node.
+  /// Validates the node's TLS files, and returns expiry warnings. An expired certificate is an error: the node would
+  /// start with it, but no peer would accept the node.
   private static func check(_ files: NodeConfiguration.TLS, of node: NodeDescription) throws(TLSError) -> [String] {
     let credentials = try TLSCredentials(TLSFiles(root: files.root, certificate: files.certificate, key: files.key))
     let mismatch = credentials.name.mismatch(node: node.id.name, nation: "\(node.nation)", supplier: node.supplier.name)

@@ -5,7 +5,7 @@ import QuartetNetwork
 import QuartetRetention
 import QuartetStorage
 
-/// What the commands that archive and erase have in common.
+/// Options and arguments shared by the commands that archive and erase.
 enum RetentionWords {
   static let key: OptionSpec = OptionSpec(
     "--key", "FILE[,FILE]", "The archive's private key. Earlier keys follow it after commas.")
@@ -23,7 +23,8 @@ enum RetentionWords {
 }
 
 extension EncounterDesk {
-  /// A key rotation replaces the rows' stamps, so the records themselves name the certificate.
+  /// Returns the agent for audit records, with the caller's certificate name in it. The writer that the cluster stores
+  /// with each row is not enough, because a key rotation rewrites the rows and replaces it.
   func retentionAgent() throws -> Agent {
     var agent: Agent = try agent()
     guard let principal = (try? invocation.credentials())?.name.principal.description else { return agent }
@@ -52,7 +53,7 @@ extension EncounterDesk {
     return storage
   }
 
-  /// Unlike other questions, these are never skipped for want of a terminal.
+  /// Asks for confirmation unless `--yes` is given. Unlike `Confirmation.obtain`, it throws if there is no terminal.
   func confirm(_ risk: String) throws(CommandFailure) {
     guard !invocation.has("--yes") else { return }
     guard console.isInteractive, isatty(STDIN_FILENO) == 1 else {
@@ -62,7 +63,7 @@ extension EncounterDesk {
     try Confirmation(risk).obtain(console)
   }
 
-  /// Shows each step on a terminal, and one a minute in a log.
+  /// Returns a function that prints progress, at most every 200 ms on a terminal and otherwise once a minute.
   func progressLine() -> (@autoclosure () -> String) -> Void {
     var shown: Moment = Clock.now()
     return { text in
@@ -72,7 +73,8 @@ extension EncounterDesk {
     }
   }
 
-  /// Runs a job of many transactions, whose failure must not read as "nothing was changed".
+  /// Runs a job that spans many transactions. An interruption is reported as "partly done" with advice to rerun, so
+  /// that the user does not assume that nothing was changed.
   func resumable<Report>(_ job: () async throws -> Report) async throws(CommandFailure) -> Report {
     defer { console.clearProgress() }
     do { return try await job() } catch let interruption as JobInterruption {

@@ -66,7 +66,8 @@ extension EncounterDesk {
     return report.problems.isEmpty ? .ok : .partly
   }
 
-  /// Copies of files may still hold somebody whose imported id is not found any more.
+  /// Resolves the PATIENT argument. An imported id is no longer found once its patient is erased, so this also looks
+  /// among the erased patients: copies of archive files may still hold their data.
   private func patientToErase(in cluster: Cluster<AnyKeyspace>) async throws -> ResourceAddress {
     do { return try await patientAddress() } catch {
       guard error.code == EncounterError.Code.notFound.name,
@@ -81,11 +82,12 @@ extension EncounterDesk {
   }
 }
 
-/// Until when erased data can still be found.
+/// Estimates the dates until which erased data remains in the cluster's history and in backups.
 private struct Remains {
   /// A series of backups runs for 30 days, and is kept for 35 more.
   private static let backupSeconds: Int64 = 65 * 86_400
-  /// Just after a compaction by hand, the history is shorter than it will be.
+  /// The minimum history length that the estimate assumes. Just after a manual compaction, the measured history is
+  /// shorter than it will grow to be.
   private static let standardHistorySeconds: Int64 = 35 * 86_400
 
   let historySeconds: Int64?

@@ -1,11 +1,11 @@
 import Glibc
 import QuartetSystem
 
-/// The program that holds the simulator, so that nodes do not carry it.
+/// Launches `quartet-drill`. The simulator is in that separate executable, to keep it out of the one that nodes run.
 enum DrillProgram {
   static let name = "quartet-drill"
 
-  /// Goes on as that program with the same command.
+  /// Replaces this process with `quartet-drill`, running the same command.
   static func takeOver(_ command: ParsedCommand) throws -> Never {
     let folder = LocalFiles.directory(of: try ProcessTable.ownExecutable())
     let path = folder + "/" + name
@@ -18,7 +18,7 @@ enum DrillProgram {
     try ChildProcess.become(path, words(of: command))
   }
 
-  /// The command line that means the same; the command takes options alone.
+  /// Rebuilds the command line from a parsed command. The command must have only options, and no positional arguments.
   static func words(of command: ParsedCommand) -> [String] {
     let options = command.options.sorted { $0.key < $1.key }.map { name, value in
       let takesValue = command.spec.allOptions.contains { $0.name == name && $0.value != nil }

@@ -36,7 +36,7 @@ enum DiffCommand {
 
   private struct Arguments {
     let from: Point
-    /// It is nil for the newest revision.
+    /// The revision to compare with `from`, or nil for the newest.
     let through: Revision?
     let range: KeyRange
   }
@@ -65,7 +65,7 @@ enum DiffCommand {
     var range = KeyRange.all
     if invocation.has("--prefix") {
       guard words.count > 1 else { throw .usage("--prefix needs a state and the beginning of keys") }
-      // The prefix is the first word that is no state, or else the last word.
+      // The prefix is the first argument that is not KEYSPACE@REVISION, or else the last argument.
       let firstOtherWord = words.firstIndex { (try? point($0)) == nil }
       let prefix = words.remove(at: firstOtherWord ?? words.count - 1)
       range = KeyRange(prefix: Key(prefix))

@@ -3,7 +3,7 @@ import QuartetEncounters
 import QuartetModel
 import QuartetOperating
 
-/// The operations that `quartet kv revert --operations` puts back. All others are only listed.
+/// The encounter operations that `quartet kv revert --operations` selects for reverting. Others are only listed.
 ///
 /// An operation is named by its request id, or by its revision if it has no request record.
 struct NamedOperations {
@@ -25,7 +25,9 @@ struct NamedOperations {
     }
   }
 
-  /// Decides what happens to the rows of one chosen revision.
+  /// Decides whether a selected transaction is reverted or only listed. Encounter operations and forwarded writes may
+  /// be legitimate work, so they are reverted only if `--operations` covers them.
+  /// - Parameter isPassedOn: true if the selected writer only forwarded the transaction for another caller.
   mutating func treatment(of rows: [StateRow], isPassedOn: Bool) -> Revert.Treatment {
     let trace = OperationTrace(rows)
     let mayBeRealWork = trace != nil || isPassedOn
@@ -34,7 +36,8 @@ struct NamedOperations {
     let name = if case .request(let id)? = trace { id } else { rows[0].revision.description }
     unseen.remove(name)
 
-    // 'all' leaves claims alone: their operation may have to stay, and a spare claim does no harm.
+    // `--operations all` skips the separate transactions in which an operation stores claims, fences or markers
+    // (`.beside`). That operation may have to stay, and an unused claim is harmless.
     let isCoveredByAll = names.contains(Self.all) && trace != .beside
     guard names.contains(name) || isCoveredByAll else { return .listed(name) }
     return trace == nil ? .plain : .whole

@@ -3,12 +3,12 @@ import QuartetEncounters
 import QuartetJSON
 
 extension OperationAccount {
-  /// An import writes dozens of resources with one request.
+  /// The most effects listed on one line. An import can write dozens of resources in one request.
   private static let effectsShown: Int = 6
 
   /// Returns what the operation did, on one line.
   ///
-  /// - Parameter changedKeys: others have written these keys since.
+  /// - Parameter changedKeys: the keys that others have written since the operation. Their effects are marked.
   func line(changedKeys: [Key] = []) -> String {
     var parts = effects.prefix(Self.effectsShown).map { effect in
       changedKeys.contains(effect.key) ? "\(effect.text), and written again since" : effect.text

@@ -42,7 +42,7 @@ enum RevertCommand {
     ],
     action: .asynchronous { try await run($0) })
 
-  /// The values of one operation may take megabytes.
+  /// The batch size for reading operations. It is small, because one operation's values may take megabytes.
   private static let operationsReadAtOnce = 32
 
   private static func run(_ invocation: Invocation) async throws -> ExitCode {
@@ -86,7 +86,7 @@ enum RevertCommand {
     return reverts
   }
 
-  /// Reads what the operations of a plan did.
+  /// Reads the rows of each encounter operation in the plan, and returns a description of each, by revision.
   private static func accounts(of revert: Revert, _ invocation: Invocation) async throws -> [Revision: OperationAccount]
   {
     let (console, cipher) = (invocation.console, try invocation.cipher(of: revert.keyspace))
@@ -125,7 +125,7 @@ enum RevertCommand {
     console.clearProgress()
   }
 
-  /// Says how far the revert has come, and how to go on.
+  /// Converts an error to a failure that says how many keys were reverted, and how to resume.
   private static func failure(_ error: any Error, written: Int, of planned: Int) -> CommandFailure {
     var failure = CommandFailure(error)
     if written > 0 {
@@ -165,7 +165,7 @@ enum RevertCommand {
       throw .usage("say where to begin: --since TIME, or --keyspace NAME --after REVISION")
     }
 
-    // Without either, a repeat would also undo what was mended since.
+    // Require an end or a writer. Otherwise, repeating the command would also revert the repairs made since.
     let hasEnd = invocation.has("--through") || invocation.has("--until")
     guard hasEnd || invocation.has("--by") else {
       throw .usage(

@@ -6,12 +6,13 @@ import QuartetOperating
 
 /// Prints the plan and the result of `quartet kv revert`.
 struct RevertReport {
-  /// A working service has thousands of operations. They must not push the rest off the screen.
+  /// The most operations listed without `--plan`. A busy service has thousands, which would push the rest of the report
+  /// off the screen.
   private static let operationsShown = 10
   private static let keysShown = 4
 
   let invocation: Invocation
-  /// What the chosen operations did, by keyspace and revision.
+  /// A description of each selected encounter operation, by keyspace and revision.
   var accounts: [String: [Revision: OperationAccount]] = [:]
 
   private func account(of unit: RevertLedger.Unit, in revert: Revert) -> OperationAccount? {
@@ -50,7 +51,7 @@ struct RevertReport {
     return lines + operationLines(putBack, of: revert, heading: "Put back")
   }
 
-  /// Counts the operations that are left by their names, so that a flood of one kind stands out.
+  /// Counts the operations that are not reverted, grouped by kind, so that a flood of one kind stands out.
   private func tallyLines(_ revert: Revert) -> [String] {
     var counts: [String: Int] = [:]
     for unit in revert.plan.operations {
@@ -61,7 +62,7 @@ struct RevertReport {
     return ["  those operations: " + mostFirst.map { "\($0.value) \($0.key)" }.joined(separator: ", ")]
   }
 
-  /// Returns a line for each writer of the units.
+  /// Returns one line per writer, with the number of its transactions and their range of revisions.
   private func writerLines(_ units: [RevertLedger.Unit]) -> [String] {
     let unitsByWriter = Dictionary(grouping: units) { $0.stamp?.writer.description ?? "" }
     return unitsByWriter.sorted { $0.key < $1.key }.map { writer, units in
@@ -109,7 +110,7 @@ struct RevertReport {
     return "There is nothing to put back."
   }
 
-  /// Lists the transactions that are not put back.
+  /// Lists the transactions that are not reverted: skipped operations, and those that conflict with later writes.
   private func leftLines(_ revert: Revert) -> [String] {
     var lines = operationLines(revert.plan.operations, of: revert, heading: "Left")
     for conflict in revert.plan.conflicts {
@@ -120,7 +121,7 @@ struct RevertReport {
     return lines
   }
 
-  /// Says what stays wrong because a transaction is left.
+  /// Describes the changes that stay in place because a conflicting transaction is not reverted, with any remedies.
   private func remainsLines(_ conflict: RevertLedger.Conflict, of revert: Revert) -> [String] {
     guard let account = account(of: conflict.unit, in: revert) else {
       let kept = conflict.unit.keys.filter { !conflict.keys.contains($0) }
