@@ -184,7 +184,7 @@ struct DamagedListTests {
   }
 }
 
-/// Answers ranges, but no read of single rows comes in time.
+/// A keyspace that answers range reads, but times out on reads of individual rows.
 private struct LateKeyspace: KeyValueStore {
   let store: MemoryKeyspace
 

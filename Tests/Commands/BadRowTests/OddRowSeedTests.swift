@@ -45,7 +45,7 @@ struct OddRowSeedTests {
   }
 }
 
-/// The work of four nations, the damage to it, and everything that is asked afterwards.
+/// One seeded run: performs random operations in four nations, corrupts some rows, and then runs the queries.
 private final class Trial {
   let region = Region()
   private let wishes: EncounterWishes
@@ -71,7 +71,7 @@ private final class Trial {
     }
   }
 
-  /// The request may be refused, but it must end.
+  /// Runs the generated request with the index `wish`. It may be refused, but must finish within 500 steps.
   private func carryOut(_ wish: Int) async throws {
     var request = wishes.send(wish)
     for _ in 0..<500 {
@@ -94,7 +94,7 @@ private final class Trial {
     Issue.record("\(wishes.name(of: wish)) does not end")
   }
 
-  /// Repeats every request, makes new ones, and runs the operations that the wishes do not have.
+  /// Retries every earlier request, runs 40 new ones, and then runs the operations that the generator does not produce.
   func repeatAndGoOn(on subjects: [ResourceName]) async throws {
     for wish in 0..<wishes.count { try await carryOut(wish) }
     try await work(wishes: 40)
@@ -116,7 +116,7 @@ private final class Trial {
     }
   }
 
-  /// No damaged row is about this call, so nothing may be refused.
+  /// Takes and dispatches a new call. No corrupt row concerns it, so every step must succeed.
   func takeNewCall() async throws {
     let task = try await region.waitingTask("C1")
     let claim = try await store.perform(ClaimTask(task, holder: "desk"), as: region.request).result
@@ -135,18 +135,20 @@ private final class Trial {
     ]
   }
 
-  // MARK: Damage
+  // MARK: Corruption
 
-  /// The prefixes come from the roles, so a new right is tried as soon as a role has it.
+  /// The key prefixes that built-in roles may write. They are derived from the roles, so new permissions are tested
+  /// too.
   private static var writablePrefixes: [String] {
     let rights = Role.builtIn.flatMap(\.rights).filter { $0.access > .read && $0.keyspace == nil }
     return Set(rights.map(\.prefix)).sorted()
   }
 
-  /// Changes a row under each prefix in each nation, and adds one with an odd key.
+  /// Under each writable prefix in each nation, may corrupt a random row, and adds a row with a malformed key.
   func damage() {
     for nation in Nation.allCases {
-      // A false seal stops its nation on purpose, and would leave the rest untried.
+      // Leave the key fingerprint intact. A mismatch deliberately stops the whole nation, so nothing else would be
+      // tested.
       let rows = region.keyspace(nation).rows.filter { $0.key != Keys.indexKeys }
       for prefix in Self.writablePrefixes {
         let under = rows.filter { $0.key.bytes.starts(with: prefix.utf8) }
@@ -159,7 +161,8 @@ private final class Trial {
     }
   }
 
-  /// A keyspace in memory answers a read of any key. A real one refuses the whole read if one key is too long.
+  /// Fails the test on reads that a real node would refuse, such as one with an overlong key. The in-memory keyspace
+  /// would answer them.
   func refuseWhatNodesRefuse() {
     for keyspace in region.keyspaces {
       keyspace.intercept { call in
@@ -170,7 +173,7 @@ private final class Trial {
     }
   }
 
-  // MARK: Questions
+  // MARK: Queries
 
   var resources: [ResourceName] {
     Nation.allCases.flatMap { nation in
@@ -224,7 +227,7 @@ private final class Trial {
     }
   }
 
-  /// A list must answer. A question about one resource may be refused, if that resource is damaged.
+  /// Runs the queries. Lists must succeed, but a query about one resource may fail if that resource is corrupt.
   func runLists(on subjects: [ResourceName]) async throws {
     for nation in Nation.allCases {
       _ = try await store.queues(in: nation)
@@ -275,7 +278,7 @@ private final class Trial {
 }
 
 extension PatientNumber {
-  /// One of the numbers that the wishes use.
+  /// One of the NHS numbers that the generated requests use.
   fileprivate static var example: PatientNumber {
     guard let number = try? PatientNumber("9434765919") else { preconditionFailure("the number is valid") }
     return number

@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetJSON
 import QuartetModel
 
-/// Makes values and keys that no operation writes.
+/// Generates malformed keys and values, which no real operation would write.
 struct OddValues {
   var random: SplitMix64
 
@@ -21,7 +21,8 @@ struct OddValues {
 
   mutating func any<Element>(of elements: [Element]) -> Element { elements[random.below(elements.count)] }
 
-  /// Most odd values are a sound one with one part changed, because those get past the first checks.
+  /// Returns a malformed value. Usually it is the row's valid JSON with one part changed, which passes the first
+  /// checks.
   mutating func value(for row: KeyValue?) -> [UInt8] {
     let sound = row?.value?.bytes ?? []
     if !random.oneIn(4), let json = try? JSONValue(parsing: sound) { return changed(json).serialized() }
@@ -35,7 +36,8 @@ struct OddValues {
     }
   }
 
-  /// Returns a key under the prefix. It has the form of `key` with one part changed, or is made of odd parts.
+  /// Returns a malformed key under `prefix`: `key` with one component replaced, or one random component if `key` is
+  /// nil.
   mutating func key(under prefix: String, like key: Key?) -> Key {
     let slash = UInt8(ascii: "/")
     var parts = (key?.bytes ?? []).dropFirst(prefix.utf8.count).split(separator: slash).map(Array.init)

@@ -11,7 +11,7 @@ import Testing
 @testable import QuartetEncounters
 @testable import QuartetServe
 
-/// Four keyspaces in memory, and the ways to ask them: the library, the commands, FHIR and the board.
+/// A test fixture with four in-memory keyspaces, accessible through the library, the commands, FHIR and the board.
 final class Region: Sendable {
   struct Printed {
     var output: String = ""
@@ -31,11 +31,11 @@ final class Region: Sendable {
   }
 
   var england: MemoryKeyspace { keyspace(.england) }
-  /// A new request. Its id is not random, so that a seed decides everything.
+  /// A new request. Its id comes from a seeded generator, so that runs are reproducible.
   var request: Request {
     Request(ids.withLock { $0.identifier() }, by: Self.agent, at: Self.morning, deadline: .seconds(600))
   }
-  /// A process that has just started, and remembers no rows.
+  /// An `EncounterStore` with an empty cache, as in a process that has just started.
   var freshStore: EncounterStore<MemoryKeyspace> { EncounterStore { keyspace($0) } }
 
   func keyspace(_ nation: Nation) -> MemoryKeyspace { keyspaces[Int(nation.rawValue) - 1] }
@@ -55,13 +55,13 @@ final class Region: Sendable {
     return try #require(try await store.perform(asking, as: request).result.task)
   }
 
-  // MARK: Damage
+  // MARK: Corruption
 
   func put(_ key: Key, _ bytes: some Sequence<UInt8>, in nation: Nation = .england) {
     keyspace(nation).damage([.put(key: key, value: Value(Array(bytes)), wantsPrevious: false)])
   }
 
-  /// Returns the first row in England whose key begins and ends so.
+  /// Returns the first row in England whose key starts with `prefix` and ends with `id`.
   func row(_ prefix: String, _ id: ResourceID) throws -> KeyValue {
     try #require(england.rows.first { $0.key.bytes.starts(with: prefix.utf8) && $0.key.lastPart == id.text })
   }
@@ -72,7 +72,7 @@ final class Region: Sendable {
     put(row.key, text.replacing(old, with: new).utf8)
   }
 
-  // MARK: Questions
+  // MARK: Queries
 
   func command(_ words: String...) async throws -> Printed { try await command(words) }
 
@@ -91,7 +91,7 @@ final class Region: Sendable {
     return printed.withLock { $0 }
   }
 
-  /// Reads a path below the base of FHIR.
+  /// Sends a GET request to the FHIR handler. `target` is relative to the FHIR base URL.
   func get(_ target: String) async -> (status: Int, text: String) {
     let parts = target.split(separator: "?").map(String.init)
     let request = HTTPRequest(method: .get, path: "/" + parts[0], query: parts.dropFirst().first)
@@ -101,7 +101,7 @@ final class Region: Sendable {
     return (response.status.code, String(decoding: response.body, as: UTF8.self))
   }
 
-  /// Returns the event that a board gets.
+  /// Returns the JSON of the server-sent event that the service's dispatch board would receive.
   func board(of service: Service = Region.ambulance) async throws -> JSONValue {
     var view = BoardView()
     await view.refresh(service, from: store)

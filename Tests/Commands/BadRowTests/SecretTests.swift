@@ -19,7 +19,7 @@ struct SecretTests {
     let task = try await region.waitingTask()
     let rules = AccessRules(grants: ["a/token/desk": ["dispatch"], "a/token/audit": ["auditor"]])
     let server = region.freshStore
-    // A server asks for the cluster's time once a minute, whoever calls.
+    // Fetch the cluster time first. A server does so once a minute, on behalf of whichever caller comes next.
     _ = try await server.clusterTime(of: .england)
     func refusal(of name: String) async throws -> EncounterError? {
       let pass = Pass(caller: Caller(try #require(Principal(name))), rules: rules)

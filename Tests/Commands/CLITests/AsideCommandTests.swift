@@ -11,7 +11,7 @@ import Testing
 
 @testable import QuartetCLI
 
-/// A node that keeps one history, as far as its files are concerned.
+/// A fake of the files of a node that has set aside one divergent history.
 private final class KeepingNode: Sendable {
   private struct State: Sendable {
     var export: String?

@@ -12,7 +12,7 @@ import Testing
 
 @testable import QuartetCLI
 
-/// The store stays open, as in a running node, and has truncated three commands.
+/// Each test has a node store that has truncated three commands from its log. It stays open, as in a running node.
 @Suite("quartet aside with truncated commands")
 struct AsideTruncatedTests {
   private let directory: TemporaryDirectory

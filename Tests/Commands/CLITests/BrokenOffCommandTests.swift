@@ -11,13 +11,13 @@ import Testing
 
 @testable import QuartetCLI
 
-/// Commands that go over a border, whose process dies half way, and those that settle what it left.
+/// Tests cross-border commands that are interrupted halfway, and the commands that complete or roll them back.
 @Suite struct BrokenOffCommandTests {
   private static let task = [
     "--service", "england/RX6", "--to", "x", "--priority", "C2", "--at", "2026-01-10T09:00:00Z",
   ]
 
-  /// A task that goes to Wales, whose origin was marked and not ended.
+  /// Returns an English task whose handover to Wales was interrupted: it is marked as being handed over, but not ended.
   private func broken(_ shift: Shift) async throws -> String {
     let opened = try await shift.json("encounter", "open", "--service", "england/X26")
     let encounter = try #require(try opened["encounter"]?.id())
@@ -115,7 +115,7 @@ import Testing
     #expect(try await shift.failure("encounters", "check", "--record", file).exit == .unavailable)
     shift.nations[2].intercept(nil)
     #expect(access(file, F_OK) == 0)
-    // England is not read again.
+    // Refuse scans of England, to prove that the resumed check does not read it again.
     shift.nations[0].intercept { call in
       guard case .read(.range(let query)) = call, query.range.start == Key([]), !query.countOnly else { return .normal }
       return .refused

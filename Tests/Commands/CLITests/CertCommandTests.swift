@@ -21,7 +21,7 @@ import Testing
     try await cert(Self.makeNode + " --address 10.1.3.2,fd00::1,one.a.example")
   }
 
-  /// `@` stands for the directory.
+  /// Splits a command line into arguments, replacing `@` with the certificate directory.
   private func words(_ line: String) -> [String] {
     line.replacing("@", with: pki).split(separator: " ").map(String.init)
   }
@@ -165,7 +165,7 @@ import Testing
     try join("a/authority.pem", "a/wales-1/node.pem", as: "reversed.pem")
     let shown = try await cert("show @/reversed.pem --tls-key \(node.key)", ends: .no)
     #expect(shown.contains("node wales-1 (wales, supplier a) must come first") && !shown.contains("does not belong"))
-    // It would revoke the whole supplier.
+    // The file's first certificate is the authority's, so accepting the file would revoke the whole supplier.
     #expect(try await cert("revoke @/reversed.pem --reason lost", ends: .badData).contains("must come first"))
     let error = #expect(throws: TLSError.self) {
       try TLSCredentials(TLSFiles(certificate: "\(pki)/reversed.pem", key: node.key))

@@ -19,7 +19,8 @@ struct CredentialTests {
     return holder
   }
 
-  /// The first nodes report these holders, the last is down, and the others are too old.
+  /// Returns a cluster view in which the first nodes each report one list of certificate holders. The last node is
+  /// down, and the others run a release too old to report any.
   private func view(_ reports: [CertificateReport.Holder]...) -> ClusterView {
     var nodes = MadeUpCluster(down: ["northern-ireland-1"], refusals: [:]).view.nodes
     for (place, holders) in reports.enumerated() {

@@ -3,7 +3,8 @@ import Testing
 
 @testable import QuartetCLI
 
-/// Some refusals are swallowed, such as that of a warning's read. So each one counts as a failure here.
+/// Any read or write that a role refuses fails these tests. Checking the command's result would not be enough, because
+/// commands ignore some refusals, such as that of a read made only to produce a warning.
 @Suite("The commands of each desk, with its role alone")
 struct DeskRoleTests {
   private let shift = Shift()

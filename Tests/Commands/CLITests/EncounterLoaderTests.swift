@@ -38,7 +38,8 @@ import Testing
     let first = try await queue()
     #expect(!first.isEmpty && first.allSatisfy { (-600...10_800).contains($0) })
 
-    // Broken off before the count was written, after a desk has claimed a task.
+    // Simulate a load that was interrupted before it saved its count, and rerun it after a dispatcher has claimed a
+    // task.
     let waiting = try await store.dispatchQueue(of: try #require(Service(.england, "Z17K2")))
     let desk = Agent(user: "desk 1", role: "dispatcher", organisation: "", software: "tests")
     let claim = ClaimTask(try #require(waiting.first).task, holder: "desk 1")
@@ -48,7 +49,7 @@ import Testing
     #expect(try await queue().count == first.count)
     #expect(try await store.read(R4.Task.self, claim.task).resource.status == .received)
 
-    // Callers of before call again.
+    // Load more encounters, in which patients from the first batch call again.
     try await setMark(count: 40, keepingDelay: false)
     try await loader.load(from: 40, to: 160)
     let second = try await queue()

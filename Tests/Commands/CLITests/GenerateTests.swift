@@ -28,7 +28,7 @@ import Testing
       left += try await shelf.store.dispatchQueue(of: service).compactMap { $0.secondsToBreach(at: now) }
     }
     #expect(left.count > 5)
-    // From ten minutes late, for C1, to three hours, for C4.
+    // The time to each task's deadline ranges from ten minutes overdue (priority C1) to three hours (C4).
     #expect(left.filter { !(-900...10_800).contains($0) } == [])
   }
 

@@ -11,7 +11,8 @@ struct InflictedLossTests {
     case none
     case nodeDown
     case supplierCutOff
-    /// The new leader has never heard them, and their links look open.
+    /// The supplier's nodes stop answering before the election. The new leader never gets a message from them, although
+    /// their connections stay open.
     case supplierSilentBeforeTheElection
     case followersWithoutLink
     case diskFull

@@ -98,7 +98,8 @@ import Testing
     let other = try await shift.call()
     try await shift.json("encounter", "book", slot, "--encounter", other)
 
-    // A role that may not cancel leaves the orders. Marking the encounter again takes them back.
+    // If the caller's role may not cancel orders, marking the encounter as entered in error leaves them open. Repeating
+    // the command with enough permissions cancels them.
     let standing = try await shift.item(for: other)
     var calls = shift
     calls.role = "call-handling"

@@ -22,7 +22,7 @@ import Testing
     for name in Self.due + ["j.jones/person"] { try age(name) }
   }
 
-  /// Leaves a certificate 35 of its 90 days.
+  /// Reissues a certificate as if only 35 of its 90 days were left.
   private func age(_ name: String) throws {
     let (old, issuer) = (try certificate(name), try CertificateFolder("\(pki)/a", stem: "authority").issuer().issuer)
     let made = try issuer.certificate(
@@ -30,7 +30,7 @@ import Testing
     try LocalFiles.replace("\(pki)/a/\(name).pem", with: made.pem + issuer.certificate.pem)
   }
 
-  /// `@` stands for the directory.
+  /// Runs `quartet cert` with the arguments in `line`, replacing `@` with the certificate directory.
   @discardableResult
   private func cert(_ line: String, ends exit: ExitCode = .ok, sourceLocation: SourceLocation = #_sourceLocation)
     async throws -> String

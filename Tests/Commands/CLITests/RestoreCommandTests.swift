@@ -11,7 +11,7 @@ import Testing
 struct RestoreCommandTests {
   private static let keyspaces = ["england", "northern-ireland", "scotland", "system", "wales"]
 
-  /// Each founder has the states of the restore with that number; 0 stands for none.
+  /// Each number in `restores` says which restore's state files one bootstrapping node has. 0 means none.
   private func restoration(_ restores: UInt8..., partial: Int? = nil, isolated: String? = nil) throws(OperatingError)
     -> Restoration?
   {

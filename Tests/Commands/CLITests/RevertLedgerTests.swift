@@ -6,7 +6,7 @@ import Testing
 
 @Suite("What a revert puts back")
 struct RevertLedgerTests {
-  /// A keyspace with all its history. In the values of a write, an empty text stands for a deletion.
+  /// A model of a keyspace with its full history. Writing an empty string deletes the key.
   private struct Past {
     var states: [[Key: StateRow]] = [[:]]
     var changes: [(rows: [StateRow], isChosen: Bool)] = []
@@ -107,7 +107,8 @@ struct RevertLedgerTests {
     whole.carryOut(plan.steps)
     if isAlone { #expect(whole.values == past.values(10) && plan.conflicts.isEmpty) }
     for key in Set(past.changes.flatMap(\.rows).map(\.key)) {
-      // It holds what a service has left, or what a listed transaction has.
+      // After the revert, each key has the value of its last write that was either not selected or skipped as a
+      // conflict.
       let listed = Set(plan.conflicts.map(\.unit.revision))
       let kept = past.changes.flatMap { rows, isChosen in rows.filter { !isChosen || listed.contains($0.revision) } }
       #expect(whole.values[key] == kept.last { $0.key == key }?.value)

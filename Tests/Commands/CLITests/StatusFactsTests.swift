@@ -8,7 +8,7 @@ import Testing
 @testable import QuartetOperating
 
 extension MadeUpCluster {
-  /// The view after `edit` has changed what each node tells. The nodes speak protocol 3.
+  /// Returns the cluster view after `edit` has changed each node's status. The nodes use protocol version 3.
   func view(_ edit: (inout NodeStatus, inout NodeStatus.Facts) throws -> Void) rethrows -> ClusterView {
     var cluster = self
     cluster.refusals = refusals ?? [:]
@@ -22,7 +22,7 @@ extension MadeUpCluster {
       })
   }
 
-  /// The members as a command plans with them.
+  /// Returns the nodes' rows in the cluster metadata, from which a membership change is planned.
   static func rows(stores: [String: Identifier] = [:]) throws -> [NodeRow] {
     try names.indices.map { place in
       let node = NodeDescription(
@@ -31,7 +31,7 @@ extension MadeUpCluster {
     }
   }
 
-  /// Supplier B runs, and the others refuse it.
+  /// A cluster in which supplier B's nodes are running, but the other nodes refuse their revoked certificates.
   static var withRevokedSupplier: ClusterView {
     let revoked = ["scotland-1", "wales-1"]
     return MadeUpCluster(leaders: ["england": "england-1", "wales": "england-2"]).view { status, facts in

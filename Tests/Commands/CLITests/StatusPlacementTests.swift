@@ -11,7 +11,8 @@ import Testing
 struct StatusPlacementTests {
   private let voters = ["england-1", "england-2", "wales-1"]
 
-  /// England is ruled at home, and has had a third node. Only a Welsh node writes backups.
+  /// Returns a view in which England has a local quorum and its third node was removed. Only a Welsh node writes
+  /// backups.
   private func view(_ cluster: MadeUpCluster, lag: Interval) throws -> ClusterView {
     let members = try MadeUpCluster.rows()
     let third = NodeDescription(

@@ -10,7 +10,7 @@ import Testing
 
 @testable import QuartetCLI
 
-/// Runs commands, and repeats each on variants of its request's record.
+/// Runs commands, and retries each with the same request id against modified copies of its stored request record.
 private final class CommandWalk {
   let shift = Shift()
   private(set) var operations: Set<String> = []
@@ -81,7 +81,7 @@ struct SurfaceTests {
     try await ends(of: call)
     var declared: Set<String> = []
     try collectOperations(under: ProjectFiles.root + "/Sources/Health/Encounters", into: &declared)
-    // The import reports in a form of its own.
+    // Every operation must have been run except the import's, which has its own output format.
     #expect(declared.count > 40 && declared.subtracting(walk.operations) == [StoreResources.name])
   }
 

@@ -19,7 +19,7 @@ struct UndoneListTests {
 
   private func point() -> [[KeyValue]] { shift.nations.map(\.rows) }
 
-  /// Takes the keyspaces back to `point` as a restore does, and returns the list's lines by their columns.
+  /// Rolls the keyspaces back to `point` as a restore does. Returns the lines of `undone.csv`, keyed by column name.
   @discardableResult
   private func restore(to point: [[KeyValue]]) async throws -> [[String: String]] {
     let directory = try TemporaryDirectory()

@@ -2,7 +2,7 @@ import QuartetSystem
 import QuartetTestSupport
 import Testing
 
-/// CI does not run systemd. These tests keep out the settings that are known to break the programs under it.
+/// CI does not run systemd, so these tests check the unit files for settings that are known to break the programs.
 @Suite("The package's systemd units")
 struct UnitFileTests {
   private func values(of setting: String, in unit: String) throws -> [String] {
@@ -23,7 +23,7 @@ struct UnitFileTests {
   func archiving() throws {
     #expect(try values(of: "ProtectSystem", in: "quartet-archive") == ["full"])
     #expect(try values(of: "RestartForceExitStatus", in: "quartet-archive") == ["75"])
-    // With 'oneshot', systemd refuses that setting and ignores the time limit.
+    // With `Type=oneshot`, systemd would refuse `RestartForceExitStatus` and ignore the time limit.
     #expect(try values(of: "Type", in: "quartet-archive") == ["exec"])
     #expect(try values(of: "ExecStart", in: "quartet-archive") == ["/usr/bin/quartet archive run $OPTIONS"])
   }
@@ -33,7 +33,7 @@ struct UnitFileTests {
     for setting in ["AmbientCapabilities", "CapabilityBoundingSet"] {
       #expect(try values(of: setting, in: "quartet-serve") == ["CAP_NET_BIND_SERVICE"])
     }
-    // A capability in a user namespace of its own does not count for the machine's ports.
+    // `PrivateUsers` must be off: a capability inside a private user namespace does not apply to the host's ports.
     #expect(try values(of: "PrivateUsers", in: "quartet-serve") == [])
   }
 }

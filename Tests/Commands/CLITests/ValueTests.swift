@@ -7,11 +7,13 @@ import Testing
 
 @testable import QuartetCLI
 
-/// What options and words take: the spellings that people use, and a named refusal of everything else.
+/// Options and arguments accept the spellings that people commonly use. Other values get an error that names the
+/// option.
 @Suite struct ValueTests {
-  // MARK: Nonsense
+  // MARK: Invalid values
 
-  /// Options that take any text, a file, an id of a record or a name; and those that their commands judge, see ``judged``.
+  /// Options that the parser does not validate. They take free text, a file, a record id or a name, or their command
+  /// validates them (see ``judged``).
   private static let free: Set<String> = [
     "--person", "--complaint", "--telephone", "--note", "--danger", "--quantity", "--prescriber",
     "--at", "--backup", "--into", "--key", "--restored", "--scratch", "--time", "--writer", "--administrator",
@@ -27,7 +29,7 @@ import Testing
     "--write", "--listen", "--url", "--http-certificate", "--http-key", "--prefer-node", "--other-server",
   ]
 
-  /// What a word of this kind may be.
+  /// Returns a valid example value of this kind.
   private static func sample(_ kind: ValueKind) -> String {
     switch kind {
     case .service: "england/RX6"
@@ -48,7 +50,7 @@ import Testing
     return found
   }
 
-  /// What the parser says of a command line; nil if it takes it.
+  /// Returns the parser's error for a command line, or nil if the parser accepts it.
   private static func refusal(_ words: [String]) -> CommandFailure? {
     do {
       _ = try ArgumentParser(root: CommandTree.root).parse(words)
@@ -72,7 +74,8 @@ import Testing
             "what does \(path) \(option.name) take?")
           continue
         }
-        // Another keyspace may exist: the cluster knows. Six letters may be a code.
+        // Choose values that are invalid for this kind. Only the cluster can say that a keyspace does not exist, and
+        // "banana" could be an organisation code or a callsign.
         let nonsense: [String]
         switch option.kind {
         case .keyspace: nonsense = []
@@ -83,7 +86,7 @@ import Testing
           tried += 1
           let refusal = Self.refusal(path + words + ["\(option.name)=\(value)"])
           let isNamed = refusal?.exit == .usage && refusal?.message.hasPrefix("\(option.name) takes ") == true
-          // What was typed may be somebody's data.
+          // The error must not echo the value, which may be personal data.
           let isRepeated = !value.isEmpty && refusal?.message.contains(value) == true
           if !isNamed || isRepeated { Issue.record("\(path) \(option.name): \(refusal?.message ?? "taken")") }
         }

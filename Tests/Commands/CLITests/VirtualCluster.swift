@@ -10,14 +10,14 @@ import Testing
 @testable import QuartetOperating
 @testable import QuartetReplica
 
-/// The real replicas of five nodes with one keyspace, on stores in memory and in virtual time. A node answers for its
-/// status also when it is cut off from its peers.
+/// Five nodes that run the real replica code for one keyspace, with in-memory storage and virtual time. A node answers
+/// status requests even while it is partitioned from its peers.
 final class VirtualCluster {
   final class Node {
     let file: ClusterFile.Node
     let id: NodeID
     let store = MemoryNodeStore()
-    /// nil while it is down.
+    /// The node's running state, or nil while the node is down.
     var process: (replicas: Replicas, worker: StateWorker)?
     var isDiskFull = false
 
@@ -42,7 +42,7 @@ final class VirtualCluster {
   private var links: [Link] = []
   private var lastID: UInt64 = 0
   private var cuts: Set<Set<String>> = []
-  /// Links between these stay open and carry nothing.
+  /// Pairs of nodes whose connection stays open but drops all messages.
   private var mutes: Set<Set<String>> = []
   private var events: [(Node, ReplicaEvent)] = []
   private var isWritten = false
@@ -111,7 +111,7 @@ final class VirtualCluster {
 
   // MARK: What callers and administrators see
 
-  /// Whether some node acknowledges a write within three seconds.
+  /// Returns true if some node acknowledges a write within three seconds.
   func takesWrite() -> Bool {
     isWritten = false
     let put = Transaction(success: [.put(key: Key("k"), value: Value([1]), wantsPrevious: false)])

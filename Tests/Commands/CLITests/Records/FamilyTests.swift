@@ -16,7 +16,8 @@ private struct Families {
   var random: SplitMix64
   /// The records that each person is known to have.
   var records: [[ResourceID]] = Array(repeating: [], count: 6)
-  /// Whose each allergy and item truly is. Nil if it was filed by a number that both twins may have.
+  /// The person to whom each allergy and prescription item really belongs. Nil if it was filed under an NHS number that
+  /// both twins may have.
   var truth: [String: Int?] = [:]
   /// Allergies that an import has refused or warned of.
   var named: Set<String> = []
@@ -24,7 +25,8 @@ private struct Families {
   mutating func below(_ limit: Int) -> Int { Int.random(in: 0..<limit, using: &random) }
 
   private mutating func patient(_ id: String, _ person: Int) -> JSONValue {
-    // Person 0 and 1 are twins, and so on. Number 10 is the first pair's shared one.
+    // Persons 0 and 1 are twins, as are 2 and 3, and 4 and 5. Pick the person's own number, the number that the pair
+    // shares (10 for the first pair), or none.
     let number = [person, person, 10 + person / 2, nil][below(4)]
     let facts: JSONValue = [
       "birthDate": .string("201\(person / 2)-02-03"), "multipleBirthInteger": .integer(person % 2 + 1),

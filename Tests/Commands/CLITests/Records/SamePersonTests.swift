@@ -227,7 +227,7 @@ import Testing
   @Test("The checker notes slots of one schedule that overlap")
   func overlappingSlots() async throws {
     let (_, schedule) = try await shift.slot(from: "1/7/2090 09:00")
-    // Without its list, the schedule seems empty, as it does to the second of two requests at once.
+    // Delete the slot index so that the schedule looks empty, as it would to the second of two concurrent requests.
     surgery.shelf.nations[0].damage([.delete(KeyRange(prefix: Key("ix/slot/")), wantsPrevious: false)])
     try await shift.json(
       "appointment", "publish", "--nation", "england", "--schedule", schedule, "--from", "1/7/2090 09:05")

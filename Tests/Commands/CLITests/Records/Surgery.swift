@@ -9,7 +9,7 @@ import Testing
 @testable import QuartetCLI
 @testable import QuartetImport
 
-/// Imports and commands over the same keyspaces in memory.
+/// A test fixture that runs imports and commands on the same in-memory keyspaces.
 struct Surgery {
   let shelf = Shelf()
   var shift: Shift { Shift(shelf.nations) }
@@ -32,7 +32,7 @@ struct Surgery {
     try await store.find(type, called: name, by: source, timeout: .seconds(600))
   }
 
-  /// Returns the person's record, after checking that the index and a reading of all resources agree on it.
+  /// Returns the patient's record, after checking that the index and a full scan give the same result.
   func record(_ patient: ResourceID) async throws -> PatientRecord {
     let indexed = try await store.record(of: patient, timeout: .seconds(600))
     #expect(try await store.record(of: patient, scanning: Nation.allCases, timeout: .seconds(600)) == indexed)
@@ -48,7 +48,7 @@ struct Surgery {
   }
 }
 
-/// Made-up resources.
+/// Builds fictional FHIR resources and NHS numbers for tests.
 enum Made {
   static func number(_ seed: Int) -> PatientNumber {
     for last in 0...9 {
