@@ -121,7 +121,8 @@ enum AuditCommand {
     mutating func note(_ gaps: Audit.Gaps, of keyspace: String) {
       if let revision = gaps.compacted {
         warnings.append(
-          "\(keyspace) is compacted through revision \(revision): up to there only the newest puts are listed")
+          "\(keyspace) is compacted through revision \(revision): up to that revision, only each key's latest put is listed"
+        )
       }
       if let revision = gaps.unstamped {
         warnings.append(

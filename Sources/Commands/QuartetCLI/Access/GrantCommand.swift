@@ -36,14 +36,14 @@ enum GrantCommand {
     if !isUndo, words.isEmpty || words == ["list"] { return try await list(invocation) }
     guard !words.isEmpty, words.count.isMultiple(of: 2) else {
       throw CommandFailure.usage(
-        "give a principal and a role, as in 'quartet grant b/service/booking booking'; add --undo to take the role back"
+        "give a principal and a role, as in 'quartet grant b/service/booking booking'; add --undo to revoke the role"
       )
     }
     let pairs = try stride(from: 0, to: words.count, by: 2).map { place in
       let grantee = Invocation.principalText(words[place])
       guard ControlKey.isGrantee(grantee) else {
         throw CommandFailure.usage(
-          "'\(words[place])' is no principal: write SUPPLIER/service/NAME, SUPPLIER/person/NAME, or a prefix such as "
+          "'\(words[place])' is not a valid principal: write SUPPLIER/service/NAME, SUPPLIER/person/NAME, or a prefix such as "
             + "b/service/. Nodes need no grant, and a token has the roles that it was made with")
       }
       return (grantee: grantee, role: invocation.role(words[place + 1]))

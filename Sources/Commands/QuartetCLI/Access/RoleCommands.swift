@@ -53,7 +53,8 @@ enum RoleCommands {
       A quota (share) applies per principal and keyspace. If several roles set one, the largest applies. To change the \
       quota of a principal with a built-in role, grant it a second role with a quota and no permissions.
       """,
-    arguments: [name, ArgumentSpec("RIGHT", "ACCESS:KEYSPACE:PREFIX", .any)], options: TypedShare.options + options,
+    arguments: [name, ArgumentSpec("RIGHT", "A permission, as ACCESS:KEYSPACE:PREFIX.", .any)],
+    options: TypedShare.options + options,
     examples: [
       .init("quartet role set rota delete:wales:rota/ 'read:*:config/'", "For your own application."),
       .init("quartet role set bulk --kib-per-second 20480", "A higher write quota."),
@@ -64,13 +65,13 @@ enum RoleCommands {
       for warning in typed.compactMap(\.warning) { invocation.console.say("warning: \(warning)") }
       let amounts = try TypedShare.read(from: invocation)
       guard !typed.isEmpty || !amounts.isEmpty else {
-        throw CommandFailure.usage("give at least one right, as in write:wales:rota/, or a share")
+        throw CommandFailure.usage("give at least one permission, such as write:wales:rota/, or a quota option")
       }
       // Quotas need feature level 3: a leader of an older release would store the role but ignore its quota.
       if !amounts.isEmpty, try await invocation.withClient({ try await ClusterRecord($0, $1).level }) < 3 {
         throw CommandFailure(
           .notApplied, "refused",
-          "a share needs feature level 3: upgrade every node, then run 'quartet cluster upgrade --finish'")
+          "a quota needs feature level 3: upgrade every node, then run 'quartet cluster upgrade --finish'")
       }
       let isChanged = try await invocation.changeAccess { access in
         let before = access.roles.first { $0.name == name }
@@ -93,7 +94,7 @@ enum RoleCommands {
   private static func roleName(_ invocation: Invocation) throws(CommandFailure) -> String {
     let name = invocation.required(0).trimmed.lowercased()
     guard Principal.isPart(name), name.utf8.count <= 63 else {
-      throw .usage("the name of a role has 1 to 63 letters, digits, '-', '_' and '.'")
+      throw .usage("a role's name must have 1 to 63 letters, digits, '-', '_' and '.'")
     }
     return name
   }

@@ -96,7 +96,7 @@ enum TokenCommands {
     }
     let supplier = invocation.text("--supplier").map { Principal.label(ofSupplier: $0.trimmed) } ?? caller.name.supplier
     guard let principal = Principal("\(supplier)/token/\(invocation.required(0).trimmed)") else {
-      throw CommandFailure.usage("the names of a token and of its supplier have letters, digits, '-', '_' and '.'")
+      throw CommandFailure.usage("token and supplier names may contain only letters, digits, '-', '_' and '.'")
     }
     let roles = (invocation.text("--role") ?? "").split(separator: ",").map { invocation.role(String($0)) }
     guard !roles.isEmpty else { throw CommandFailure.usage("--role ROLES is needed; see 'quartet role list'") }
@@ -113,7 +113,7 @@ enum TokenCommands {
     }
     if !isKnown {
       invocation.console.say(
-        "warning: nothing else names the supplier '\(supplier)'. If it is mistyped, revoke the token")
+        "warning: the cluster has no other record of the supplier '\(supplier)'. If it is mistyped, revoke the token")
     }
     return report(token, secret, invocation)
   }
@@ -131,7 +131,8 @@ enum TokenCommands {
     }
     guard let renewed else { throw CommandFailure.internal("the renewal has no result") }
     if !invocation.isJSON {
-      invocation.console.say("The old secret ends at its expiry, or at \(UTCText.time(overlapEnd)) if that is sooner.")
+      invocation.console.say(
+        "The old secret stops working at its expiry, or at \(UTCText.time(overlapEnd)) if that is sooner.")
     }
     return report(renewed.token, renewed.secret, invocation)
   }
@@ -150,7 +151,8 @@ enum TokenCommands {
     var made = json(token)
     made.setMember("token", to: .string(secret))
     if !invocation.isJSON {
-      invocation.console.say("\(token.principal) lasts until \(UTCText.time(token.expires)). It is shown only now:")
+      invocation.console.say(
+        "\(token.principal) lasts until \(UTCText.time(token.expires)). Save its secret, which is shown only once:")
     }
     return invocation.report(made, [secret])
   }

@@ -7,7 +7,7 @@ import QuartetTopology
 /// Any text is a valid key prefix, so a typing mistake would silently give a permission that matches no key. The parser
 /// therefore refuses likely mistakes, or warns of them.
 struct TypedRight {
-  private static let form: String = "a right is ACCESS:KEYSPACE:PREFIX, as in write:wales:rota/"
+  private static let form: String = "a permission is ACCESS:KEYSPACE:PREFIX, as in write:wales:rota/"
   private static let keyspaces: [String] = ["*"] + ClusterDescription.standardKeyspaces
   /// Characters that cause a warning. They are legal in keys, but are more often meant as a wildcard, list separator,
   /// quote or shell variable.
@@ -27,10 +27,10 @@ struct TypedRight {
     try Self.requireVisible(parts.dropLast().map(\.trimmed).joined() + (parts.last ?? ""), in: word)
     guard parts.count == 3 else { throw .usage("'\(word)' lacks a part: \(Self.form)") }
     guard let access = Right.Access.allCases.first(where: { $0.word == parts[0].trimmed.lowercased() }) else {
-      throw .usage("'\(parts[0])' is no kind of access. Give one of read, write, delete and delete-ranges")
+      throw .usage("'\(parts[0])' is not a kind of access. Give one of read, write, delete and delete-ranges")
     }
     guard let keyspace = ValueKind.word(parts[1], of: Self.keyspaces) else {
-      throw .usage("'\(parts[1])' is no keyspace. Give one of \(Self.keyspaces.joined(separator: ", "))")
+      throw .usage("'\(parts[1])' is not a keyspace. Give one of \(Self.keyspaces.joined(separator: ", "))")
     }
 
     let prefix = parts[2]
@@ -46,7 +46,7 @@ struct TypedRight {
       return beginsWithAccess && piece.count { $0 == ":" } >= 2
     }
     guard rights.count > 1 else { return }
-    throw .usage("'\(word)' holds \(rights.count) rights. Give each as an argument of its own, without commas")
+    throw .usage("'\(word)' contains \(rights.count) permissions. Give each as a separate argument, without commas")
   }
 
   private static func requireVisible(_ text: String, in word: String) throws(CommandFailure) {
@@ -58,25 +58,25 @@ struct TypedRight {
     guard let invisible else { return }
     let digits = String(invisible.value, radix: 16, uppercase: true)
     let name = "U+" + String(repeating: "0", count: max(0, 4 - digits.count)) + digits
-    throw .usage("'\(word)' holds the invisible character \(name): take it out")
+    throw .usage("'\(word)' contains the invisible character \(name): take it out")
   }
 
   /// Refuses a prefix that is too long, has surrounding spaces, or ends in `*`, `,` or `;`. The prefix is not trimmed
   /// automatically, because a shorter one would permit more keys.
   private static func requirePlainEnds(of prefix: String) throws(CommandFailure) {
     guard prefix.utf8.count <= Limits.keyBytesMax else {
-      throw .usage("a prefix has at most \(Limits.keyBytesMax) bytes, as a key has")
+      throw .usage("a prefix, like a key, may have at most \(Limits.keyBytesMax) bytes")
     }
     if prefix != prefix.trimmed {
       throw .usage("the prefix '\(prefix)' begins or ends with a space: take it out")
     }
     if prefix.hasSuffix("*") {
       throw .usage(
-        "the prefix '\(prefix)' ends with *, but a prefix is no pattern. It stands for all keys that begin with it, "
-          + "and an empty one for all keys: leave the * out")
+        "the prefix '\(prefix)' ends with *, but a prefix has no wildcards. It matches all keys that begin with it, "
+          + "and an empty one matches all keys: leave the * out")
     }
     if prefix.hasSuffix(",") || prefix.hasSuffix(";") {
-      throw .usage("the prefix '\(prefix)' ends with '\(prefix.suffix(1))'. Put only spaces between rights")
+      throw .usage("the prefix '\(prefix)' ends with '\(prefix.suffix(1))'. Put only spaces between permissions")
     }
   }
 
@@ -85,6 +85,6 @@ struct TypedRight {
     let doubtful = prefix.first(where: doubtfulCharacters.contains).map { String($0) }
     guard let part = doubtful ?? oddEnds.compactMap(\.self).first else { return nil }
     return "'\(part)' in the prefix '\(prefix)' has no special meaning. "
-      + "The right covers only keys that begin with exactly this text"
+      + "The permission covers only keys that begin with exactly this text"
   }
 }

@@ -63,7 +63,8 @@ enum AsideCommands {
       """,
     arguments: [idArgument],
     options: [
-      dataOption, OptionSpec("--by", "NAME", "Who decides it."), OptionSpec("--reason", "TEXT", "The reason."),
+      dataOption, OptionSpec("--by", "NAME", "Who decided to discard them."),
+      OptionSpec("--reason", "TEXT", "The reason."),
     ],
     examples: [
       .init(
@@ -86,7 +87,7 @@ enum AsideCommands {
     if invocation.isJSON {
       invocation.console.json(.array(histories.map(json) + truncated.map(\.json)))
     } else if histories.isEmpty, names.isEmpty {
-      invocation.console.line("this node keeps nothing apart")
+      invocation.console.line("this node has set nothing aside")
     } else {
       for history in histories { invocation.console.line(text(history)) }
       for commands in truncated { invocation.console.line(commands.text) }
@@ -104,7 +105,7 @@ enum AsideCommands {
       throw CommandFailure.usage("--out FILE is needed: the file to write")
     }
     guard !LocalFiles.exists(path) else {
-      throw CommandFailure.usage("'\(path)' is there already, and an export replaces nothing: name another file")
+      throw CommandFailure.usage("'\(path)' already exists, and an export never overwrites a file: name another file")
     }
     let values = ExportedValues(cipher: invocation.has("--index-keys") ? try invocation.cipher(of: item.keyspace) : nil)
     let file = try OutputFile(path)
@@ -121,7 +122,7 @@ enum AsideCommands {
     let whole = try LocalFiles.absolute(path)
     try item.noteExport("\(UTCText.time(Clock.wall())): \(count) \(item.unit)s to \(whole), SHA-256 \(sum)\n")
     let done = "\(count) \(item.unit)\(count == 1 ? "" : "s") of \(item.id) written to \(path)"
-    if item.isDamaged { throw CommandFailure(.storage, "unreadable", "\(done); the rest is damaged") }
+    if item.isDamaged { throw CommandFailure(.storage, "unreadable", "\(done); the rest is corrupt") }
     if invocation.isJSON {
       invocation.console.json([
         "id": .string(item.id), "\(item.unit)s": .integer(count), "file": .string(whole), "sha256": .string(sum),
@@ -134,12 +135,12 @@ enum AsideCommands {
 
   private static func remove(_ invocation: Invocation) throws -> ExitCode {
     let item = try find(invocation)
-    let who = try words("--by", "NAME is needed: who decides it", invocation)
-    let why = try words("--reason", "TEXT is needed: why it may go", invocation)
+    let who = try words("--by", "NAME is needed: who decided to discard these writes", invocation)
+    let why = try words("--reason", "TEXT is needed: why these writes can be discarded", invocation)
     guard let export = item.export else {
       throw CommandFailure(
         .notApplied, "notExported",
-        "\(item.id) was never exported, and may be the last copy: 'quartet aside export \(item.id)' first")
+        "\(item.id) was never exported, and may be the last copy: run 'quartet aside export \(item.id)' first")
     }
     try item.discard(
       """
@@ -167,7 +168,7 @@ enum AsideCommands {
     }
     let names = (try? LocalFiles.names(in: directory)) ?? []
     guard names.contains(where: { $0 == "raft.db" || $0.hasPrefix("aside-") || $0.hasPrefix("truncated-") }) else {
-      throw .usage("'\(directory)' is no node's data directory: there is no raft.db in it")
+      throw .usage("'\(directory)' is not a node's data directory: there is no raft.db in it")
     }
     return (engine, directory)
   }
@@ -201,9 +202,9 @@ enum AsideCommands {
     }
     let known = try engine.list(directory)
     guard let history = known.first(where: { $0.id == id }) else {
-      let others = known.isEmpty ? "it keeps nothing apart" : "there is \(known.map(\.id).joined(separator: ", "))"
+      let others = known.isEmpty ? "it has set nothing aside" : "it has \(known.map(\.id).joined(separator: ", "))"
       let hint = names.isEmpty ? others : "see 'quartet aside list --all'"
-      throw CommandFailure(.notApplied, "notFound", "this node keeps no '\(id)': \(hint)")
+      throw CommandFailure(.notApplied, "notFound", "this node has no writes with the id '\(id)': \(hint)")
     }
     return Item(
       id: id, keyspace: history.keyspace, text: text(history), unit: "change", export: history.export,

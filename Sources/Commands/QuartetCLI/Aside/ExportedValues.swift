@@ -21,7 +21,7 @@ final class ExportedValues {
 
   var warning: String? {
     guard encryptedCount > 0 else { return nil }
-    let advice = cipher == nil ? "export with --index-keys" : "find the key file that fits"
+    let advice = cipher == nil ? "export with --index-keys" : "find the key file that decrypts them"
     return "warning: \(encryptedCount) of the values stay encrypted: \(advice) before you discard them"
   }
 }

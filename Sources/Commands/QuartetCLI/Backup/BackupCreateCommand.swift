@@ -35,7 +35,7 @@ enum BackupCreateCommand {
 
     show(backup, invocation)
     for node in backup.silent {
-      console.say("warning: \(node) does not answer. If it is a writer, it lacks this point")
+      console.say("warning: \(node) does not answer. If it writes backups, they lack this recovery point")
     }
     guard failures.isEmpty else { throw CommandFailure(.partly, "noBackup", failureText) }
     return .ok

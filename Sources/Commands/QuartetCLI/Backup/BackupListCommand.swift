@@ -9,7 +9,7 @@ enum BackupListCommand {
     "list", "Show what a repository can restore",
     discussion: """
       Prints a line for each series, which is one writer's full backup of a keyspace with the changes since. It \
-      reports missing files. It needs no key and opens few files, so only 'verify' finds all damage.
+      reports missing files. It needs no key and opens few files, so only 'verify' finds all corruption.
       """,
     arguments: [BackupCommands.repository],
     examples: [.init("quartet backup list /mnt/backup/quartet", "The restorable periods, by writer.")],
@@ -31,7 +31,7 @@ enum BackupListCommand {
 
     let warnings = warnings(repository)
     if !warnings.isEmpty {
-      lines.append("Look at:")
+      lines.append("Warnings:")
       lines += warnings.map { "  \($0)" }
     }
     lines.append("")

@@ -40,7 +40,7 @@ enum BackupPruneCommand {
     let bytes = series.reduce(0) { $0 + $1.bytes }
     let amount = "\(series.count) series with \(Quantities.bytes(bytes))"
     if !invocation.isJSON {
-      console.line("The cut-off is \(cutoff). Nothing goes that a later moment needs.")
+      console.line("The cut-off is \(cutoff). Everything needed to restore to a later time is kept.")
       if !series.isEmpty { console.write(Series.table(series).text) }
     }
     if !series.isEmpty {
@@ -89,6 +89,6 @@ enum BackupPruneCommand {
       let message = "nothing was removed.\n" + warnings.joined(separator: "\n")
       throw CommandFailure(.notApplied, "notProven", message)
     }
-    for warning in warnings { console.say("Nothing goes of \(warning)") }
+    for warning in warnings { console.say("Nothing is removed from \(warning)") }
   }
 }

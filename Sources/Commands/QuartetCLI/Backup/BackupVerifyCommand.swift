@@ -13,7 +13,7 @@ enum BackupVerifyCommand {
     discussion: """
       Finds corrupt, truncated and missing files, and writers whose states differ. That needs no key. With --key it \
       also restores every keyspace into a scratch directory, compares the rows with the writers' digests, and records \
-      the result in the repository for 'prune'. Only that shows that the backups can be used, and to when. With \
+      the result in the repository for 'prune'. Only that shows that the backups can be used, and up to what time. With \
       the key file, it checks that services could read the restored rows. Exit code 1: it found a fault.
       """,
     arguments: [BackupCommands.repository],
@@ -21,7 +21,8 @@ enum BackupVerifyCommand {
       RestoreCommand.keyOption,
       OptionSpec("--index-keys", "FILE", "With --key: the key file to check. Default: $QUARTET_INDEX_KEYS."),
       OptionSpec(
-        "--max-age", "TIME", "With --key: a newest recovery point older than this at the start is a fault.", .duration),
+        "--max-age", "TIME", "With --key: fail if the newest recovery point is older than this at the start.", .duration
+      ),
       OptionSpec("--keyspace", "NAME", "Only this nation and 'system'.", .keyspace),
       OptionSpec("--scratch", "DIR", "Temporary directory for restored patient data. Default: $TMPDIR or /tmp."),
     ],
@@ -59,7 +60,7 @@ enum BackupVerifyCommand {
     let wantsTrial = !keys.isEmpty
     let maxAge = try invocation.interval("--max-age")
     if !wantsTrial, maxAge != nil || invocation.has("--index-keys") {
-      throw CommandFailure.usage("--max-age and --index-keys need --key, because they judge a trial restore")
+      throw CommandFailure.usage("--max-age and --index-keys need --key, because they apply to a test restore")
     }
     let keyFile = wantsTrial ? try IndexKeyFile(invocation) : nil
 
@@ -140,7 +141,8 @@ enum BackupVerifyCommand {
       try repository.recordProof(of: reports, at: Clock.wall())
     } catch {
       let reason = CommandFailure(error).message
-      verdict.notes.append("no proof can be written there, so 'prune' will refuse: \(reason)")
+      verdict.notes.append(
+        "the test restore cannot be recorded in the repository, so 'prune' will refuse to run: \(reason)")
     }
     return reports
   }
@@ -163,7 +165,7 @@ enum BackupVerifyCommand {
       return "Faults: \(faultCount). Repeat this with all keys, as a user who can read every folder."
     }
     if faultCount > 0, codes == [.gap] {
-      return "Faults: \(faultCount). If this was copied while a writer ran, copy it again with 'marks' first. "
+      return "Faults: \(faultCount). If the repository was copied during a backup, copy it again with 'marks' first. "
         + "Otherwise 'quartet backup create --base' makes a new full copy."
     }
     if faultCount > 0 {
@@ -174,10 +176,11 @@ enum BackupVerifyCommand {
       let point = findings.recoveryPoint.map { ", with every write before \(UTCText.time($0))" } ?? ""
       let keys =
         findings.hasCheckedKeyFile
-        ? "The key file fits them." : "Services also need the key file, which no backup holds: --index-keys checks it."
+        ? "The key file matches them."
+        : "Services also need the key file, which no backup holds: --index-keys checks it."
       return "A trial has restored \(rows) rows\(point). \(keys)"
     }
-    return "None is damaged or missing. Only --key proves that they can be restored."
+    return "None is corrupt or missing. Only --key proves that they can be restored."
   }
 
   private static func json(_ findings: Findings, took: Interval) -> JSONValue {

@@ -37,7 +37,7 @@ enum RestoreCommand {
       report.txt.
 
       --plan prints that report, and writes nothing. It makes temporary copies of data directories only. After the \
-      theft of an administrator's key, read the plan's "Who gets in" first.
+      theft of an administrator's key, read the plan's "Who has access" first.
       """,
     arguments: [ArgumentSpec("SOURCE", "A backup repository, or the data directory of a stopped node.", .any)],
     options: [
@@ -212,7 +212,7 @@ enum RestoreCommand {
         // Skip lost+found, which a shell pattern such as survivors/* matches at the root of a volume.
         continue
       } else if expectsOnlyNodes {
-        throw CommandFailure.badData("'\(path)' is no data directory of a node: it has no raft.db")
+        throw CommandFailure.badData("'\(path)' is not a node's data directory: it has no raft.db")
       } else {
         restoring.repositories += try Repository.all(in: path)
       }
@@ -258,7 +258,7 @@ enum RestoreCommand {
     let isInFuture = time.milliseconds > Clock.wall().milliseconds
     if isInFuture {
       throw .usage(
-        "--time is in the future: \(UTCText.time(time)). Without it all that is there is restored")
+        "--time is in the future: \(UTCText.time(time)). Leave it out to restore the latest data")
     }
     return .time(time)
   }

@@ -41,15 +41,15 @@ struct RestoreReport {
   private static func statement(of report: Restoring.Report) -> String {
     let statement = report.isBeforeEnd ? statementBeforeEnd(of: report) : statementAtEnd(of: report)
     guard report.seen > report.known else { return statement }
-    return "\(statement) The cluster had reached revision \(report.seen), but no whole file has the revisions after "
-      + "\(report.known): add any other source that there is."
+    return "\(statement) The cluster had reached revision \(report.seen), but no intact file has the revisions after "
+      + "\(report.known): add any other source that you have."
   }
 
   private static func statementBeforeEnd(of report: Restoring.Report) -> String {
     let firstUndone = report.revision.rawValue + 1
     let limit = text(report.completeUntil) ?? "these"
     return "\(report.keyspace): the revisions \(firstUndone) to \(report.known) are undone. "
-      + "Requests after \(limit) may be unknown, and would run again."
+      + "Requests after \(limit) may be missing from the sources, and would run again if retried."
   }
 
   private static func statementAtEnd(of report: Restoring.Report) -> String {
@@ -58,23 +58,23 @@ struct RestoreReport {
 
     let keepsUncertainEntries = report.certain < report.revision
     guard keepsUncertainEntries else {
-      return "\(certainty). What was acknowledged later may be lost, and would run again."
+      return "\(certainty). Writes acknowledged later may be lost, and would run again if retried."
     }
-    return "\(certainty). What was acknowledged later may be lost or replaced, and would run again. "
+    return "\(certainty). Writes acknowledged later may be lost or replaced, and would run again if retried. "
       + "The logs' entries through \(report.revision) are kept, whether they were acknowledged or not."
   }
 
   private var warnings: [String] {
     var lines = keyMisfits + outcome.warnings + keyspaces.flatMap(\.warnings)
     for report in keyspaces where points[report.keyspace] == nil {
-      lines.append("\(report.keyspace) begins empty, and its requests would run again")
+      lines.append("\(report.keyspace) begins empty, and its requests would run again if retried")
     }
     lines += undone.erased.sorted().map { "the erasure of \($0) is undone: run 'quartet patient erase' again" }
     lines += undone.holds.values.map { "a legal hold on \($0) is undone: run 'quartet patient hold' again" }.sorted()
     if undone.unreadable > 0 {
       lines.append(
-        "\(undone.unreadable) undone requests do not open with the key file, so their lines say 'unreadable' and may hide "
-          + "an ambulance. If a data key is missing, add it and restore again")
+        "\(undone.unreadable) undone requests cannot be decrypted with the key file, so they are listed as 'unreadable'. "
+          + "They may include ambulance requests. If a data key is missing, add it and restore again")
     }
     if let time = requestedTime, sourcesEnd(before: time) {
       lines.append("the sources end before \(UTCText.time(time)), so all that they have is restored")
@@ -101,7 +101,7 @@ struct RestoreReport {
     if let access { lines += [""] + access.lines }
 
     if !warnings.isEmpty {
-      lines += ["", "Look at:"]
+      lines += ["", "Warnings:"]
       lines += warnings.map { "  \($0)" }
     }
 
@@ -152,7 +152,7 @@ struct RestoreReport {
       lines = [
         "",
         "\(count); \(directory)/\(UndoneList.name) is the list, with the most urgent first.",
-        "That file holds patients' data. Only its owner can read it: pass it on by a safe way.",
+        "That file holds patients' data. Only its owner can read it: share it only over a secure channel.",
       ]
     }
 

@@ -4,7 +4,7 @@ import QuartetRestore
 /// Formats the section of the restore report that lists who has access to the new cluster.
 extension RestoredAccess {
   var lines: [String] {
-    var lines = ["Who gets in:", "  administrators: \(administratorsText)"]
+    var lines = ["Who has access:", "  administrators: \(administratorsText)"]
     lines += changers.map { "  \($0.text)" }
     lines += droppedGrants.map { "  dropped grant: \($0.text)" }
     lines += droppedTokens.map { "  dropped token: \($0.text)" }
@@ -12,11 +12,11 @@ extension RestoredAccess {
     lines += isolated.map { "  stays isolated: supplier \($0.text)" }
     if isolated.isEmpty { lines.append("  No supplier is isolated.") }
     lines += revoked.map { "  revoked: \($0.text)" }
-    return lines + suspect.map { "  kept, although from a distrusted name: \($0)" }
+    return lines + suspect.map { "  kept, although granted by a distrusted name: \($0)" }
   }
 
   private var administratorsText: String {
-    if isOpen { return "there is no grant, so every administrator's certificate counts" }
+    if isOpen { return "there is no grant, so every administrator's certificate is accepted" }
     guard !administrators.isEmpty else { return "nobody. Restore with --administrator NAME" }
     return administrators.map { $0.hasSuffix("/") ? "everybody under \($0)" : $0 }.joined(separator: ", ")
   }
@@ -50,7 +50,8 @@ extension RestoredAccess.Dropped {
 
 extension RestoredAccess.ShutOut {
   fileprivate var text: String {
-    name + (isAfterPoint ? ", after the point" : ", before the point") + (by.isEmpty ? "" : " by \(by)")
+    name + (isAfterPoint ? ", after the recovery point" : ", before the recovery point")
+      + (by.isEmpty ? "" : " by \(by)")
   }
 
   fileprivate var json: JSONValue { ["name": .string(name), "by": .string(by), "after_point": .bool(isAfterPoint)] }
@@ -58,7 +59,8 @@ extension RestoredAccess.ShutOut {
 
 extension RestoredAccess.Changer {
   fileprivate var text: String {
-    "after the point, \(name) has changed \(subjects.joined(separator: ", "))" + (isIgnored ? ". That is ignored" : "")
+    "after the recovery point, \(name) has changed \(subjects.joined(separator: ", "))"
+      + (isIgnored ? ". That is ignored" : "")
   }
 
   fileprivate var json: JSONValue {

@@ -49,7 +49,7 @@ final class UndoneTally {
     if operation.name == UndoneOperation.unreadableName {
       guard hasKeyFile else {
         throw CommandFailure.usage(
-          "the requests after the point are encrypted, and must be listed: give --index-keys with all data keys, also retired ones"
+          "the requests after the recovery point are encrypted, and must be listed: give --index-keys with all data keys, including retired ones"
         )
       }
       unreadable += 1

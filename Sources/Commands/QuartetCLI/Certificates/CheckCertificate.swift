@@ -22,7 +22,8 @@ enum CheckCertificate {
     }
     let found = invocation.has("--cluster") ? try invocation.findCluster() : try? invocation.findCluster()
     guard let files = try invocation.tlsFiles(for: found) else {
-      throw CommandFailure.usage("which certificate? Name it with --tls-certificate FILE; see 'quartet help tls'")
+      throw CommandFailure.usage(
+        "no certificate was given: name one with --tls-certificate FILE; see 'quartet help tls'")
     }
     let timeout = try invocation.timeout()
     switch try await TLSProbe.ask([address], as: try TLSCredentials(files), within: timeout)[0] {

@@ -65,7 +65,7 @@ enum IssueCommands {
       let root = CertificateFolder(try need("--root", invocation), stem: "root")
       let request = invocation.text("--request")
       if request != nil, invocation.has("--new-key") {
-        throw CommandFailure.usage("--request and --new-key exclude each other")
+        throw CommandFailure.usage("--request and --new-key cannot be used together")
       }
       let limits =
         try list("--dns", "DNS names", invocation) { TLSName.isHost($0) ? "DNS:\($0)" : nil }

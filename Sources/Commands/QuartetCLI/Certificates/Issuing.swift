@@ -30,7 +30,8 @@ struct Issuing {
     }
     try requireDomain(cluster)
     if let path = [folder.files.key, folder.files.certificate].first(where: LocalFiles.exists) {
-      throw CommandFailure(.notApplied, "exists", "'\(path)' exists, and a root is never replaced: take another --out")
+      throw CommandFailure(
+        .notApplied, "exists", "'\(path)' exists, and a root is never replaced: choose another --out")
     }
     let root = try Issuer(rootOf: cluster, Validity(days: days ?? 3_650))
     _ = try folder.store([root.certificate], key: root.key, root: root.certificate)
@@ -87,7 +88,7 @@ struct Issuing {
   private func requireDomain(_ name: String, isWhole: Bool = true) throws(CommandFailure) {
     guard !allowsAnyName, let problem = TLSName.domainProblem(name, isWhole: isWhole) else { return }
     throw .usage(
-      "'\(name)' is no proper domain name, so Java could not use the certificate: \(problem). Take another name, or add "
+      "'\(name)' is not a valid domain name, so Java could not use the certificate: \(problem). Choose another name, or add "
         + "--any-name if your cluster has this one already")
   }
 
@@ -96,7 +97,8 @@ struct Issuing {
     guard isSame(present) else {
       throw CommandFailure(
         .notApplied, "exists",
-        "'\(folder.files.certificate)' exists and is of \(present.uris.first ?? "another name"): take another --out")
+        "'\(folder.files.certificate)' exists and was issued to \(present.uris.first ?? "another name"): choose another --out"
+      )
     }
     return present
   }

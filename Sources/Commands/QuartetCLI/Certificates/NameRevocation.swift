@@ -42,13 +42,14 @@ enum NameRevocation {
       }
       if successor != nil, row != nil {
         invocation.console.say(
-          "warning: a certificate made without --new-key has the old key. If this one was, repeat without --accept")
+          "warning: a certificate made without --new-key has the old key. If the accepted certificate was made that way, repeat this command without --accept"
+        )
       }
       if row != nil, successor == nil {
         if old == nil { await warnIfUnknown(name, editor, cluster, invocation) }
         if name.kind != .node { await tellWhatRemains(of: name, editor, invocation) }
       }
-      let text = row.map { "\(name) is revoked\($0.accepted.isEmpty ? "" : ", but for its new key")" }
+      let text = row.map { "\(name) is revoked\($0.accepted.isEmpty ? "" : ", except for its new key")" }
       return invocation.report(
         [
           "name": .string(name.description), "revoked": .bool(row != nil), "changed": .bool(row != old),
@@ -77,7 +78,8 @@ enum NameRevocation {
     let issued = editor.rows.access.tokens.filter { issuers[$0.key] == name.description }
     for token in Set(issued.values.map(\.principal.description)).sorted() {
       invocation.console.say(
-        "\(name) has seen a secret that still works: run 'quartet token renew \(token) --overlap 0s'")
+        "\(name) issued a token that is still valid, and has seen its secret: run 'quartet token renew \(token) --overlap 0s'"
+      )
     }
   }
 

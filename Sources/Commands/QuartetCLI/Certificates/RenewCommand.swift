@@ -11,7 +11,7 @@ enum RenewCommand {
     discussion: """
       Looks at the directories in the authority's directory. A certificate is due in its last \(RenewalPlan.dueDays) \
       days. It keeps its key and addresses, and gets a lifetime of \(RenewalPlan.lifetimes.lowerBound) to \
-      \(RenewalPlan.lifetimes.upperBound) days, so that few end together. Revoked, isolated and removed holders are \
+      \(RenewalPlan.lifetimes.upperBound) days, so that few expire together. Revoked, isolated and removed holders are \
       skipped, and so are short-lived certificates and people whom you do not name. Afterwards, copy each renewed .pem file to its holder. Exit \
       code 75: one that is due could not be renewed.
       """,
@@ -20,7 +20,7 @@ enum RenewCommand {
       OptionSpec("--person", "NAMES", "Also renew these people, comma-separated."),
       OptionSpec("--plan", nil, "Only show what would be renewed."),
       OptionSpec("--yes", nil, "Do not ask for confirmation."),
-      OptionSpec("--offline", nil, "Do not ask the cluster who is revoked. Renewed, they stay revoked."),
+      OptionSpec("--offline", nil, "Do not ask the cluster who is revoked. A renewal does not undo a revocation."),
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
@@ -44,7 +44,7 @@ enum RenewCommand {
 
     let writes = dueCount > 0 && !invocation.has("--plan")
     if writes {
-      if !invocation.has("--yes") { try Confirmation("This renews \(dueCount) of them.").obtain(console) }
+      if !invocation.has("--yes") { try Confirmation("This renews \(dueCount) of these certificates.").obtain(console) }
       for index in items.indices {
         do {
           try renew(items[index])

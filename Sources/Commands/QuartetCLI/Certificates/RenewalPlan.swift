@@ -62,7 +62,7 @@ struct RenewalPlan {
     }
     if daysLeft(own) < Self.lifetimes.upperBound {
       warnings.append(
-        "\(own.title) ends at \(UTCText.time(own.validity.until)), and no certificate outlasts it: "
+        "\(own.title) expires at \(UTCText.time(own.validity.until)), and no certificate outlasts it: "
           + "renew it with 'quartet cert authority'")
     }
 
@@ -81,7 +81,7 @@ struct RenewalPlan {
   }
 
   private func action(for item: Item, people: [String], rows: ControlRows) throws -> Action {
-    guard let authority = try item.authority.present() else { return .fail("its authority is gone") }
+    guard let authority = try item.authority.present() else { return .fail("its authority's certificate is missing") }
     if let reason = Self.exclusion(of: item, under: authority, rows: rows) { return .exclude(reason) }
     guard daysLeft(item.certificate) < Self.dueDays else { return .keep }
     if item.name.kind == .person {
@@ -89,7 +89,7 @@ struct RenewalPlan {
       guard isNamed else { return .skip("a person is renewed only by name: --person \(item.name.name)") }
     } else if try Self.isTemporary(item) {
       return .skip(
-        "it was made for under \(Self.lifetimes.lowerBound) days: 'quartet cert \(item.name.kind)' extends it")
+        "it was issued for less than \(Self.lifetimes.lowerBound) days: 'quartet cert \(item.name.kind)' extends it")
     }
 
     // Refuse a certificate that the authority's current key did not sign. An attacker may have planted the file, or
@@ -100,7 +100,7 @@ struct RenewalPlan {
     var validity = Validity(days: lifetime(for: item.name))
     if authority.validity.until.milliseconds < validity.until.milliseconds { validity.until = authority.validity.until }
     guard validity.until.milliseconds > max(now.milliseconds, item.certificate.validity.until.milliseconds) else {
-      return .fail("it ends with its authority: run 'quartet cert authority' first")
+      return .fail("it cannot outlast its authority: renew that with 'quartet cert authority' first")
     }
     return .renew(validity)
   }

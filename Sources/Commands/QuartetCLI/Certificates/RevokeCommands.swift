@@ -50,7 +50,9 @@ enum RevokeCommands {
     {
       return try await NameRevocation.run(name, invocation)
     }
-    guard !invocation.has("--accept") else { throw CommandFailure.usage("--accept goes with a name, not with a file") }
+    guard !invocation.has("--accept") else {
+      throw CommandFailure.usage("--accept can be used only when revoking a name, not a file or key")
+    }
     let (hash, certificate) = try target(invocation.required(0))
     let key = ControlKey.revoked(hash).key
     let name = certificate?.uris.first ?? "key \(hash.short)"
@@ -71,7 +73,7 @@ enum RevokeCommands {
       let editor = try await ControlEditor(client)
       let before = editor.rows
       guard before.revoked[hash] == nil else {
-        return report(hash, "\(name) was revoked before", false, [], invocation)
+        return report(hash, "\(name) was already revoked", false, [], invocation)
       }
       let out = try await check.nodesTakenOut(of: cluster, revoked: before.revocations, client)
       let row = RevokedRow(name: name, by: check.caller.name.uri, at: UTCText.time(Clock.wall()), reason: reason)
@@ -106,7 +108,8 @@ enum RevokeCommands {
     } else {
       invocation.console.line(text)
       if !out.isEmpty {
-        invocation.console.line("These nodes are out until they have new certificates: \(out.joined(separator: ", "))")
+        invocation.console.line(
+          "These nodes are refused until they have new certificates: \(out.joined(separator: ", "))")
       }
     }
     return .ok
@@ -137,7 +140,7 @@ enum RevokeCommands {
     }
     let suppliers = rows.suppliers.values.map(\.name).sorted()
     if found.isEmpty, names.isEmpty, suppliers.isEmpty { invocation.console.line("Nothing is revoked.") }
-    for name in suppliers { invocation.console.line("all that supplier \(name) had when it was isolated") }
+    for name in suppliers { invocation.console.line("all credentials that supplier \(name) had when it was isolated") }
     for line in names.flatMap(NameRevocation.lines) { invocation.console.line(line) }
     for (hash, row) in found {
       let back = successors(row).joined(separator: ", ")

@@ -26,8 +26,8 @@ enum CallersCommand {
     defer { client.close() }
     let view = await ClusterView.askUntilSure(client, file.cluster)
     guard view.isAnswered else {
-      let reason = view.nodes.first.map { "\($0.name): \($0.failure)" } ?? "the cluster's file names none"
-      throw CommandFailure(.unreachable, "unreachable", "no node tells its callers. \(reason)")
+      let reason = view.nodes.first.map { "\($0.name): \($0.failure)" } ?? "the cluster file lists no nodes"
+      throw CommandFailure(.unreachable, "unreachable", "no node reported its callers. \(reason)")
     }
 
     let report = CallerReport(view)
@@ -45,8 +45,8 @@ enum CallersCommand {
 
   private static func lines(of report: CallerReport) -> [String] {
     guard !report.uses.isEmpty else {
-      let nobody = "No caller with a proven name has used the cluster lately. Only TLS proves names."
-      return [report.untold.isEmpty ? nobody : "No leader has told of a caller."]
+      let nobody = "No authenticated caller has used the cluster recently. Authentication needs TLS."
+      return [report.untold.isEmpty ? nobody : "No leader has reported a caller."]
     }
     var table = TextTable([
       "CALLER", "KEYSPACE", ">WRITES", ">SESSIONS", ">LEASES", ">WATCHERS", ">REMEMBERED", ">REFUSED", "MET",
@@ -59,7 +59,7 @@ enum CallersCommand {
       let met = use.met.isEmpty ? "-" : use.met.map(\.word).joined(separator: " ")
       table.add([use.name, use.keyspace] + cells + ["\(use.refusals)", met])
     }
-    return table.lines + (report.lacksGrants ? ["There is no grant, so no caller is held to a share."] : [])
+    return table.lines + (report.lacksGrants ? ["There is no grant, so quotas are not enforced."] : [])
   }
 
   private static func json(_ use: CallerUse) -> JSONValue {

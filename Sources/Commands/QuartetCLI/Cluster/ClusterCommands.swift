@@ -84,7 +84,7 @@ enum ClusterCommands {
       }
       throw CommandFailure(
         .unknown, "deadlineExceeded",
-        "the hand-over of \(keyspace) was begun and \(target ?? "another node") does not lead yet; "
+        "the leadership transfer of \(keyspace) has begun, but \(target ?? "another node") does not lead yet; "
           + "'quartet cluster status' shows who does", outcome: .unknown)
     }
   }
@@ -118,8 +118,8 @@ enum ClusterCommands {
     if let path = invocation.text("--write") { try cluster.write(to: path) }
     if let path = invocation.text("--topology"), let file = try? TopologyFile(reading: path) {
       let apply = "after 'quartet cluster apply \(path)'."
-      if file.goals?.isEmpty == false { invocation.console.say("The file's goals count \(apply)") }
-      if file.homeRules?.isEmpty == false { invocation.console.say("Nations are ruled at home only \(apply)") }
+      if file.goals?.isEmpty == false { invocation.console.say("The file's goals take effect \(apply)") }
+      if file.homeRules?.isEmpty == false { invocation.console.say("Local quorums take effect only \(apply)") }
     }
     if invocation.isJSON {
       invocation.console.json([
@@ -137,7 +137,7 @@ enum ClusterCommands {
   /// Nobody must get an empty cluster in place of a restored one, nor the reverse.
   private static func checkRestored(_ isWanted: Bool, _ founder: ClusterFounder, _ client: QuartetClient) async throws {
     func refusal(_ reason: String) -> CommandFailure {
-      CommandFailure(.notApplied, "restoredStates", "nothing was founded: \(reason)")
+      CommandFailure(.notApplied, "restoredStates", "the cluster was not bootstrapped: \(reason)")
     }
     guard isWanted != (founder.restoration != nil) else { return }
     guard isWanted else { throw refusal("the nodes have restored states. Give --restored, or remove the files restored-*.db") }
@@ -175,7 +175,7 @@ enum ClusterCommands {
             peer: neighbour(1), http: neighbour(2)))
       }
       return ClusterFile(nodes: nodes)
-    default: throw CommandFailure.usage("give the nodes once: with --topology FILE or --nodes ADDRESSES")
+    default: throw CommandFailure.usage("give the nodes with either --topology FILE or --nodes ADDRESSES")
     }
   }
 }

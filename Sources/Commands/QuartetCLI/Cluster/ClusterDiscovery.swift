@@ -37,7 +37,7 @@ struct ClusterDiscovery {
     var directory = workingDirectory
     while true {
       let path = (directory == "/" ? "" : directory) + "/.quartet/cluster.json"
-      if LocalFiles.exists(path) { return try read(path, "the search from here upward") }
+      if LocalFiles.exists(path) { return try read(path, "a search of this directory and its parents") }
       tried.append(path)
       let above = LocalFiles.directory(of: directory)
       if above == directory || above == "." { break }

@@ -26,7 +26,7 @@ enum CredentialsCommand {
 
   private static func show(_ invocation: Invocation) async throws -> ExitCode {
     guard let caller = try invocation.credentials()?.name.principal else {
-      throw CommandFailure.usage("without TLS nobody has credentials: see 'quartet help tls'")
+      throw CommandFailure.usage("a cluster without TLS has no credentials to list: see 'quartet help tls'")
     }
     let list = try await invocation.withClient { client, file in
       let editor = try await ControlEditor(client)
@@ -42,12 +42,13 @@ enum CredentialsCommand {
     _ = invocation.report(json(list), lines(of: list))
     var exit = ExitCode.ok
     for case (let node, .missing(let reason)) in list.nodes {
-      invocation.console.say("warning: what \(node) has seen is missing: \(reason)")
+      invocation.console.say("warning: the certificates that \(node) has seen are not listed: \(reason)")
       exit = .unavailable
     }
     for prefix in list.overflowed {
       invocation.console.say(
-        "warning: of the names under \(prefix), a node keeps only the \(SeenCertificates.holdersMax) that expire first")
+        "warning: the list for \(prefix) is incomplete: a node tracks only the \(SeenCertificates.holdersMax) certificates that expire first"
+      )
     }
     return exit
   }

@@ -66,7 +66,8 @@ enum DrainCommand {
     } else if pending.isEmpty {
       console.line("Done: \(drain.subject) is drained, and leads nothing.")
     } else {
-      console.line("Partly done: \(drain.subject) is drained, and hands over when another voter can lead.")
+      console.line(
+        "Partly done: \(drain.subject) is drained, and will transfer leadership when another voter can lead.")
       for handOver in pending { console.line("  \(handOver.text)") }
     }
   }

@@ -25,14 +25,14 @@ extension VerifyReport {
   private var conclusion: String {
     switch exit {
     case .ok:
-      guard !mended.isEmpty else { return "every node holds the same in every keyspace" }
+      guard !mended.isEmpty else { return "every node holds the same data in every keyspace" }
       let list = mended.map { "\($0.node) (\($0.keyspace))" }.joined(separator: ", ")
-      return "every node holds the same now; rebuilt from the others since it started: \(list); its log says why"
+      return "every node holds the same data now; rebuilt from other replicas since the node started: \(list); its log says why"
     case .partly:
       let missing = names { !$0.isVerified }
-      return "what was verified is equal" + (missing.isEmpty ? "" : "; not verified: \(missing)")
+      return "the verified replicas match" + (missing.isEmpty ? "" : "; not verified: \(missing)")
     default:
-      return "not equal or damaged: " + names { $0.isWrong }
+      return "different or corrupt: " + names { $0.isWrong }
     }
   }
 
@@ -68,7 +68,7 @@ extension DigestComparison.NodeReport {
       let what =
         switch difference.kind {
         case .missing: "lacks the key with hash"
-        case .additional: "has in addition the key with hash"
+        case .additional: "has an extra key with hash"
         case .otherContent: "differs first at the key with hash"
         }
       parts.append("differs: \(what) \(difference.key)")
@@ -76,7 +76,7 @@ extension DigestComparison.NodeReport {
     case .notVerified(let reason): parts.append("not verified: \(reason)")
     }
     if let first = damaged.first {
-      parts.append("\(damaged.count) damaged row\(damaged.count == 1 ? "" : "s"), the first with key hash \(first)")
+      parts.append("\(damaged.count) corrupt row\(damaged.count == 1 ? "" : "s"), the first with key hash \(first)")
     }
     if !error.isEmpty { parts.append("storage error: \(error)") }
     return parts.joined(separator: "; ")

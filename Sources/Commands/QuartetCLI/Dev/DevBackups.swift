@@ -46,7 +46,7 @@ struct DevBackups: Sendable {
     if let restored {
       if let used = nodes.map({ layout.data($0.id.name) }).first(where: Restoring.isNodeDirectory) {
         throw CommandFailure.usage(
-          "'\(used)' has data already: take another --data, remove it with --fresh, or go on with it without --restored"
+          "'\(used)' has data already: choose another --data, remove it with --fresh, or omit --restored to keep using it"
         )
       }
       for node in nodes { try Restoring.copyStates(from: restored, to: layout.data(node.id.name)) }

@@ -51,7 +51,7 @@ final class DevCalls: Sendable {
             guard let error = error as? EncounterError, !Task.isCancelled,
               toldCauses.withLock({ $0.insert(error.code).inserted })
             else { return }
-            console.say("a synthetic call is left as it is: \(error.message)")
+            console.say("a synthetic call could not be completed: \(error.message)")
           }
         }
       } while (try? await pause(about: 60 / Double(rate))) != nil

@@ -127,13 +127,13 @@ final class DevCluster {
 
   /// The same when nodes serve already: a full disk must not end those that live. The next change tries again.
   private func publishAgain() {
-    do throws(FileProblem) { try publish() } catch { console.say("who runs where is not up to date: \(error)") }
+    do throws(FileProblem) { try publish() } catch { console.say("the cluster file could not be updated: \(error)") }
   }
 
   private func finishStart(_ result: Result<DevStartup.Summary, CommandFailure>) {
     if phase == .running, case .failure(let failure) = result {
       // Somebody uses the cluster by now, and may have stopped a majority on purpose.
-      return console.say("not all encounters were loaded; the next 'quartet dev' goes on with them: \(failure.message)")
+      return console.say("not all encounters were loaded; the next 'quartet dev' loads the rest: \(failure.message)")
     }
     guard phase == .starting else { return }
     switch result {
@@ -167,7 +167,7 @@ final class DevCluster {
     if children[position].isStopping, !children[position].waiting.isEmpty {
       try startAgain(position)
     } else {
-      console.say("node \(name) \(end); the others go on. Its log, \(plan.layout.log(name)), ends with:")
+      console.say("node \(name) \(end); the others keep running. Its log, \(plan.layout.log(name)), ends with:")
       for line in lastLines(of: plan.layout.log(name), count: 3) { console.say("  \(line)") }
       let words = DevCommands.clusterWords(plan.layout)
       console.say("Start it again with: \(DevCommands.invokedName) dev restart \(name)\(words)")

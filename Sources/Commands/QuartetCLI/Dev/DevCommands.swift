@@ -82,7 +82,7 @@ enum DevCommands {
   }
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {
-    if invocation.has("--cluster") { throw CommandFailure.usage("--cluster goes with kill, restart and stop; see --data") }
+    if invocation.has("--cluster") { throw CommandFailure.usage("--cluster is only for kill, restart and stop; to start a cluster elsewhere, use --data") }
     try invocation.engine.allowDrill(invocation.has("--power-loss-vfs") ? "--power-loss-vfs" : nil)
     let plan = try DevPlan(invocation)
     let executable = try ProcessTable.ownExecutable()
@@ -121,7 +121,7 @@ enum DevCommands {
     for node in previous?.nodes ?? [] where ProcessTable.isNode(node.pid, configuration: layout.settings(node.name)) {
       throw CommandFailure(
         .notApplied, "alreadyRunning",
-        "node \(node.name) of an earlier run is still there (process \(node.pid)); stop it with "
+        "node \(node.name) of an earlier run is still running (process \(node.pid)); stop it with "
           + "'quartet dev stop\(clusterWords(layout))'")
     }
     try LocalFiles.makeDirectory(layout.directory)
@@ -153,7 +153,7 @@ enum DevCommands {
     let ports = previous.nodes.first?.client ?? ""
     throw .usage(
       "'\(plan.layout.directory)' holds a cluster of other nodes or addresses (\(previous.nodes.count) nodes from "
-        + "\(ports)): start it as it was, take another --data, or remove it with --fresh")
+        + "\(ports)): start it with its original options, choose another --data, or remove it with --fresh")
   }
 
   private static func checkPorts(_ cluster: ClusterDescription) throws(CommandFailure) {
@@ -168,7 +168,7 @@ enum DevCommands {
     guard !busy.isEmpty else { return }
     throw CommandFailure(
       .notApplied, "portBusy",
-      "cannot listen at \(busy.joined(separator: "\nnor at "))\nTake other ports with --base-port")
+      "cannot listen at \(busy.joined(separator: "\nnor at "))\nChoose other ports with --base-port")
   }
 
   // MARK: When it serves

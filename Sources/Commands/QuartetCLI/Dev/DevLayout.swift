@@ -106,7 +106,7 @@ struct DevPlan: Sendable {
       etcdKeyspace = try invocation.choice("--etcd-keyspace", of: Nation.allCases.map(\.description), default: "")
     }
     if let path = invocation.text("--topology") {
-      if invocation.has("--nodes") { throw CommandFailure.usage("--nodes and --topology exclude each other") }
+      if invocation.has("--nodes") { throw CommandFailure.usage("--nodes and --topology cannot be used together") }
       let given = try Self.read(path)
       description = given.cluster
       if let rules = given.homeRules, !rules.isEmpty { placement = (rules, given.goals ?? []) }
@@ -130,7 +130,7 @@ struct DevPlan: Sendable {
     do {
       topology = try TopologyFile(parsing: text)
     } catch {
-      throw CommandFailure.badData("the nodes cannot be described: \(error)")
+      throw CommandFailure.badData("the nodes' topology is invalid: \(error)")
     }
   }
 

@@ -93,7 +93,7 @@ struct DevRemote {
     guard let settings = nodes.map({ layout.settings($0.name) }).first(where: { !LocalFiles.exists($0) }) else { return }
     throw CommandFailure(
       .notApplied, "noSettings",
-      "'\(settings)' is not there: '\(cluster.path)' was not written by 'quartet dev', so start and stop the node as you did before")
+      "'\(settings)' is missing: '\(cluster.path)' was not written by 'quartet dev', so start and stop the node as you did before")
   }
 
   /// No `quartet dev` runs: the node is on its own from now on.

@@ -95,17 +95,17 @@ struct DevStartup: Sendable {
     do {
       if let missing = nodes.first(where: { dead.contains($0.name) }) {
         throw CommandFailure(
-          .unavailable, "nodeMissing", "the cluster cannot be founded without \(missing.name), which ended; see its log")
+          .unavailable, "nodeMissing", "the cluster cannot be bootstrapped without \(missing.name), which has exited; see its log")
       }
       var founder = ClusterFounder(nodes: nodes.map(\.mapNode), tls: plan.certificates?.person)
       founder.restoration = try await FoundingCheck.restoration(of: nodes, client)
       let genesis = try await founder.found()
-      console.progress("cluster \(genesis.cluster) is founded", isMilestone: true)
+      console.progress("cluster \(genesis.cluster) is bootstrapped", isMilestone: true)
     } catch {
       // A founding that was interrupted is completed above. A node that has lost its data since takes no part, and that is
       // no reason to stop those that have theirs.
       guard isFounded else { throw error }
-      console.say("\(unfounded.joined(separator: ", ")) belongs to no cluster; the others go on: \(CommandFailure(error).message)")
+      console.say("\(unfounded.joined(separator: ", ")) belongs to no cluster; the others keep running: \(CommandFailure(error).message)")
     }
   }
 
@@ -118,7 +118,7 @@ struct DevStartup: Sendable {
       $0.roster.homeRules = rules
     }
     try await change.watch(try await change.write(accepting: try verdict.accepted(""))) { _ in }
-    console.progress("ruled at home: \(rules.map(\.word).joined(separator: ", "))", isMilestone: true)
+    console.progress("nations with a local quorum: \(rules.map(\.word).joined(separator: ", "))", isMilestone: true)
   }
 
   private func waitForLeaders(_ client: QuartetClient) async throws -> [String] {

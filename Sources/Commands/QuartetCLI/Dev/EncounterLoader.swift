@@ -121,7 +121,7 @@ struct EncounterLoader: Sendable {
     mutating func add(_ encounter: SyntheticEncounters.Encounter, besides known: Set<Key>) {
       encounters += 1
       for resource in encounter.resources where !known.contains(resource.key) && keys.insert(resource.key).inserted {
-        guard let json = try? JSONValue(parsing: resource.body) else { preconditionFailure("a resource that is no JSON") }
+        guard let json = try? JSONValue(parsing: resource.body) else { preconditionFailure("a generated resource is not valid JSON") }
         resources.append(json)
       }
     }

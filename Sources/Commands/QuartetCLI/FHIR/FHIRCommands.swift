@@ -139,7 +139,7 @@ enum FHIRCommands {
         meter.end()
         let stopped = importer.report.stored + importer.report.storedBefore
         if !invocation.isJSON {
-          console.say("stopped with \(stopped) resources in: give the same command again to go on")
+          console.say("stopped after importing \(stopped) resources: repeat the command to resume")
         }
         throw error
       }
@@ -182,7 +182,7 @@ enum FHIRCommands {
     guard let text = invocation.text("--source") else { return [] }
     let names = text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
     guard names.allSatisfy(ImportOptions.isSourceName) else {
-      throw .usage("--source takes a name of letters, digits, '-' and '.' that is no nation or resource type, or a URL without a slash at its end"
+      throw .usage("--source takes a name of letters, digits, '-' and '.' that is not a nation or resource type, or a URL without a slash at its end"
       )
     }
     guard names.count == 1 || names.count == files else {
@@ -207,7 +207,7 @@ private final class ProgressMeter {
     last = now
     let rate = Int64(report.stored) * 1_000 / max((now - begun).milliseconds, 1)
     let refused = report.refused > 0 ? ", \(report.refused) refused" : ""
-    let text = report.stored == 0 ? "\(report.read) lines and entries read" : "\(report.stored) resources in, \(rate) a second"
+    let text = report.stored == 0 ? "\(report.read) lines and entries read" : "\(report.stored) resources imported, \(rate) a second"
     console.progress(text + refused, isMilestone: false)
     isShown = true
   }

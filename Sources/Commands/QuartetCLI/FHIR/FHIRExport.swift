@@ -47,8 +47,8 @@ struct FHIRExport {
     types = try Self.types(invocation)
     maxAge = try invocation.interval("--max-age")
     timeout = try invocation.timeout()
-    if revision != .zero, nation == nil { throw .usage("--revision goes with --nation") }
-    if maxAge == nil, invocation.text("--node") != nil { throw .usage("--node goes with --max-age") }
+    if revision != .zero, nation == nil { throw .usage("--revision needs --nation") }
+    if maxAge == nil, invocation.text("--node") != nil { throw .usage("--node needs --max-age") }
   }
 
   func run() async throws -> ExitCode {
@@ -221,9 +221,9 @@ struct FHIRExport {
       for one in unchecked {
         invocation.console.say("warning: \(one) may name the wrong patient, because its call could not be read")
       }
-      for nation in gaps.silent { invocation.console.say("This may not be all: \(nation) did not answer") }
+      for nation in gaps.silent { invocation.console.say("The export may be incomplete: \(nation) did not answer") }
       if invocation.recordsReads, !gaps.isRecorded {
-        invocation.console.say("warning: this export may not be in the record of reads")
+        invocation.console.say("warning: this export may be missing from the access log")
       }
       let places = parts.map(Self.text).joined(separator: ", ")
       return invocation.console.progress("\(count) resources: \(places)", isMilestone: true)
@@ -260,9 +260,9 @@ struct FHIRExport {
     }
     for type in types where !ResourceValidator.resourceTypes.contains(type) {
       let nearest = Spelling.nearest(to: type, in: ResourceValidator.resourceTypes)
-      throw .usage("'\(type)' is no type of R4\(nearest.map { ": did you mean '\($0)'?" } ?? "")")
+      throw .usage("'\(type)' is not a FHIR R4 resource type\(nearest.map { ": did you mean '\($0)'?" } ?? "")")
     }
-    guard !types.isEmpty else { throw .usage("--type takes types of R4, with commas between them") }
+    guard !types.isEmpty else { throw .usage("--type takes FHIR R4 resource types, comma-separated") }
     return Array(Set(types))
   }
 }

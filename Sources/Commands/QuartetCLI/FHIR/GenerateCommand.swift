@@ -41,7 +41,7 @@ enum GenerateCommand {
     let isBundles = try invocation.choice("--format", of: ["ndjson", "bundles"], default: "ndjson") == "bundles"
     let end = try Self.end(invocation)
     let path = invocation.text("--out")
-    if invocation.isJSON, path == nil { throw CommandFailure.usage("--json goes with --out, as the data is JSON itself") }
+    if invocation.isJSON, path == nil { throw CommandFailure.usage("--json needs --out, because the data would otherwise share standard output with the report") }
     let file = try OutputFile(path)
     var source = SyntheticEncounters(
       seed: seed, detail: invocation.has("--full") ? .full : .brief,
@@ -103,7 +103,7 @@ enum GenerateCommand {
       }
     }
     let entries = encounter.resources.map { resource -> JSONValue in
-      guard var json = try? JSONValue(parsing: resource.body) else { preconditionFailure("a resource that is no JSON") }
+      guard var json = try? JSONValue(parsing: resource.body) else { preconditionFailure("a generated resource is not valid JSON") }
       json = renamed(json)
       json.setMember("id", to: nil)
       return [

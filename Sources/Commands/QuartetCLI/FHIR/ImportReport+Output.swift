@@ -21,17 +21,17 @@ extension ImportReport {
   func text(took: Interval) -> String {
     let milliseconds = max(took.milliseconds, 1)
     let rate = Int64(stored) * 1_000 / milliseconds
-    var lines = ["\(stored) resources are in, in \(Quantities.text(took)) (\(rate) a second)"]
-    if storedBefore > 0 { lines[0] += "; \(storedBefore) were in by an earlier run" }
+    var lines = ["\(stored) resources imported in \(Quantities.text(took)) (\(rate) a second)"]
+    if storedBefore > 0 { lines[0] += "; \(storedBefore) were imported by an earlier run" }
     let nations = Nation.allCases.compactMap { nation in byNation[nation].map { "\(nation) \($0)" } }
     if !nations.isEmpty { lines.append("  " + nations.joined(separator: ", ")) }
     let types = byType.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map { "\($0.key) \($0.value)" }
     if !types.isEmpty { lines.append("  " + types.joined(separator: ", ")) }
     if linked > 0 {
-      lines.append("\(linked) patients were on record already: what refers to them stands in those records")
+      lines.append("\(linked) patients were on record already: their resources were linked to the existing records")
     }
-    if skipped > 0 { lines.append("\(skipped) outcomes of searches were left out") }
-    if warnings > 0 { lines.append("\(warnings) warnings: read them, a person may have to decide") }
+    if skipped > 0 { lines.append("\(skipped) search outcome entries were skipped") }
+    if warnings > 0 { lines.append("\(warnings) warnings: review them, as some may need a decision") }
     if refused + refusedBefore > 0 {
       let before = refusedBefore > 0 ? " and \(refusedBefore) by an earlier run" : ""
       lines.append("\(refused) were refused\(before): fix them or leave them out. A repeat skips what is stored")

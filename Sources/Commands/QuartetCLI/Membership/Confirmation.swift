@@ -16,7 +16,8 @@ struct Confirmation {
       !goalsAfter.contains { $0.dimension == old.dimension && ($0.thenOneNodeMore || !old.thenOneNodeMore) }
     }
     risks =
-      (removed.isEmpty ? [] : ["This removes \(WriteProblem.list(removed)). Only an empty disk can come back."])
+      (removed.isEmpty
+        ? [] : ["This removes \(WriteProblem.list(removed)). A removed node can rejoin only with an empty disk."])
       + lowered.map { "This gives up the goal '\($0.word)'." } + placement
   }
 

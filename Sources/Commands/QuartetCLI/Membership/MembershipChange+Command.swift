@@ -27,7 +27,8 @@ extension MembershipChange {
     if !invocation.isJSON {
       let plan =
         steps.isEmpty
-        ? ["Nothing new: the cluster has these nodes and their present stores on record."] : steps.map { "Plan: \($0)" }
+        ? ["Nothing new: these nodes are already members, with their current data directories."]
+        : steps.map { "Plan: \($0)" }
       for line in plan + verdict.lines + price.map({ "Price: \($0)" }) { invocation.console.line(line) }
     }
     let losses = try verdict.accepted(invocation.text("--accept-loss-of") ?? "")
@@ -35,7 +36,7 @@ extension MembershipChange {
     if !invocation.has("--plan") {
       if asksFirst {
         let placement =
-          (price.isEmpty ? [] : ["This rules a nation at home, at the price that the plan states."])
+          (price.isEmpty ? [] : ["This gives a nation a local quorum, at the price that the plan states."])
           + nationsGivenUp.map { "Afterwards \($0) cannot write when it is cut off." }
         try Confirmation(removed: removed, goalsBefore: record.rows.goals, goalsAfter: goals, placement: placement)
           .obtain(invocation.console)
@@ -59,7 +60,7 @@ extension MembershipChange {
       }
       invocation.console.json(json)
     } else if state == "recorded" {
-      invocation.console.line("Recorded. 'quartet cluster status' shows how far the nodes are.")
+      invocation.console.line("Recorded. 'quartet cluster status' shows the progress.")
     } else if state == "done" {
       for line in closingLines(file, lost: verdict.lost) { invocation.console.line(line) }
     }
@@ -70,7 +71,7 @@ extension MembershipChange {
     let working = roster.voters.map(\.node.id.name).filter { !lost.contains($0) }
     var done = "Done: \(WriteProblem.list(working)) \(working.count == 1 ? "votes" : "vote") in every keyspace"
     let ruled = roster.placements.filter(\.isMet)
-    done += ruled.isEmpty ? "." : " that is not ruled at home."
+    done += ruled.isEmpty ? "." : " without a local quorum."
     for placement in ruled {
       done += " In \(placement.keyspace), \(WriteProblem.list(placement.voters.map(\.id.name))) vote."
     }
@@ -80,7 +81,7 @@ extension MembershipChange {
     var lines = [done] + removed.map { "\($0) may be switched off. Its disk still holds the data: erase it." }
     if Set(file.nodes.map(\.client)) != Set(roster.members.map(\.node.clientAddress)) {
       lines.append(
-        "Clients learn of this from any node. Update your cluster file and their lists of nodes all the same.")
+        "Clients learn the new membership from any node, but still update your cluster file and their lists of nodes.")
     }
     return lines
   }

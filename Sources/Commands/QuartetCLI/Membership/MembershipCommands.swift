@@ -85,7 +85,7 @@ enum MembershipCommands {
     })
 
   private static func name(_ text: String) throws(CommandFailure) -> NodeID {
-    guard let node = NodeID(text.lowercased()) else { throw .usage("'\(text)' is no name of a node") }
+    guard let node = NodeID(text.lowercased()) else { throw .usage("'\(text)' is not a valid node name") }
     return node
   }
 }

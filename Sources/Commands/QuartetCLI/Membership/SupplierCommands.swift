@@ -110,10 +110,10 @@ enum SupplierCommands {
       if !cutOff.isEmpty {
         json.setMember("keyspaces_cut_off", to: .array(cutOff.map { .string($0) }))
         console.say(
-          "warning: \(WriteProblem.list(cutOff)) is out of touch and ruled at home. There the supplier keeps its votes and "
-            + "its access until the network is back, unless somebody stops its machines. That stops the nation's "
-            + "writes too, if they need its votes. Ask there first whether "
-            + "the other suppliers' voters run. If too many of them are lost for good, only a restore helps afterwards")
+          "warning: \(WriteProblem.list(cutOff)) is unreachable and has a local quorum. There the supplier keeps its "
+            + "votes and access until the partition ends, unless somebody stops its machines. That also stops the "
+            + "nation's writes if they need its votes. First ask staff there whether the other suppliers' voters are "
+            + "running: if too many are permanently lost, only a restore can recover the keyspace after the isolation")
       }
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
       if !invocation.has("--yes") {
@@ -129,18 +129,19 @@ enum SupplierCommands {
       json.setMember("keyspaces_without_writes", to: .array(outcome.stuck.map { .string($0) }))
       for node in outcome.unaware {
         console.say(
-          "warning: \(node) has not confirmed it. If it runs, the supplier can read there until it has heard of it")
+          "warning: \(node) has not confirmed the isolation. If it is running, the supplier can read from it until the isolation reaches it"
+        )
       }
       for keyspace in outcome.stuck {
         console.say("warning: \(keyspace) takes no writes: see 'quartet cluster status'")
       }
       json.setMember("changes_waiting", to: .array(outcome.waiting.map { .string($0) }))
-      for line in outcome.waiting { console.say("warning: a change of members has not ended: \(line)") }
+      for line in outcome.waiting { console.say("warning: a membership change has not finished: \(line)") }
       let next = stepsAfterIsolating(name)
       json.setMember("next_steps", to: .array(next.map { .string($0) }))
       defer {
         if !invocation.isJSON {
-          console.line("Left to do, by 'A supplier is compromised' in RECOVERY.md:")
+          console.line("Remaining steps, from 'A supplier is compromised' in RECOVERY.md:")
           for (index, step) in next.enumerated() { console.line("  \(index + 1). \(step)") }
         }
       }
@@ -148,7 +149,7 @@ enum SupplierCommands {
         json.setMember("state", to: "partly")
         let text =
           "Partly done: supplier \(isolation.supplier) is shut out everywhere but in \(WriteProblem.list(cutOff)). "
-          + "The nodes finish it when they are in touch again."
+          + "The nodes complete the isolation when the partition ends."
         if invocation.isJSON { console.json(json) } else { console.line(text) }
         return .partly
       }
@@ -181,10 +182,10 @@ enum SupplierCommands {
       let readmission = try await SupplierReadmission(
         invocation.required(1).trimmed, authority: authority, addresses: addresses, client, file,
         caller: try invocation.credentials())
-      var notes = readmission.leftOut.map { "\($0) stays out; --nodes with its address takes it back." }
+      var notes = readmission.leftOut.map { "\($0) is not readmitted; to include it, give its address in --nodes." }
       if readmission.nodes.isEmpty {
         notes.append(
-          "The cluster has no node of this supplier on record. --nodes with their client addresses adds some.")
+          "The cluster has no node of this supplier on record. To add nodes, give their client addresses in --nodes.")
       }
       var json = show(readmission.steps, readmission.verdict.lines + notes, invocation)
       json.setMember("nodes", to: .array(readmission.nodes.map { .string($0) }))
@@ -216,7 +217,7 @@ enum SupplierCommands {
         } else {
           try await Drill(supplier: name, client, file)
         }
-      let step = "silence the peer links of \(WriteProblem.list(drill.silenced)) for \(Quantities.text(length))"
+      let step = "block the peer connections of \(WriteProblem.list(drill.silenced)) for \(Quantities.text(length))"
       var json = show([step], [], invocation)
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
       if !invocation.has("--yes") {
@@ -225,8 +226,11 @@ enum SupplierCommands {
       let pause = try await drill.run(for: length) { invocation.console.say($0) }
       json.setMember("pause_ms", to: .integer(pause.milliseconds))
       if isOfNation { json.setMember("ruled_at_home", to: .bool(drill.isRuledAtHome)) }
-      var proof = drill.isRuledAtHome ? "goes on writing when it is cut off, and so do the others." : "may be lost."
-      if isOfNation, !drill.isRuledAtHome { proof += " It is not ruled at home, so cut off it could not write." }
+      var proof =
+        drill.isRuledAtHome ? "keeps writing during a partition, and so do the other nations." : "may be lost."
+      if isOfNation, !drill.isRuledAtHome {
+        proof += " It has no local quorum, so it could not write during a partition."
+      }
       return finish(
         json, "Proven: \(drill.subject) \(proof) Writes paused for \(Quantities.text(pause)) at most.", invocation)
     }

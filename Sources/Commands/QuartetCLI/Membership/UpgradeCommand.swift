@@ -63,11 +63,11 @@ enum UpgradeCommand {
         "nodes": .array(list),
       ])
     }
-    let end = isRaised ? " now." : invocation.has("--finish") ? ", the highest that the nodes know." : "."
+    let end = isRaised ? " now." : invocation.has("--finish") ? ", the highest that the nodes support." : "."
     let head = ["The cluster is at feature level \(level)\(end)", "May be lost now without harm: \(view.marginLine)"]
     let isUnfinished = (try? FeatureLevel.common(to: view.nodes)) ?? level > level
     let advice =
-      isUnfinished ? ["", "All nodes know a higher level. 'quartet cluster upgrade --finish' raises it."] : []
+      isUnfinished ? ["", "All nodes support a higher level. 'quartet cluster upgrade --finish' raises it."] : []
     for line in head + [""] + table.lines + advice { invocation.console.line(line) }
   }
 }

@@ -113,7 +113,7 @@ enum NodeCommand {
       return configuration
     } catch let error as SettingsError {
       let count = error.problems.count
-      throw .badData("\(count) thing\(count == 1 ? "" : "s") to mend in '\(path)':\n\(error)")
+      throw .badData("\(count) problem\(count == 1 ? "" : "s") to fix in '\(path)':\n\(error)")
     } catch {
       throw CommandFailure(error)
     }

@@ -68,7 +68,7 @@ enum ServeCommand {
     for label in Set(settings.otherServers.compactMap(\.supplier)).subtracting(suppliers).sorted() {
       invocation.console.say(
         "warning: --other-server names the supplier '\(label)', which runs no node of the cluster file. If that is a "
-          + "slip, boards will send tokens to this server after its supplier is isolated")
+          + "mistake, boards will send tokens to this server after its supplier is isolated")
     }
     let parent = try invocation.integer("--with-parent", in: 1...Int32.max)
     // Block the signals before any thread starts, so that every thread inherits the signal mask.
@@ -95,7 +95,7 @@ enum ServeCommand {
     let address: Address
     do { address = try server.start() } catch {
       throw CommandFailure(
-        .notApplied, "portBusy", "cannot listen at \(settings.address): \(error). Take another --listen")
+        .notApplied, "portBusy", "cannot listen at \(settings.address): \(error). Choose another --listen address")
     }
     try ServerFiles(server, settings, invocation, log: log).keepReloading()
     let url = settings.url ?? "\(settings.https == nil ? "http" : "https")://\(address)"
@@ -163,7 +163,7 @@ enum ServeCommand {
     settings.guardsRestricted = invocation.has("--guard-restricted")
     settings.timeout = try invocation.interval("--timeout") ?? settings.timeout
     guard hasHTTPS == invocation.has("--http-key") else {
-      throw .usage("--http-certificate and --http-key go together")
+      throw .usage("--http-certificate and --http-key must be given together")
     }
     if let url = invocation.text("--url")?.trimmed {
       let parts = url.split(separator: "/")
@@ -179,7 +179,8 @@ enum ServeCommand {
         )
       }
       guard other.isLoopback || hasTLS && other.isEncrypted else {
-        throw .usage("a server on another machine gets tokens, so --other-server needs https:// and a cluster with TLS")
+        throw .usage(
+          "boards send tokens to --other-server, so one on another machine needs https:// and a cluster with TLS")
       }
       settings.otherServers.append(other)
     }
@@ -190,10 +191,10 @@ enum ServeCommand {
         "the cluster has no TLS, so only this machine is served, without --url or HTTPS: see 'quartet help tls'")
     }
     guard address.isLoopback || hasHTTPS else {
-      throw .usage("off loopback it needs --http-certificate and --http-key")
+      throw .usage("a --listen address other than loopback needs --http-certificate and --http-key")
     }
     guard keys.path != nil || address.isLoopback && settings.url == nil else {
-      throw .usage("for other machines it needs --index-keys: \(IndexKeyFile.notice)")
+      throw .usage("serving other machines needs --index-keys: \(IndexKeyFile.notice)")
     }
     return settings
   }

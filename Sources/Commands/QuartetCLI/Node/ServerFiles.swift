@@ -44,7 +44,9 @@ struct ServerFiles: Sendable {
     guard let own = settings.credentials else { return [] }
     var warnings: [String] = []
     func attempt(_ reload: () throws -> Void) {
-      do { try reload() } catch { warnings.append("the certificate in use stays: \(error)") }
+      do { try reload() } catch {
+        warnings.append("cannot reload a certificate, so the previous one stays in use: \(error)")
+      }
     }
     attempt { try own.reload() }
     if let certificate = invocation.text("--http-certificate"), let key = invocation.text("--http-key") {
@@ -66,9 +68,9 @@ struct ServerFiles: Sendable {
       keysInUse = digest
       return []
     } catch let misfit as KeyFileError {
-      return ["the keys in use stay: '\(keyPath)' \(misfit)"]
+      return ["cannot reload the key file, so the previous keys stay in use: '\(keyPath)' \(misfit)"]
     } catch {
-      return ["the keys in use stay: \(CommandFailure(error).message)"]
+      return ["cannot reload the key file, so the previous keys stay in use: \(CommandFailure(error).message)"]
     }
   }
 

@@ -35,7 +35,7 @@ enum SettingsCheck {
   private static func check(_ files: NodeConfiguration.TLS, of node: NodeDescription) throws(TLSError) -> [String] {
     let credentials = try TLSCredentials(TLSFiles(root: files.root, certificate: files.certificate, key: files.key))
     let mismatch = credentials.name.mismatch(node: node.id.name, nation: "\(node.nation)", supplier: node.supplier.name)
-    if let mismatch { throw TLSError("'\(files.certificate)' does not fit the settings: \(mismatch)") }
+    if let mismatch { throw TLSError("'\(files.certificate)' does not match the settings: \(mismatch)") }
     return try credentials.context.roots.verify(credentials.context.chain).compactMap { certificate in
       certificate.validity.warning(at: Clock.wall()).map { "\(certificate.title) \($0)" }
     }

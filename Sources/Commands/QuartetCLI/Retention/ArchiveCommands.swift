@@ -9,7 +9,7 @@ enum ArchiveCommands {
     "archive", "Move old calls into encrypted files, and bring them back",
     discussion: "The files are the only copies of these calls. cluster/ARCHIVE.md has the set-up.",
     examples: [
-      .init("quartet archive run /mnt/a /mnt/b --key archive.key --after 35d --plan", "What would leave."),
+      .init("quartet archive run /mnt/a /mnt/b --key archive.key --after 35d --plan", "What would be archived."),
       .init("quartet archive recall /mnt/a --key archive.key --patient ID", "Bring a patient's calls back."),
     ], commands: [run, verify, recall])
 
@@ -20,13 +20,13 @@ enum ArchiveCommands {
     discussion: """
       It writes calls to both directories, reads both files back, and then replaces each call with a short Encounter \
       that names its file. Patients, allergies and alerts stay. A call waits until the history that has it is compacted. \
-      You can interrupt it at any time, and the next run goes on. The first run asks for confirmation.
+      You can interrupt it at any time, and the next run resumes. The first run asks for confirmation.
       """,
     arguments: RetentionWords.directories(.one),
     options: [
       RetentionWords.key,
       OptionSpec("--after", "TIME", "How long a call stays after its last change; 7d at least.", .duration),
-      OptionSpec("--rate", "N", "The most calls a second. Default 50.", .wholeNumber), RetentionWords.plan,
+      OptionSpec("--rate", "N", "Maximum calls per second. Default 50.", .wholeNumber), RetentionWords.plan,
       RetentionWords.yes,
     ] + DeskWords.reading,
     examples: [.init("quartet archive run /mnt/a /mnt/b --key archive.key --after 35d", "What the timer runs.")],
@@ -69,8 +69,8 @@ extension EncounterDesk {
     let cluster: Cluster<AnyKeyspace> = try retention()
     if !options.isPlan, try await !cluster.hasArchive() {
       try confirm(
-        "This begins an archive. Programs up to 0.4.0 omit archived tasks, medicines and accesses without a word. "
-          + "Archived calls are lost if the key is.")
+        "This starts archiving. Programs up to 0.4.0 silently omit archived tasks, medicines and accesses. "
+          + "If the key is lost, so are the archived calls.")
     }
     let show: (@autoclosure () -> String) -> Void = progressLine()
     let report: ArchiveReport = try await resumable {
@@ -94,7 +94,7 @@ extension EncounterDesk {
         "leftovers": report.leftovers.jsonTexts,
       ],
       report.problems
-        + report.leftovers.map { "'\($0)' is cut off, and no call needs it: delete it unless a job is running" }
+        + report.leftovers.map { "'\($0)' is truncated, and no call needs it: delete it unless a job is running" }
         + ["\(counted(report.files, "intact file")) for \(counted(report.stubs, "archived call")): \(verdict)."])
     return report.problems.isEmpty ? .ok : .no
   }
@@ -123,14 +123,14 @@ extension EncounterDesk {
     let lines: [String] =
       report.calls.map { "\($0) is recalled" } + report.problems
       + report.differing.map {
-        "\($0) has changed since it was archived, and stays so: what was archived of it can only be read in the file"
+        "\($0) has changed since it was archived, and was not overwritten: its archived version is only in the file"
       }
     _ = invocation.report(
       [
         "recalled": report.calls.jsonTexts, "differing": report.differing.jsonTexts,
         "problems": report.problems.jsonTexts,
       ],
-      lines.isEmpty ? ["Nothing of it is archived."] : lines)
+      lines.isEmpty ? ["There is no archived call to recall."] : lines)
     return report.problems.isEmpty && report.differing.isEmpty ? .ok : .partly
   }
 }

@@ -20,7 +20,7 @@ extension ArchiveReport {
     restoredCopies.map { "'\($0)' was missing, and was copied from the other directory" }
       + Nation.allCases.compactMap { nation in
         longHistories[nation].map {
-          "\(nation) keeps its history since \($0.shown), and later calls wait for its compaction: see [retention] history"
+          "\(nation) keeps its history since \($0.shown), and later calls cannot be archived until it is compacted: see [retention] history"
         }
       }
   }

@@ -48,7 +48,7 @@ extension EncounterDesk {
       return stat(path, &status) == 0 ? [status.st_dev, status.st_ino] : []
     }
     guard Set(identities).count == directories.count else {
-      throw CommandFailure.usage("the two directories are the same: give one of each of two suppliers")
+      throw CommandFailure.usage("the two directories are the same: give directories at two different suppliers")
     }
     return storage
   }

@@ -8,7 +8,7 @@ extension PatientCommands {
   static let erase: DeskCommand = DeskCommand(
     "erase", "Erase one person from the cluster and the archive, for good",
     discussion: """
-      It takes the record and those merged into it, with their calls, allergies and access log. It only lists similar \
+      It erases the record and those merged into it, with their calls, allergies and access log. It only lists similar \
       records. It needs an administrator, and refuses under a legal hold, while work is open, or while a nation is \
       unreachable. If the cluster has an archive, give both directories, with credentials that may delete files.
 
@@ -22,7 +22,7 @@ extension PatientCommands {
     ] + DeskWords.reading,
     examples: [
       .init(
-        "quartet patient erase ID /mnt/a /mnt/b --key archive.key --reason 'review 2035/17' --plan", "What would go.")
+        "quartet patient erase ID /mnt/a /mnt/b --key archive.key --reason 'review 2035/17' --plan", "A dry run.")
     ], work: { try await $0.erasePatient() })
 }
 
@@ -108,10 +108,12 @@ private struct Remains {
 
   var lines: [String] {
     guard let days else {
-      return ["A nation's history was never compacted. It holds erased data until it is, and backups for 65 days more."]
+      return [
+        "A nation's history was never compacted. It holds the erased data until it is compacted, and backups hold it for 65 days more."
+      ]
     }
     return [
-      "The history holds erased data until about \(days.history), going by 35 days or its present length if that is more.",
+      "The history holds erased data until about \(days.history), assuming that it is kept for 35 days, or for its current length if that is longer.",
       "Backups hold it until about \(days.backups) if they are pruned with --keep 35d, and longer under an object lock.",
     ]
   }

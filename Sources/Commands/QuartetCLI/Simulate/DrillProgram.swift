@@ -12,7 +12,7 @@ enum DrillProgram {
     guard access(path, X_OK) == 0 else {
       throw CommandFailure(
         .notApplied, "noSimulator",
-        "the simulator is a program of its own, and '\(path)' is not there: "
+        "the simulator is a separate program, and '\(path)' is missing: "
           + "build it with 'swift build -c release --product \(name)'")
     }
     try ChildProcess.become(path, words(of: command))

@@ -64,20 +64,20 @@ enum DiffCommand {
     var words = (0..<3).compactMap(invocation.argument)
     var range = KeyRange.all
     if invocation.has("--prefix") {
-      guard words.count > 1 else { throw .usage("--prefix needs a state and the beginning of keys") }
+      guard words.count > 1 else { throw .usage("--prefix needs both KEYSPACE@REVISION and a key prefix") }
       // The prefix is the first argument that is not KEYSPACE@REVISION, or else the last argument.
       let firstOtherWord = words.firstIndex { (try? point($0)) == nil }
       let prefix = words.remove(at: firstOtherWord ?? words.count - 1)
       range = KeyRange(prefix: Key(prefix))
     }
-    guard words.count < 3 else { throw .usage("a third word goes with --prefix") }
+    guard words.count < 3 else { throw .usage("a third argument is a key prefix, and needs --prefix") }
 
     let from = try point(words[0])
     guard words.count > 1 else { return Arguments(from: from, through: nil, range: range) }
 
     let to = try point(words[1])
     guard to.keyspace == from.keyspace else {
-      throw .usage("both states must be of one keyspace, because each has revisions of its own")
+      throw .usage("FROM and TO must name the same keyspace, because each keyspace has its own revisions")
     }
     return Arguments(from: from, through: to.revision, range: range)
   }
@@ -88,7 +88,7 @@ enum DiffCommand {
       let keyspace = try? ValueKind.keyspace.reading(parts[0]),
       let digits = try? ValueKind.wholeNumber.reading(parts[1]),
       let number = UInt64(digits)
-    else { throw .usage("write a state as KEYSPACE@REVISION, such as england@412000") }
+    else { throw .usage("write FROM and TO as KEYSPACE@REVISION, such as england@412000") }
     return Point(keyspace: keyspace, revision: Revision(number))
   }
 

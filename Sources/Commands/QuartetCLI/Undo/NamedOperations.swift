@@ -21,7 +21,7 @@ struct NamedOperations {
 
     let hasOnlyRequestIDs = unseen.allSatisfy { Identifier($0) != nil }
     guard hasOnlyRequestIDs || invocation.has("--keyspace") else {
-      throw .usage("--operations takes request ids; and revisions, if you give --keyspace")
+      throw .usage("--operations takes request ids, and also revisions if you give --keyspace")
     }
   }
 

@@ -129,7 +129,7 @@ enum RevertCommand {
   private static func failure(_ error: any Error, written: Int, of planned: Int) -> CommandFailure {
     var failure = CommandFailure(error)
     if written > 0 {
-      let message = "\(written) of \(planned) keys are back; then: \(failure.message)"
+      let message = "\(written) of \(planned) keys were reverted before this error: \(failure.message)"
       failure = CommandFailure(.partly, failure.code, message)
     }
     failure.message += "\nRepeat the command with the revisions of its plan."
@@ -182,7 +182,7 @@ enum RevertCommand {
     switch (invocation.has("--prefix"), invocation.argument(0)) {
     case (true, let prefix?): return KeyRange(prefix: Key(prefix))
     case (false, nil): return .all
-    default: throw .usage("--prefix goes with the beginning of keys, as in --prefix r/Slot/")
+    default: throw .usage("--prefix and a key prefix must be given together, as in --prefix r/Slot/")
     }
   }
 

@@ -41,11 +41,12 @@ struct RevertReport {
     ]
     lines += writerLines(plan.undone)
     lines.append(
-      "  left for later changes: \(plan.conflicts.count); left as operations: \(plan.operations.count)")
+      "  transactions skipped because of later changes: \(plan.conflicts.count); skipped operations: \(plan.operations.count)"
+    )
     lines += tallyLines(revert)
     if let span = revert.span {
       let options = "--keyspace \(revert.keyspace) --after \(span.after) --through \(span.through)"
-      lines.append("  to repeat it, keep your other options and put these for any times: \(options)")
+      lines.append("  to repeat it, keep your other options, and use these instead of --since and --until: \(options)")
     }
     let putBack = plan.undone.filter { account(of: $0, in: revert) != nil }
     return lines + operationLines(putBack, of: revert, heading: "Put back")
@@ -86,11 +87,11 @@ struct RevertReport {
       lines.append(nothingWrittenLine(reverts))
     } else if isDone {
       lines.append(
-        "Done: \(keyCount) keys are back. "
+        "Done: \(keyCount) keys were reverted. "
           + "If they belong to encounters, run 'quartet encounters rebuild' and 'check'.")
     }
     if needsMending {
-      lines.append("A person must look at the keys that have changed since: see 'quartet kv history'.")
+      lines.append("Review the keys that have changed since: see 'quartet kv history'.")
     }
 
     let keyspaces = invocation.isJSON ? reverts.map { json($0, isDone: isDone) } : []
@@ -106,16 +107,16 @@ struct RevertReport {
   private func nothingWrittenLine(_ reverts: [Revert]) -> String {
     let isAnythingLeft = reverts.contains { !$0.plan.conflicts.isEmpty || !$0.plan.operations.isEmpty }
     let hasWarnings = reverts.contains { !$0.warnings.isEmpty }
-    if isAnythingLeft || hasWarnings { return "No key is put back. Read what was left or warned of." }
+    if isAnythingLeft || hasWarnings { return "No key is reverted. See the skipped transactions and warnings above." }
     return "There is nothing to put back."
   }
 
   /// Lists the transactions that are not reverted: skipped operations, and those that conflict with later writes.
   private func leftLines(_ revert: Revert) -> [String] {
-    var lines = operationLines(revert.plan.operations, of: revert, heading: "Left")
+    var lines = operationLines(revert.plan.operations, of: revert, heading: "Skipped")
     for conflict in revert.plan.conflicts {
       let keys = conflict.keys.map { ByteText.oneLine($0.bytes) }.joined(separator: ", ")
-      lines.append("Left: \(place(of: conflict.unit, in: revert))changed since: \(keys)")
+      lines.append("Skipped: \(place(of: conflict.unit, in: revert))changed since: \(keys)")
       lines += remainsLines(conflict, of: revert)
     }
     return lines

@@ -85,7 +85,7 @@ extension EncounterDesk {
       "\(opened.encounter.id)", "patient \(opened.patient)", "repeat caller: \(caller.answer.text)\(earlier)")
     if !unheard.isEmpty {
       answer.lines.append(
-        "not all earlier calls are known, ask the caller; not checked: \(unheard.joined(separator: ", "))")
+        "not all earlier calls are known, ask the caller about calls in: \(unheard.joined(separator: ", "))")
     }
     return answer
   }
