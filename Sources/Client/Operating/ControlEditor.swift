@@ -7,7 +7,7 @@ import QuartetRights
 import QuartetSystem
 import QuartetWire
 
-/// The control rows as one read found them, and the way to change them.
+/// Reads a snapshot of the cluster metadata, and writes changes to it with optimistic concurrency control.
 package struct ControlEditor {
   package let client: QuartetClient
   package let rows: ControlRows
@@ -17,8 +17,9 @@ package struct ControlEditor {
   package init(_ client: QuartetClient) async throws {
     let system = client.keyspace(ControlKey.keyspace)
     var read = try await system.range(RangeQuery(range: ControlKey.range))
-    // A new client may reach old disk copies first, which would take a revocation and lose it. It leaves them once it
-    // has heard a node of a later era.
+    // A new client may first reach nodes that run from old disk copies, which would accept a revocation and later lose
+    // it. The client abandons them once a node of a later era answers. So ask every node, and read again if one is in a
+    // later era.
     let nodes = try await client.cluster().nodes.map { ClusterFile.Node($0) }
     let groups = await ClusterView.answers(client, nodes, timeout: .milliseconds(500)).flatMap {
       $0.status?.groups ?? []
@@ -38,7 +39,8 @@ package struct ControlEditor {
 
   /// Writes `changes` unless the rows have changed since they were read.
   ///
-  /// - Parameter caller: its own rights must be unchanged too. Otherwise two administrators could remove each other.
+  /// - Parameter caller: if given, the write also requires that this principal's permissions are unchanged. Otherwise
+  ///   two administrators could remove each other concurrently.
   package func write(_ changes: [ControlRows.Change], as caller: Principal? = nil) async throws -> Revision {
     let own: [ControlKey] =
       caller.map { Caller($0).grantees.map { .grant($0) } + [.revokedName($0), .supplier($0.supplier)] } ?? []
@@ -60,7 +62,7 @@ package struct ControlEditor {
     return try Genesis(decoding: try await client.identity(ofLeaderOf: ControlKey.keyspace).genesis).featureLevel
   }
 
-  /// Waits a second at most until the members follow the rows of `revision`, and returns those that do not.
+  /// Waits up to a second for the members to adopt the metadata of `revision`, and returns those that have not.
   package func nodesBehind(_ revision: Revision) async throws -> [String] {
     try await ClusterView.stragglers(among: try await client.cluster().nodes.map { ClusterFile.Node($0) }, client) {
       $0.detail?.controlRevision ?? .zero >= revision
@@ -69,11 +71,11 @@ package struct ControlEditor {
 }
 
 extension ClusterView {
-  /// Asks for a second at most, and returns the nodes that have given no status that `isDone` accepts.
+  /// Polls each node for up to a second, and returns those that reported no status that satisfies `isDone`.
   static func stragglers(
     among nodes: [ClusterFile.Node], _ client: QuartetClient, isDone: @escaping @Sendable (NodeStatus) -> Bool
   ) async throws -> [String] {
-    // Each node is asked by itself, so that a dead one does not use up the others' time.
+    // Poll each node in its own task, so that a dead node does not use up the others' time.
     let done = try await withThrowingTaskGroup(of: String?.self) { group in
       for node in nodes {
         group.addTask {

@@ -3,18 +3,19 @@ package import QuartetClient
 import QuartetNetwork
 import QuartetWire
 
-/// Makes every writer back up all that has been written until now.
+/// Asks every backup writer to back up all writes made so far, and waits until they have.
 package struct ImmediateBackup: Sendable {
   /// The revision of each keyspace that the backups reach.
   package private(set) var revisions: [(keyspace: String, revision: Revision)] = []
-  /// The writers that have them, and why the others do not.
+  /// The writers that have backed up `revisions`. `failed` lists the others, with the reasons.
   package private(set) var done: [String] = []
   package private(set) var failed: [(node: String, reason: String)] = []
-  /// The nodes that do not answer. Nobody knows whether they are writers.
+  /// The nodes that did not answer, so it is unknown whether they write backups.
   package private(set) var silent: [String] = []
   private let begun = Clock.now()
 
-  /// - Parameter patience: a writer that gets no further for so long has failed. A full copy may take any time.
+  /// - Parameter patience: how long a writer may make no progress before it counts as failed. There is no overall
+  ///   limit, because a full backup can take any time.
   package init(
     _ client: QuartetClient, _ cluster: ClusterFile, wantsBase: Bool, patience: Interval, progress: (String) -> Void
   ) async throws {
@@ -51,8 +52,9 @@ package struct ImmediateBackup: Sendable {
       try await Task.sleep(nanoseconds: 200_000_000)
       let waited = Clock.now() - begun
       let backup = try await client.status(at: address).facts.backup ?? BackupStatus()
-      // A step from before the command does not count, because the storage may have lost its files since.
-      // A writer with a backlog stays behind, but it looks at its storage before each file.
+      // Require evidence that the writer has checked its storage since this command began, because earlier files may
+      // have been lost. A small lag shows that. So does any progress by a writer with a backlog, since it checks its
+      // storage before each file.
       let before = first ?? backup
       first = before
       let isChecked =
@@ -67,8 +69,8 @@ package struct ImmediateBackup: Sendable {
         throw OperatingError(
           .unavailable, "backupStalled", backup.problem.isEmpty ? "its storage does not answer" : backup.problem)
       }
-      // A follower may not have applied the revisions when it was asked.
-      // A writer that fails is asked seldom, because each attempt may leave a file.
+      // Ask again, because a follower may not have applied the target revisions the first time. Ask a failing writer
+      // only every two seconds, because each attempt may leave a file behind.
       let mayAsk = backup.problem.isEmpty || Clock.now() - lastAsked >= .seconds(2)
       guard !isReached, mayAsk else { continue }
       try await client.hurryBackup(at: address, wantsBase: false)

@@ -1,23 +1,23 @@
 package import QuartetBase
 package import QuartetClient
 
-/// Why an administrator's request was not carried out, or not to its end.
+/// The error of an administrative operation that failed or completed only in part.
 package struct OperatingError: Error, Hashable, Sendable {
   package enum Kind: Hashable, Sendable {
     /// It was refused, and nothing was changed.
     case notApplied
     /// The cluster does not answer now. The request may be repeated.
     case unavailable
-    /// A part was done, and stays done.
+    /// The operation completed in part, and that part is not rolled back.
     case partly
     /// An argument cannot be understood.
     case usage
-    /// A file is wrong.
+    /// An input file is invalid.
     case badData
   }
 
   package let kind: Kind
-  /// A name for programs.
+  /// A machine-readable error code.
   package let code: String
   /// What went wrong and what to do.
   package let message: String

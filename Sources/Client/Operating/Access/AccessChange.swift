@@ -3,8 +3,10 @@ package import QuartetBase
 package import QuartetRights
 import QuartetTopology
 
-/// Turns what an administrator says about roles, grants and tokens into control rows. An empty result means that it is
-/// so already. The leader refuses what would lock the administrator out.
+/// Translates an administrator's commands about roles, grants and tokens into changes of the cluster metadata.
+///
+/// This type writes nothing. An empty list of changes means that the metadata is already as requested. The leader
+/// refuses a change that would lock the administrator out.
 package struct AccessChange {
   private let rows: ControlRows
 
@@ -36,7 +38,8 @@ package struct AccessChange {
     return changes(to: grants)
   }
 
-  /// A role that does not come from this very grant is an error, because the caller would think that it has ended.
+  /// Removes grants. Throws if the grantee would keep the role through a grant to a wider prefix, because the caller
+  /// would wrongly believe that the access has ended.
   package func takeBack(_ pairs: [(grantee: String, role: String)]) throws(OperatingError) -> [ControlRows.Change] {
     var grants = rows.grants
     for (grantee, name) in pairs {
@@ -70,8 +73,8 @@ package struct AccessChange {
       || rows.nodes.values.contains { Principal.label(ofSupplier: $0.node.supplier.name) == label }
   }
 
-  /// Returns the commands that end the access of the same last name in its other forms. Somebody who leaves often has
-  /// both a token and a certificate.
+  /// Returns the commands that revoke other tokens and certificates whose name has the same last component as `holder`.
+  /// Somebody who leaves often has both a token and a certificate.
   package func commandsForNamesakes(of holder: Principal) -> [String] {
     func isNamesake(_ other: Principal) -> Bool {
       other != holder && other.description.split(separator: "/").last == holder.description.split(separator: "/").last
@@ -127,11 +130,12 @@ package struct AccessChange {
     return try newSecret(of: token, now: now, level: level)
   }
 
-  /// Gives a token a second secret. The earlier ones end by `overlapEnd`, and those that have expired are deleted.
+  /// Issues a new secret for a token. Its earlier secrets expire at `overlapEnd` at the latest, and those that have
+  /// already expired are deleted.
   package func renewToken(_ name: String, until expires: WallTime, overlapEnd: WallTime, now: WallTime, level: UInt16)
     throws(OperatingError) -> (token: AccessRules.Token, secret: String, changes: [ControlRows.Change])
   {
-    // An older command could not revoke a token with two secrets.
+    // An overlap needs this feature level, because older versions cannot revoke a token that has two secrets.
     guard level >= Self.overlapLevel || overlapEnd == now else {
       throw .refused(
         "an overlap needs feature level \(Self.overlapLevel): give --overlap 0s, or upgrade every node and run "
@@ -169,7 +173,8 @@ package struct AccessChange {
     return (secret, [.token(Digest(of: Array(secret.utf8)), token)])
   }
 
-  /// Returns at least one row.
+  /// Returns the rows of all secrets of a token. Throws if the name matches no token or several, so the result is never
+  /// empty.
   ///
   /// - Parameter name: the token's whole name, or its last part if no other token has that.
   private func secrets(ofToken name: String) throws(OperatingError) -> [(hash: Digest, token: AccessRules.Token)] {

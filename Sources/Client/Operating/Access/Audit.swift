@@ -3,26 +3,27 @@ package import QuartetClient
 package import QuartetModel
 import QuartetWire
 
-/// Finds what somebody has changed, from the stamps of the rows.
+/// Finds the changes that a writer made in a period. It relies on each row's stamp, which records the writer and the
+/// time.
 package struct Audit {
-  /// What one revision did.
+  /// The changes of one revision.
   package struct Entry {
     package let revision: Revision
     package let stamp: Stamp
-    /// The values have no bytes.
+    /// The changed rows, without the contents of their values.
     package var rows: [StateRow] = []
     package var compactedThrough: Revision?
   }
 
-  /// What the entries of a keyspace may lack.
+  /// The parts of a keyspace's history in which the audit may have missed changes.
   package struct Gaps {
-    /// Changes of the time in question may have been superseded and compacted, up to this revision.
+    /// Compaction may have removed changes of the audited period, up to this revision.
     package var compacted: Revision?
-    /// There are rows without a stamp or a writer up to this revision, and some may be of the time in question.
+    /// Up to this revision there are rows without a stamp or a writer's name, which may belong to the audited period.
     package var unstamped: Revision?
   }
 
-  /// A principal, or how the names begin of a supplier's principals. It is empty for everybody.
+  /// The principal to look for, or a name prefix that ends in `/`. An empty string matches every writer.
   private let writer: String
   private let since: WallTime
   private let until: WallTime
@@ -34,13 +35,15 @@ package struct Audit {
     self.until = until ?? WallTime(milliseconds: .max)
   }
 
-  /// Whether ``init(by:since:until:)`` can find anybody by it. A slip must not look like somebody who changed nothing.
+  /// Whether `text` is a valid principal, prefix or supplier. A malformed name would match nothing, and so look like a
+  /// writer who changed nothing.
   package static func isWriter(_ text: String) -> Bool {
     guard text.contains("/") else { return Principal.isPart(text) }
     return (text.hasSuffix("/") ? [text + "any", text + "node/any"] : [text]).contains { Principal($0) != nil }
   }
 
-  /// What a node has passed on counts as the node's too, because its stolen key could claim any name.
+  /// Whether a stamp matches the period and the writer. A write that a node forwarded for a client matches that node
+  /// too, because a thief with the node's key could claim any client's name.
   func wants(_ stamp: Stamp) -> Bool {
     isInTime(stamp) && (isWanted(stamp.writer.name) || isWanted(stamp.writer.via))
   }
@@ -49,7 +52,8 @@ package struct Audit {
     name == writer || writer.isEmpty || (writer.hasSuffix("/") && name.hasPrefix(writer))
   }
 
-  /// Without TLS a stamp has a time, but no name.
+  /// True if the audit cannot decide whether a row matches: it has no stamp, or its stamp lacks the writer's name, as
+  /// in a cluster without TLS.
   func cannotTell(_ stamp: Stamp?) -> Bool {
     stamp.map { isInTime($0) && !writer.isEmpty && $0.writer.name.isEmpty } ?? true
   }
@@ -58,7 +62,8 @@ package struct Audit {
     stamp.time.milliseconds >= since.milliseconds && stamp.time.milliseconds <= until.milliseconds
   }
 
-  /// Hands the entries of one keyspace to `found`, oldest first. It ends at the revision at which it began.
+  /// Passes the matching entries of one keyspace to `found`, oldest first. It stops at the revision that was the newest
+  /// when the call began.
   package func run(
     _ keyspace: String, _ client: QuartetClient, progress: (Revision, _ of: Revision) -> Void, found: (Entry) -> Void
   ) async throws -> Gaps {
@@ -86,7 +91,7 @@ package struct Audit {
     return gaps
   }
 
-  /// Returns a revision through which all are too old.
+  /// Returns the revision after which the audit must start reading: that of the last row before `since`, or zero.
   func start(_ keyspace: String, through end: Revision, _ client: QuartetClient, _ gaps: inout Gaps) async throws
     -> Revision
   {

@@ -7,9 +7,11 @@ import QuartetWire
 extension ControlEditor {
   private static let readsAtOnce: Int = 32
 
-  /// Returns who made each secret, by its hash. The leader recorded that with the row, so no issuer can forge it.
+  /// Returns the issuer of each token secret, keyed by the secret's hash. The issuer is the writer that the leader
+  /// stamped on the row, so it cannot be forged.
   ///
-  /// A renewal rewrites the row of the old secret, so only the first version counts. A compaction may have removed it.
+  /// Only the row's first version counts, because a renewal rewrites the row of the old secret. If compaction has
+  /// removed that version, the secret is missing from the result.
   package func tokenIssuers() async throws -> [Digest: String] {
     let system = client.keyspace(ControlKey.keyspace)
     return try await withThrowingTaskGroup(of: (Digest, String?).self) { group in

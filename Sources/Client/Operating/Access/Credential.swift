@@ -9,10 +9,10 @@ package struct Credential: Hashable, Sendable {
 
   package enum State: String, Sendable {
     case valid
-    /// It is time to renew it.
+    /// Still valid, but due for renewal.
     case due
     case expired
-    /// It is the old secret of a renewed token, which works until the overlap ends.
+    /// The old secret of a renewed token. It works until the overlap period ends.
     case replaced
     case revoked
     /// Its supplier is isolated.
@@ -21,10 +21,10 @@ package struct Credential: Hashable, Sendable {
 
   package let name: String
   package let kind: Kind
-  /// For a certificate, it is the first expiry in its chain.
+  /// The expiry time. For a certificate, this is the earliest expiry in its chain.
   package let expires: WallTime
   package let state: State
-  /// Who made a token's secret, or the authority above a certificate. It is nil if that is not known.
+  /// The principal that issued a token's secret, or the authority that signed a certificate. Nil if unknown.
   package let issuer: String?
   /// The SHA-256 of a certificate's key.
   package var keyHash: Digest?
@@ -32,7 +32,7 @@ package struct Credential: Hashable, Sendable {
 }
 
 extension Credential.State {
-  /// Judges by the dates alone.
+  /// Derives the state from the validity dates alone, ignoring revocations.
   init(_ chain: [Validity], at now: WallTime) {
     if chain.contains(where: { $0.until.milliseconds <= now.milliseconds }) {
       self = .expired

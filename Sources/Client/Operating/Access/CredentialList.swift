@@ -6,9 +6,9 @@ import QuartetWire
 
 /// All tokens, and the certificates that nodes have seen.
 package struct CredentialList: Sendable {
-  /// What one node has contributed.
+  /// Whether one node reported the certificates that it has seen.
   package enum Contribution: Hashable, Sendable {
-    /// It keeps what it sees in memory, so it knows nothing from before its start.
+    /// The node reported what it has seen since it started. It keeps this list only in memory.
     case seen(since: WallTime)
     case missing(reason: String)
   }
@@ -16,7 +16,7 @@ package struct CredentialList: Sendable {
   /// The soonest to expire comes first.
   package let credentials: [Credential]
   package let nodes: [(name: String, contribution: Contribution)]
-  /// The prefixes of principals that have more holders than a node keeps.
+  /// The name prefixes for which the list is incomplete, because a node saw more certificate holders than it can track.
   package let overflowed: [String]
 
   /// - Parameter issuers: who made each token's secret, by its hash.
@@ -65,7 +65,8 @@ package struct CredentialList: Sendable {
       issuer: "\(name.supplier)/authority", keyHash: holder.chain[0].keyHash, lastSeen: holder.lastSeen)
   }
 
-  /// A renewed authority is listed twice for as long as some holder shows its old certificate.
+  /// Returns the authorities and the root in a holder's chain. A renewed authority appears twice in the final list
+  /// while some holder still presents its old certificate.
   private static func authorities(above holder: CertificateReport.Holder, _ rows: ControlRows, at now: WallTime)
     -> [Credential]
   {

@@ -5,11 +5,14 @@ package import QuartetNetwork
 import QuartetTopology
 import QuartetWire
 
-/// Refuses a revocation that could not be taken back: that needs a person who is accepted, and a majority of nodes.
+/// Refuses a revocation that could not be undone.
+///
+/// To undo one, an administrator must still be accepted and the cluster must still have a quorum. So a revocation may
+/// neither lock out the caller nor exclude too many voters.
 package struct RevocationCheck {
-  /// What is to be refused.
+  /// The keys and names that are about to be revoked.
   let added: Revocations
-  /// nil of an authority, and of a key that was given by its hash.
+  /// The kind of principal being revoked. Nil for an authority, and for a key that was given by its hash.
   let kind: Principal.Kind?
   package let caller: TLSCredentials
 
@@ -32,7 +35,8 @@ package struct RevocationCheck {
     }
   }
 
-  /// The nodes that show this key or a certificate below it.
+  /// Returns the nodes whose certificate chain the revocation covers. Throws if a keyspace would be left without a
+  /// quorum.
   package func nodesTakenOut(of cluster: ClusterFile, revoked: Revocations, _ client: QuartetClient) async throws
     -> [String]
   {
@@ -44,7 +48,8 @@ package struct RevocationCheck {
     for (address, node) in nodes where node.revocation(among: revoked) == nil {
       if node.revocation(among: added) == nil { staying[node.name.name] = address } else { out.insert(node.name.name) }
     }
-    // A node that does not answer here may still be part of a majority, and may have this key.
+    // Skip the quorum check only for a client's certificate. Any other key may belong to a node that did not answer the
+    // probe, but is still needed for a quorum.
     if out.isEmpty, isOfClient { return [] }
     var statuses: [NodeStatus] = []
     let own = try await client.cluster().cluster
@@ -60,15 +65,16 @@ package struct RevocationCheck {
     return out.sorted()
   }
 
-  /// - Parameters:
-  ///   - leaves: whether this act takes a node out.
-  ///   - resumes: whether a node's suspended replicas will vote again.
+  /// Describes a keyspace that would lack a quorum with only the `staying` nodes, or returns nil if there is none.
+  /// - Parameter leaves: whether the revocation or isolation excludes the named node.
+  /// - Parameter resumes: whether a node's suspended replicas will vote again.
   static func lostMajority(
     among staying: [NodeStatus], leaves: (String) -> Bool, resumes: (NodeStatus) -> Bool = { _ in false }
   ) -> String? {
     let groups = staying.flatMap(\.groups)
     guard !groups.isEmpty else { return "no node that answers would be left" }
-    // A ruled keyspace that has no leader on this side is cut off or down, and must not keep a thief in.
+    // A keyspace with a local quorum and no leader in sight is partitioned or down. Its voters are counted more
+    // leniently below, so that the outage does not block the revocation of a stolen key.
     let ruled = Set(staying.flatMap(\.controlRows.homeRules).map(\.nation.description))
     let away = ruled.subtracting(groups.filter { !$0.leader.isEmpty }.map(\.keyspace))
     let rows = staying.flatMap(\.controlRows.nodes.values)
@@ -86,7 +92,8 @@ package struct RevocationCheck {
           let members = Set(voters).subtracting(gone)
           let kept = members.filter { !leaves($0) }
           let home = kept.intersection(rows.filter { "\($0.node.nation)" == group.keyspace }.map(\.node.id.name))
-          // Silent voters at home may work behind a cut. If one of them answers, there is no cut.
+          // If none of the nation's voters answers, assume that they are running behind a partition and count them. If
+          // one answers, there is no partition.
           if !staying.contains(where: { home.contains($0.node) }) { left += home.count }
           let isDownAnyway = (left + members.count - kept.count) * 2 <= voters.count
           if isDownAnyway { left = kept.count }
@@ -99,7 +106,8 @@ package struct RevocationCheck {
 }
 
 extension NodeStatus.Group {
-  /// Such a replica is cut off from the others, even if it serves: it may follow an old disk copy.
+  /// Whether another replica of this group is in a later era, that is, has seen a later membership change. This replica
+  /// is then separated from the others even if it serves: its leader may run from an old disk copy.
   func isOfEarlierEra(than others: [NodeStatus.Group]) -> Bool {
     others.contains { $0.group == group && Term($0.term).era > Term(term).era }
   }

@@ -2,7 +2,7 @@ import QuartetBase
 package import QuartetClient
 package import QuartetNetwork
 
-/// Finds out which certificates nodes show, by one handshake with each.
+/// Finds out which certificates nodes present, by making one TLS handshake with each.
 package final class TLSProbe: ReactorHandler {
   package enum Answer: Sendable {
     case node(TLSIdentity)
@@ -34,7 +34,7 @@ package final class TLSProbe: ReactorHandler {
     }
   }
 
-  /// The nodes that answer, among those that the cluster or its file names.
+  /// Probes every node in the cluster map or the cluster file, and returns the identities of those that answer.
   package static func nodes(
     of cluster: ClusterFile, _ client: QuartetClient, as credentials: TLSCredentials, within timeout: Interval
   ) async throws -> [(address: Address, identity: TLSIdentity)] {

@@ -1,8 +1,8 @@
 package import QuartetWire
 
-/// What the leaders tell of their callers.
+/// The quota usage of each caller, as reported by the leaders of the keyspaces.
 package struct CallerReport: Sendable {
-  /// Those that have met a share are first, and then the fullest.
+  /// Callers that have exceeded a quota come first, followed by those that are closest to one.
   package private(set) var uses: [CallerUse] = []
   package private(set) var untold: [(keyspace: String, reason: String)] = []
   package let lacksGrants: Bool
@@ -20,7 +20,7 @@ package struct CallerReport: Sendable {
           (keyspace.name, "its leader \(leader) does not answer, or is older than 0.4.0 and keeps no shares"))
         continue
       }
-      // Earlier leaders and the nodes' gateways have refused callers too.
+      // Include other nodes' records of exceeded quotas, because former leaders and HTTP gateways refuse callers too.
       let ofOthers = told.filter { $0.node != leader }.flatMap(\.uses).filter { !$0.met.isEmpty }
       for use in ofLeader.uses + ofOthers where use.keyspace == keyspace.name { add(use) }
     }

@@ -2,7 +2,7 @@ import QuartetAdministration
 import QuartetBase
 package import QuartetWire
 
-/// What status says of backups.
+/// The lines and warnings about backups in `quartet cluster status`.
 extension ClusterView {
   private static let lagMax = Interval.seconds(60)
 
@@ -28,7 +28,7 @@ extension ClusterView {
 
   var backupWarnings: [String] { writerWarnings + [loneWriterWarning].compactMap(\.self) }
 
-  /// Ransomware at that supplier would take all backups with it.
+  /// A warning if all backup writers belong to one supplier, because ransomware there could destroy every backup.
   var loneWriterWarning: String? {
     let members = writers.map(\.node).filter { ($0.row?.state ?? .member) == .member }
     let suppliers = Set(members.map(\.file.supplier))

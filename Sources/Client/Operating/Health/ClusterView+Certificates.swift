@@ -2,18 +2,18 @@ package import QuartetBase
 import QuartetNetwork
 import QuartetWire
 
-/// What the nodes together have seen of certificates.
+/// Merges the nodes' reports of the certificates that they have seen.
 extension ClusterView {
-  /// One for each name, the soonest to expire first.
+  /// The current certificate of each name, the soonest to expire first.
   ///
-  /// A holder need not come to every node, so a renewal counts as soon as one node has seen it.
+  /// A holder may not connect to every node, so a renewal counts as soon as one node has seen it.
   var certificateHolders: [CertificateReport.Holder] {
     let all = nodes.flatMap { $0.status?.detail?.facts?.certificates?.holders ?? [] }
     func rank(_ holder: CertificateReport.Holder) -> (Int, Int64, Int64) {
       (holder.isRevoked ? 0 : 1, holder.expires.milliseconds, holder.lastSeen.milliseconds)
     }
     let newest = Dictionary(grouping: all, by: \.name).values.compactMap { sightings in
-      // A node that is cut off may not know of a revocation.
+      // Treat a key as revoked if any node says so, because a partitioned node may not know of the revocation.
       let revoked = Set(sightings.filter(\.isRevoked).map(\.chain[0].keyHash))
       return sightings.filter { $0.isRevoked || !revoked.contains($0.chain[0].keyHash) }.max { rank($0) < rank($1) }
     }
@@ -22,7 +22,7 @@ extension ClusterView {
 
   package func hasSeen(_ name: Principal) -> Bool { certificateHolders.contains { $0.name == name.description } }
 
-  /// Nodes warn of their own certificates themselves.
+  /// Expiry warnings for clients' certificates. Nodes are left out, because each warns about its own certificate.
   var certificateWarnings: [String] {
     let now = Clock.wall()
     let callers = certificateHolders.filter { Principal($0.name)?.kind != .node && !$0.isRevoked && !$0.isGone }

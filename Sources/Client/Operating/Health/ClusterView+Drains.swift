@@ -5,7 +5,7 @@ import QuartetNetwork
 import QuartetSystem
 import QuartetWire
 
-/// A keyspace whose leadership is not known to have left the drained nodes.
+/// A keyspace that is, or may still be, led by a drained node.
 package struct PendingHandOver {
   package enum Cause: String {
     case allVotersDrained
@@ -29,7 +29,7 @@ package struct PendingHandOver {
   }
 }
 
-/// What status says about drains.
+/// The lines and warnings about drained nodes in `quartet cluster status`.
 extension ClusterView {
   package var drainLines: [String] {
     Drain.recorded(in: rows).map { drain, row in
@@ -65,7 +65,8 @@ extension ClusterView {
     }
   }
 
-  /// Asks this view's nodes again until the drained ones lead nothing, and returns what is left at the end.
+  /// Polls until the drained nodes have handed over every leadership that they can, or until `timeout`. Returns the
+  /// handovers that are still pending.
   package func awaitHandOvers(of drain: Drain, _ client: QuartetClient, timeout: Interval) async throws
     -> [PendingHandOver]
   {
@@ -73,7 +74,7 @@ extension ClusterView {
     var pending: [PendingHandOver] = []
     try await Polling.wait(until: Clock.now() + timeout, every: .milliseconds(100)) {
       let view = await Self.ask(client, file)
-      // Silence must not pass for success.
+      // A keyspace that no node reported counts as pending, so that missing answers do not look like success.
       let unseen = keyspaces.map(\.name).filter { !view.keyspaces.map(\.name).contains($0) }
       pending = view.pendingHandOvers(from: drain.nodes.map(\.name))
       pending += unseen.map { PendingHandOver(keyspace: $0, leader: nil, cause: .noLeader) }

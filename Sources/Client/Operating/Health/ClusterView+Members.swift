@@ -4,14 +4,15 @@ package import QuartetClient
 import QuartetNetwork
 package import QuartetWire
 
-/// Asking the members, also those that have come since the cluster file was written.
+/// Collects the status of all members, including those that joined after the cluster file was written.
 extension ClusterView {
-  /// The time that a node has at first, and when its silence would decide something.
+  /// The timeout of the first status request. `patientTimeout` is for a retry, when a missing answer would change the
+  /// result.
   package static let quickTimeout = Interval.seconds(1)
   static let patientTimeout = Interval.seconds(4)
   private static let electionWait = Interval.seconds(3)
 
-  /// Asks again while an election or a slow node could pass for an outage.
+  /// Collects the status, and retries briefly if an election or a slow node could be mistaken for an outage.
   package static func askUntilSure(_ client: QuartetClient, _ cluster: ClusterFile) async -> ClusterView {
     var view = await ask(client, cluster)
     let timeout = view.missesSlowNode ? patientTimeout : quickTimeout
@@ -23,7 +24,8 @@ extension ClusterView {
     return view
   }
 
-  /// Whether a node that may only be slow decides about writes, or is heard by a leader.
+  /// True if a node timed out and deserves a longer timeout: either writes seem impossible, or a leader has just had
+  /// contact with that node.
   var missesSlowNode: Bool {
     nodes.contains { node in
       let heard = keyspaces.compactMap { $0.leader?.group.followers.first { $0.node == node.name }?.lastContact }
@@ -33,7 +35,8 @@ extension ClusterView {
 
   private var isElecting: Bool { keyspaces.contains(where: \.mayBeElecting) }
 
-  /// Asks all members. A leader that cannot be reached from here is asked through a relay, as writes reach it.
+  /// Collects the status of all members. A leader that is unreachable from here is asked through a relay, the same
+  /// route that writes take.
   package static func ask(
     _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval = quickTimeout
   ) async -> ClusterView {
@@ -55,16 +58,16 @@ extension ClusterView {
     return view
   }
 
-  /// Asks the nodes of the file, and then the members that these know besides. It suits a command that goes on to
-  /// ask each node by its address.
+  /// Collects the status of the nodes in the cluster file, and then of any further members that they report. It uses no
+  /// relays, which suits a command that will then contact each node at its own address.
   static func askDirectly(
     _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval = quickTimeout
   ) async -> ClusterView {
     let first = ClusterView(nodes: await answers(client, cluster.nodes, timeout: timeout))
     guard let members = first.bestInformed?.detail?.members else { return first }
     let kept = first.nodes.compactMap { node -> NodeAnswer? in
-      // The file may reach a member by another address than the one on record. But the machine that a member has
-      // replaced may still answer under its name.
+      // The file may give a member another address than the recorded one. Keep an answer from such an address only if
+      // it comes from the current member, because a replaced machine may still answer under the same name.
       let isMember = node.status?.node == node.name && node.status?.cluster.isZero == false && !node.hasOtherStore
       guard let member = members.first(where: { $0.name == node.name }), member.client == node.file.client || isMember
       else { return nil }
@@ -75,14 +78,16 @@ extension ClusterView {
     let others = members.filter { member in !kept.contains { $0.name == member.name } }
     let more = await answers(client, others.map { ClusterFile.Node($0) }, timeout: timeout)
     var view = ClusterView(nodes: kept + more)
-    // The side that is shown may not count them as members.
+    // Carry over the split-brain findings of the first round, because the divergent nodes may be missing from the
+    // member list that this view uses.
     if !first.dissenters.isEmpty { view.dissenters = first.dissenters }
     let rivals = first.keyspaces.flatMap(\.rivals).map(\.node)
     view.removedRivals = first.nodes.map(\.name).filter { rivals.contains($0) && view.node($0) == nil }
     return view
   }
 
-  /// A FHIR server asks this every few seconds, so it judges the whole cluster only if some disk may lack room.
+  /// Returns the keyspaces that refuse writes for lack of disk space, with the reasons. A FHIR server calls this every
+  /// few seconds, so it queries the whole cluster only if `answers` shows a low disk or an unlisted member.
   package static func askForLackOfRoom(_ client: QuartetClient, _ cluster: ClusterFile, given answers: [NodeAnswer])
     async -> [String: String]
   {
@@ -93,7 +98,7 @@ extension ClusterView {
     return mayLackRoom ? await ask(client, cluster).lackOfRoom : [:]
   }
 
-  /// Asks every node at once.
+  /// Requests the status of all `nodes` concurrently, and returns the answers in the same order.
   package static func answers(
     _ client: QuartetClient, _ nodes: [ClusterFile.Node], timeout: Interval = quickTimeout
   ) async -> [NodeAnswer] {

@@ -3,14 +3,14 @@ import QuartetBase
 package import QuartetTopology
 import QuartetWire
 
-/// What the control rows say of a keyspace that is to be ruled at home.
+/// The local quorum that the cluster metadata requests for a keyspace: a majority of its voters inside its nation.
 package struct HomeWish {
   package let rule: HomeRule
-  /// The nodes in that nation. Removed ones count too, because they may still vote.
+  /// The nodes in the keyspace's nation. Removed nodes are included, because they may still vote.
   let nodes: Set<String>
-  /// Those of them that are members.
+  /// The subset of `nodes` that are current members.
   let members: Set<String>
-  /// Who is to vote.
+  /// The desired voters of the keyspace.
   let voters: Set<String>
 
   init?(of keyspace: String, in rows: ControlRows) {
@@ -24,23 +24,24 @@ package struct HomeWish {
 }
 
 extension KeyspaceHealth {
-  /// The present voters in the nation that is to rule the keyspace.
+  /// The current voters inside the keyspace's nation. Empty unless a local quorum is configured.
   package var homeVoters: Set<String> { voters.intersection(home?.nodes ?? []) }
 
-  /// Whether the present voters have a majority at home, as wished.
+  /// Whether a local quorum is configured and in effect: a majority of the current voters is inside the nation.
   package var isRuledAtHome: Bool { homeVoters.count >= Electorate.quorum(of: voters.count) }
 
-  /// What the keyspace could lose if its nation were cut off now.
+  /// The failures that the keyspace could tolerate if its nation were partitioned from the others now.
   package var marginInCut: SurvivalMargin { margin(without: voters.subtracting(homeVoters)) }
 }
 
-/// What status says about keyspaces that are ruled at home.
+/// The lines and warnings about local quorums in `quartet cluster status`.
 extension ClusterView {
-  /// The ruled keyspaces whose voters at home are out of touch with the other nodes. They may be taking writes.
+  /// The keyspaces with a local quorum whose nation seems partitioned from the other nodes. They may still be taking
+  /// writes there.
   package var cutOffKeyspaces: [String] {
     let system = keyspaces.first { $0.name == ControlKey.keyspace }
     return keyspaces.filter { keyspace in
-      // A voter that answers with another store is lost, and writes nowhere.
+      // Leave out a voter that answers with a different data directory: its replica is lost, not partitioned.
       let home = keyspace.homeVoters.filter { node($0)?.hasOtherStore != true }
       return home.count >= Electorate.quorum(of: keyspace.voters.count)
         && home.allSatisfy { node($0)?.status == nil || system?.isCutOff($0) == true }
@@ -48,7 +49,8 @@ extension ClusterView {
     }.map(\.name)
   }
 
-  /// Whether only the nodes of that ruled nation answer.
+  /// True if the keyspace has a local quorum and only its nation's nodes answer, which suggests that this command runs
+  /// inside the partitioned nation.
   package func isInsideCut(of keyspace: KeyspaceHealth) -> Bool {
     keyspace.isRuledAtHome && nodes.allSatisfy { $0.status == nil || keyspace.home?.nodes.contains($0.name) == true }
   }
@@ -70,7 +72,7 @@ extension ClusterView {
     }
   }
 
-  /// One line for each.
+  /// One status line for each keyspace that is configured with a local quorum.
   package var placementLines: [String] { keyspaces.filter { $0.home != nil }.map(placementLine) }
 
   package func placementLine(of keyspace: KeyspaceHealth) -> String {

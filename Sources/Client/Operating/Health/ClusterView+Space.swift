@@ -1,9 +1,9 @@
 import QuartetBase
 import QuartetWire
 
-/// What status says of disks that fill.
+/// The lines and warnings about disk space in `quartet cluster status`.
 extension ClusterView {
-  /// Why keyspaces take no writes for lack of disk space, by their names.
+  /// The keyspaces that refuse writes for lack of disk space: a map from the keyspace's name to the explanation.
   package var lackOfRoom: [String: String] {
     var causes: [String: String] = [:]
     for keyspace in keyspaces {
@@ -18,7 +18,8 @@ extension ClusterView {
   private static let day = Interval.seconds(24 * 3_600)
   private static let warningTime = Interval.seconds(7 * 24 * 3_600)
 
-  /// The soonest first. A node that is low already has a warning of its own.
+  /// The estimated time until each node's disk is full, the soonest first. Nodes that are already low on space are left
+  /// out, because they get a separate warning.
   private var forecasts: [(node: String, left: Interval)] {
     nodes.compactMap { node in
       guard let status = node.status, !status.isLowOnSpace else { return nil }
@@ -32,7 +33,7 @@ extension ClusterView {
     return "disk of \(node) is full in \(time)"
   }
 
-  /// Names the disk that is full first, unless a warning does.
+  /// A line about the disk that will fill up first, unless `spaceWarnings` already covers it.
   package var spaceLines: [String] {
     guard let first = forecasts.first, first.left >= Self.warningTime else { return [] }
     return ["At its present pace the \(Self.sentence(first.node, first.left))."]

@@ -2,9 +2,9 @@ import QuartetAdministration
 import QuartetTopology
 import QuartetWire
 
-/// The first lines of a status: what callers experience, and what may be lost.
+/// The summary in `quartet cluster status`: which keyspaces take writes, and which failures they can tolerate.
 extension ClusterView {
-  /// One line: what callers experience now.
+  /// One line that says which keyspaces take writes, and why the others do not.
   package var summary: String {
     let silent = nodes.filter { $0.status == nil }.map(\.name)
     if !isAnswered, let refusing = nodes.first(where: \.isUnauthorised) {
@@ -55,11 +55,11 @@ extension ClusterView {
     "\(start): \(problem.cause)." + (problem.rest.isEmpty ? "" : " \(problem.rest)")
   }
 
-  /// One sentence: what may be lost now, without harm to any keyspace.
+  /// Describes the further failures that every keyspace can tolerate without stopping writes.
   package var marginLine: String {
     guard let narrowest else { return "nothing: no node tells of a keyspace" }
     if narrowest.problem == nil, keyspaces.contains(where: \.isRuledAtHome) {
-      // Their voters differ, so no single keyspace tells what all can bear.
+      // With a local quorum the keyspaces have different voters, so combine the margins of all of them.
       return SurvivalMargin(ofAll: keyspaces.map { $0.standing() }).text
     }
     let isAlike = keyspaces.allSatisfy { $0.marginText == narrowest.marginText }
@@ -67,7 +67,8 @@ extension ClusterView {
     return text + (isAlike ? "" : " (in \(narrowest.name); see the keyspaces)")
   }
 
-  /// Whether one more node may be lost after a supplier or nation, and whether the recorded goals are met.
+  /// Status lines that say whether the cluster tolerates one more node failure after losing a supplier or nation, and
+  /// whether its survival goals are met.
   package var goalLines: [String] {
     let dimensions: [SurvivalDimension] =
       keyspaces.contains(where: \.isRuledAtHome) ? [.supplier] : [.supplier, .nation]
@@ -82,10 +83,10 @@ extension ClusterView {
       + (goals.isEmpty ? [] : ["Goals: \(goals.joined(separator: ", "))"])
   }
 
-  /// What the leaders say of changes of members.
+  /// The progress of membership changes, as reported by the leaders.
   package var changes: [String] { byKeyspace(\.change) }
 
-  /// One line for all keyspaces of which the same is said.
+  /// Formats `text` for each keyspace. Keyspaces with the same text share one line, and empty texts are omitted.
   func byKeyspace(_ text: (KeyspaceHealth) -> String) -> [String] {
     let texts = keyspaces.map(text)
     return texts.indices.filter { !texts[$0].isEmpty && texts.firstIndex(of: texts[$0]) == $0 }.map { first in
@@ -96,14 +97,15 @@ extension ClusterView {
 }
 
 extension KeyspaceHealth {
-  /// What may be lost of it now.
+  /// Describes the failures that this keyspace can tolerate, or why it takes no writes.
   package var marginText: String { problem.map { "takes no writes: \($0.cause)" } ?? margin.text }
 
-  /// What the leader says of a change of members; empty when there is none.
+  /// The leader's description of the membership change in progress, or empty if there is none.
   package var change: String { leader?.detail?.change ?? "" }
 }
 
 extension SurvivalMargin {
-  /// The margin of a keyspace that works for now, perhaps with voters that would be no help after a loss.
+  /// Describes the margin of a keyspace that currently takes writes. `writesPossible` can still be false, because the
+  /// margin counts only voters that could be relied on after a failure.
   var text: String { writesPossible ? description : "no node: too few voters are healthy, caught up and have room" }
 }

@@ -3,7 +3,7 @@ import QuartetBase
 import QuartetTopology
 import QuartetWire
 
-/// What status says about isolations and drills.
+/// The lines about isolated suppliers and failure drills in `quartet cluster status`.
 extension ClusterView {
   /// The suppliers that run nodes or were isolated, by name.
   package var suppliers: [(name: String, isolation: SupplierRow?, drill: DrillRow?)] {

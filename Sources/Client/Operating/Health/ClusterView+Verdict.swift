@@ -17,7 +17,7 @@ extension ClusterView {
     case slowDisk
     case behind
 
-    /// It follows "is" or "are".
+    /// A phrase that completes "NODE is …" or "NODES are …".
     var text: String {
       switch self {
       case .revoked: "revoked"
@@ -65,7 +65,7 @@ extension ClusterView {
     return "\(state): \(nodes.count == 1 ? "the node is" : "all \(nodes.count) nodes are") up. Writes work. \(outlook)"
   }
 
-  /// It is nil if nothing needs doing, or if the summary has the advice.
+  /// The operator's next action. Nil if nothing needs doing, or if `summary` already gives the advice.
   package var nextStep: String? {
     guard isAnswered else {
       return nodes.contains(where: \.isUnauthorised)
@@ -86,12 +86,13 @@ extension ClusterView {
     return warnings.isEmpty ? nil : "Next: look up the warnings in MESSAGES.md."
   }
 
-  /// What the verdict holds against a node, such as "down". It is nil if the node works.
+  /// A short description of a node's fault, such as "down", or nil if the node works.
   package func problem(of node: NodeAnswer) -> String? {
     isolatedSuppliers.contains(node.file.supplier) ? "isolated" : fault(of: node)?.text
   }
 
-  /// A node in a crash loop is up most of the time, and only its short uptime shows the fault.
+  /// The nodes that restarted within the last minute. A node in a crash loop is up most of the time, so only its short
+  /// uptime reveals the fault.
   private var justRestarted: [String] {
     nodes.compactMap(\.status).filter { $0.bootCount > 1 && $0.uptime < .seconds(60) }.map(\.node)
   }
@@ -129,7 +130,8 @@ extension ClusterView {
     return whole.keys.sorted().map { "supplier \($0)" } + names.filter { whole[node($0)?.file.supplier ?? ""] == nil }
   }
 
-  /// The nodes of an isolated supplier are left out, because nobody must be told to bring them back.
+  /// The faulty nodes, grouped by fault. An isolated supplier's nodes are left out, so that the operator is not advised
+  /// to restart them.
   private var faults: [(fault: Fault, names: [String])] {
     let members: [NodeAnswer] = nodes.filter { !isolatedSuppliers.contains($0.file.supplier) }
     let byFault: [Fault?: [NodeAnswer]] = Dictionary(grouping: members, by: fault)
@@ -140,7 +142,8 @@ extension ClusterView {
     if revoked[node.name] != nil { return .revoked }
     if node.isOfOtherCluster { return .otherCluster }
     guard let status = node.status else {
-      // Only a leader's silence confirms it. Without one, this side may be the one that is partitioned.
+      // Report a node as down only if the leaders have lost contact with it too. Without a leader's report, this
+      // command may itself be on the wrong side of a partition.
       guard let silence = silence(of: node.name), cutOffKeyspaces.isEmpty, !keyspaces.contains(where: isInsideCut)
       else { return .unreachableFromHere }
       return isHeard(node.name) && silence <= KeyspaceHealth.doubleSilenceMax ? .unreachableFromHere : .down

@@ -1,9 +1,9 @@
 import QuartetBase
 import QuartetWire
 
-/// The list "Look at" of a status.
+/// The warnings that `quartet cluster status` lists under the heading "Look at".
 extension ClusterView {
-  /// What an administrator should look at. Causes come before their effects.
+  /// All warnings, ordered so that causes come before their effects.
   package var warnings: [String] {
     dissentWarnings + rivalWarnings + removedRivalWarnings + versionWarnings + revocationWarnings + nodeWarnings
       + nodes.flatMap(troubles)
@@ -25,7 +25,8 @@ extension ClusterView {
     }
   }
 
-  /// Upgraded nodes guard against old disk copies only by eras.
+  /// Warns of an unfinished upgrade. Upgraded nodes rely on eras to reject nodes that run from old disk copies, and the
+  /// first era begins only when the upgrade is finished.
   private var upgradeWarnings: [String] {
     let hasUpgradedNode = nodes.contains { $0.status?.detail?.featureLevel ?? 1 >= Versions.levelOfEras }
     guard hasUpgradedNode, keyspaces.contains(where: { $0.leader?.era == 0 }) else { return [] }
@@ -73,7 +74,7 @@ extension ClusterView {
       }
   }
 
-  /// What nodes say themselves, whether they serve or not. What several say is said once.
+  /// The warnings that nodes report themselves, whether or not they serve. Identical warnings are merged into one line.
   private var nodeWarnings: [String] {
     var grouped: [(text: String, names: [String])] = []
     for node in nodes {
@@ -115,7 +116,7 @@ extension ClusterView {
     if status.fsyncAge > KeyspaceHealth.delayMax {
       lines.append("\(node.name) has waited \(Quantities.text(status.fsyncAge)) for its disk")
     }
-    // A node that does not serve has said why it is suspended.
+    // Skip the suspended replicas of a node that does not serve: its `notServing` line already gives the reason.
     for group in status.groups
     where group.role == "quarantined" || (group.role == "suspended" && status.notServing.isEmpty) {
       let progress =
@@ -131,7 +132,8 @@ extension ClusterView {
     var unlinked: [String] = []
     for peer in status.peers where revoked[peer.node] == nil && self.node(peer.node)?.isOfOtherCluster != true {
       let other = self.node(peer.node)?.status
-      // A node that does not serve tells of refusals in its own line, but not of failures of TLS.
+      // A node's `notServing` line already covers refused peer connections, so do not repeat them. It does not cover
+      // TLS failures.
       let isTold = !status.notServing.isEmpty || other?.notServing.isEmpty == false
       if peer.refusal.isEmpty {
         if !peer.isConnected, other != nil { unlinked.append(peer.node) }

@@ -3,9 +3,11 @@ import QuartetBase
 package import QuartetTopology
 package import QuartetWire
 
-/// Whether a keyspace takes writes and what it may lose. Every command that judges a loss asks this type.
+/// Determines whether a keyspace takes writes, and which failures it can tolerate. Commands use this type to judge
+/// whether losing a node is safe.
 ///
-/// It is computed from typed facts alone. When in doubt it does not count a replica.
+/// It is computed from the structured fields of the nodes' status, without parsing messages. When in doubt, it does not
+/// count a replica as healthy.
 package struct KeyspaceHealth {
   package struct Replica {
     package var node: String
@@ -17,35 +19,38 @@ package struct KeyspaceHealth {
     var era: UInt32 { Term(group.term).era }
   }
 
-  /// For so long a leader may not have heard a follower, or a write to disk may take, before callers notice.
+  /// The longest gap in a leader's contact with a follower, and the longest disk write, that still count as healthy.
+  /// Beyond it, callers notice.
   static let delayMax = Interval.seconds(2)
-  /// A follower that does not answer the command either is taken for gone after some heartbeats.
+  /// A shorter limit, of a few heartbeats, for a follower that does not answer this command either.
   static let doubleSilenceMax = Interval.milliseconds(500)
-  /// Entries that a replica may be behind and still count as caught up: what a busy leader has on its way.
+  /// How many entries a replica may lag and still count as caught up. A busy leader can have this many in flight.
   private static let lagMax: UInt64 = 4_096
 
   package let name: String
-  /// In the order of the nodes. Nodes that did not answer are missing.
+  /// The keyspace's replicas, in the order of the nodes. Nodes that did not answer are missing.
   package let replicas: [Replica]
-  /// It is nil unless the keyspace is to be ruled at home.
+  /// The keyspace's local quorum policy, or nil if it has none.
   package let home: HomeWish?
   private let nodes: [NodeAnswer]
   private let isolated: Set<String>
   /// The present voters, by name: one list, or both halves of a joint configuration.
   private var halves: [[String]] = []
-  /// The replica that a majority of the present voters follows. Failing that, one that leads these voters by its own
-  /// word.
+  /// The replica that a majority of the current voters follows. Failing that, a replica that claims to lead these
+  /// voters.
   package private(set) var leader: Replica?
-  /// The leaders of a split brain. They have outdated voters, or a term of an earlier era.
+  /// Other nodes that claim to lead, which indicates a split brain. They have outdated voters, or a term of an earlier
+  /// era.
   private(set) var rivals: [(node: String, voters: [String])] = []
-  /// Why it takes no writes now; nil when it does.
+  /// Why the keyspace takes no writes, or nil if it does.
   package private(set) var problem: WriteProblem?
-  /// The nodes that the leader has heard lately, and that are in service and caught up.
+  /// The nodes that are in recent contact with the leader, in service and caught up.
   package private(set) var working: Set<String> = []
-  /// Those of them that could carry the keyspace on after a loss. Empty while there is a problem.
+  /// The working nodes that could keep the keyspace running after a failure: they have disk space and are connected to
+  /// each other. Empty if `problem` is set.
   private(set) var dependable: Set<String> = []
 
-  /// - Parameter wanted: the members by the control rows. It is empty if there are no rows.
+  /// - Parameter wanted: the members according to the cluster metadata, or empty if it lists none.
   package init(
     _ name: String, of nodes: [NodeAnswer], wanted: Set<String> = [], home: HomeWish? = nil,
     isolated: Set<String> = []
@@ -69,15 +74,16 @@ package struct KeyspaceHealth {
   }
 
   package var term: UInt64 { leader?.group.term ?? replicas.map(\.group.term).max() ?? 0 }
-  /// A leader that opens an era looks like a rival if it answered just before, and its followers just after.
+  /// True if an election may be in progress, so that asking again could help. An apparent split brain counts too: a
+  /// leader that starts a new era looks divergent if it answered just before doing so, and its followers just after.
   var mayBeElecting: Bool { problem?.mayEndByElection == true || (leader == nil && !rivals.isEmpty) }
   package var voters: Set<String> { Set(halves.joined()) }
 
-  // MARK: What may be lost
+  // MARK: Fault tolerance
 
   package var margin: SurvivalMargin { margin(without: []) }
 
-  /// What may be lost once these nodes are lost too.
+  /// The further failures that the keyspace could tolerate after losing the nodes in `lost`.
   package func margin(without lost: Set<String>) -> SurvivalMargin { SurvivalMargin(ofAll: [standing(without: lost)]) }
 
   func standing(without lost: Set<String> = []) -> (electorate: Electorate, healthy: Set<NodeID>) {
@@ -86,7 +92,8 @@ package struct KeyspaceHealth {
     return (electorate, Set(dependable.subtracting(lost).compactMap { NodeID($0) }))
   }
 
-  /// Whether the losses that `goal` names could be borne now. That of the nation which rules the keyspace is excepted.
+  /// Whether the keyspace could currently survive the failures that `goal` names. A keyspace with a local quorum need
+  /// not survive the loss of its own nation.
   package func meets(_ goal: SurvivalGoal) -> Bool {
     var domains = Dictionary(grouping: voters.compactMap(describe)) { goal.dimension.value(of: $0) }
     if goal.dimension == .nation, isRuledAtHome {
@@ -100,7 +107,8 @@ package struct KeyspaceHealth {
       }
   }
 
-  /// A voter that no node describes counts as one of a supplier of its own.
+  /// Returns a voter's nation, supplier and labels. An unknown voter is treated as the only node of a separate
+  /// supplier.
   private func describe(_ voter: String) -> NodeDescription? {
     guard let id = NodeID(voter), let supplier = node(voter).flatMap({ Supplier($0.file.supplier) }) ?? Supplier(voter)
     else { return nil }
@@ -117,7 +125,7 @@ package struct KeyspaceHealth {
     return follower.match > 0 && follower.lag <= Self.lagMax && follower.state != "snapshot"
   }
 
-  /// Whether a node that does not vote yet has what the leader has, but for what is on its way.
+  /// Whether a learner has caught up with the leader, apart from entries in flight.
   func hasCaughtUp(learner name: String) -> Bool {
     guard let leader, let replica = replica(name), replica.facts.serves, replica.group.receiving == 0,
       let follower = leader.group.followers.first(where: { $0.node == name })
@@ -126,18 +134,20 @@ package struct KeyspaceHealth {
       && replica.group.applied + Self.lagMax >= leader.group.commit
   }
 
-  /// Leaves out nodes until all the others are linked. A link to the leader is no help once the leader is lost.
+  /// Drops the worst-connected node until the rest are all connected to each other. A connection to the leader alone is
+  /// no help once the leader fails.
   private func fullyLinked(_ names: Set<String>) -> Set<String> {
     let broken = names.map { name in (count: names.count { !areLinked(name, $0) }, name: name) }
     guard let worst = broken.max(by: <), worst.count > 0 else { return names }
     return fullyLinked(names.subtracting([worst.name]))
   }
 
-  // MARK: Who leads
+  // MARK: Finding the leader
 
   private mutating func findLeader(wanted: Set<String>) {
-    // Old copies of disks stay in an earlier era. Within an era, a later configuration has a higher index. Where a
-    // node tells no index, the voters nearest to the members count.
+    // Find the newest configuration. Only the latest era counts, because nodes that run from old disk copies stay in an
+    // earlier one. Within an era, the highest configuration index wins. If some node reports no index, the voter set
+    // that is closest to the member list wins.
     let era = replicas.map(\.era).max()
     let current = replicas.filter { $0.era == era }
     let knowsIndexes = replicas.allSatisfy { $0.facts.configurationIndex > 0 }
@@ -148,8 +158,8 @@ package struct KeyspaceHealth {
         ? (replica.facts.configurationIndex, 0, group.term, group.lastIndex)
         : (0, -members.symmetricDifference(group.voters).count, group.term, group.lastIndex)
     }
-    // Before feature level 4, old copies are in the same era and can change their voters, at any index. So the very
-    // members on record come first, if they have a leader or most of them agree.
+    // Below feature level 4 there are no eras, and nodes on old disk copies can change their voters at any index. So
+    // prefer replicas whose voters exactly match the cluster metadata, if they have a leader or form a majority.
     let agreeing = current.filter { Set($0.group.voters) == wanted && $0.group.outgoing.isEmpty }
     let onRecord = agreeing.count > wanted.count / 2 ? agreeing : agreeing.filter { !$0.group.leader.isEmpty }
     guard let newest = (onRecord.isEmpty ? current : onRecord).max(by: { rank($0) < rank($1) })?.group else { return }
@@ -159,14 +169,15 @@ package struct KeyspaceHealth {
     leader = eligible.first(where: hasMajority) ?? eligible.first { $0.group.voters == newest.voters }
     if let group = leader?.group { halves = [group.voters, group.outgoing].filter { !$0.isEmpty } }
     rivals = claimants.filter { Set($0.group.voters) != Set(halves.first ?? []) }.map { ($0.node, $0.group.voters) }
-    // Followers tell too, because their leader may be a removed node, which is not asked.
+    // Also find divergent leaders through their followers. Such a leader may be a removed node, which is not asked for
+    // its status.
     for group in replicas.filter({ $0.era != era }).map(\.group) where !group.leader.isEmpty {
       guard group.lastContact <= Self.delayMax, group.leader != leader?.node else { continue }
       if !rivals.contains(where: { $0.node == group.leader }) { rivals.append((group.leader, group.voters)) }
     }
   }
 
-  /// A node that does not answer the command, but that a follower has just heard as its leader.
+  /// A leader that did not answer this command, but with which a follower has just had contact.
   var leaderHeardByFollowers: String? {
     guard leader == nil else { return nil }
     let following = replicas.map(\.group).filter { $0.role == "follower" && $0.lastContact <= Self.doubleSilenceMax }
@@ -177,7 +188,7 @@ package struct KeyspaceHealth {
     halves.allSatisfy { half in half.count { follows($0, claimant) } >= Electorate.quorum(of: half.count) }
   }
 
-  /// Whether the keyspace has a leader, and that leader has not heard this voter lately.
+  /// True if the keyspace has a leader with a quorum, and this voter is not in contact with it.
   package func isCutOff(_ name: String) -> Bool {
     guard let leader, voters.contains(name), hasMajority(leader) else { return false }
     return !follows(name, leader)
@@ -192,13 +203,13 @@ package struct KeyspaceHealth {
   }
 
   private func takesEntries(_ name: String, from leader: Replica) -> Bool {
-    // A replica with another history answers heartbeats, but takes no entry before it is rebuilt.
+    // A replica with a divergent history answers heartbeats, but accepts no entries until it is rebuilt.
     let hasOtherHistory =
       replica(name)?.group.role == "quarantined" && leader.group.followers.contains { $0.node == name && $0.match == 0 }
     return !hasOtherHistory && follows(name, leader) && node(name)?.status?.fsyncAge ?? .zero <= Self.delayMax
   }
 
-  // MARK: What stands in the way of writes
+  // MARK: Why writes fail
 
   private func findProblem() -> WriteProblem? {
     let leader = leader.flatMap { hasMajority($0) ? $0 : nil }
@@ -212,11 +223,12 @@ package struct KeyspaceHealth {
       guard Set(able).subtracting(low).count >= needed else { return .noRoom(low) }
     }
     guard let leader else { return leaderHeardByFollowers.map { .leaderUnreachable($0) } ?? .noLeader }
-    // The leader also knows what nodes said that do not answer now.
+    // Finally use the leader's own reason for refusing writes, because it also has reports from nodes that did not
+    // answer this command.
     return leader.detail.flatMap { $0.writeRefusal.isEmpty ? nil : .refusedByLeader($0.writeRefusal) }
   }
 
-  /// The most voters that one candidate could get the votes of.
+  /// Returns the largest set of voters whose votes a single candidate could collect.
   private func electors(among half: [String]) -> [String] {
     let voting = half.filter { name in
       guard let replica = replica(name), replica.group.role != "suspended" else { return false }
@@ -250,6 +262,6 @@ package struct KeyspaceHealth {
 }
 
 extension SurvivalMargin {
-  /// Orders margins from the one that bears least.
+  /// A sort key that puts the margin with the least fault tolerance first.
   var rank: (Int, Int, Int, Int) { (writesPossible ? 1 : 0, nodes, -harmfulSuppliers.count, -harmfulNations.count) }
 }

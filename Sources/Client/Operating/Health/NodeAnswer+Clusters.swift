@@ -2,10 +2,11 @@ import QuartetBase
 import QuartetWire
 
 extension NodeAnswer {
-  /// Takes the status away from nodes of other clusters, whose terms, members and advice would mislead.
+  /// Discards the status of nodes that belong to another cluster, because their terms, members and advice would
+  /// mislead.
   ///
-  /// The cluster in use is the one with a leader, then the one with most nodes, then the one with the highest revision.
-  /// A restored cluster starts far above the revisions of the cluster before.
+  /// If several clusters answer, prefer one with a leader, then the one with most nodes, then the one with the highest
+  /// starting revision. The last rule favours a restored cluster, which starts far above its predecessor's revisions.
   static func ofOneCluster(_ answers: [NodeAnswer]) -> [NodeAnswer] {
     let clusters = Dictionary(grouping: answers.compactMap(\.status).filter { !$0.cluster.isZero }, by: \.cluster)
     func rank(_ cluster: Identifier) -> (Int, Int, UInt64, Identifier) {

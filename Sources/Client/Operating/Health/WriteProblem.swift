@@ -2,29 +2,30 @@ import QuartetTopology
 
 /// Why callers cannot write to a keyspace now.
 package enum WriteProblem: Hashable {
-  /// Too few of its voters can take entries.
+  /// Too few voters can accept log entries to form a quorum.
   case noMajority(Shortage)
-  /// Enough voters are there, and none leads.
+  /// Enough voters are running, but none is the leader.
   case noLeader
-  /// Followers hear this leader, but it answers neither directly nor through a relay.
+  /// The named leader is in contact with its followers, but answers this command neither directly nor through a relay.
   case leaderUnreachable(String)
-  /// These voters are low on disk space, and the others are no majority.
+  /// These voters are low on disk space, and the rest do not form a quorum.
   case noRoom([String])
-  /// The disks of these voters are full, and the others are no majority.
+  /// These voters' disks are full, and the rest do not form a quorum.
   case full([String])
   /// The leader refuses writes, and gives this reason.
   case refusedByLeader(String)
 
+  /// The details of a lost quorum.
   package struct Shortage: Hashable {
     var able: Int
     package var voters: Int
     /// The voters that do not answer.
     var absent: [String]
-    /// Nobody must be told to bring these back.
+    /// The missing voters of an isolated supplier. The message must not advise bringing them back.
     var isolated: [String]
-    /// How many voters answer, and take no part.
+    /// The number of voters that answer the status request but do not help to form a quorum.
     var idle: Int
-    /// Those that answer have lost data, so they cannot go on without a disk that is away.
+    /// True if running voters have lost data, so that writes cannot resume until an absent node returns with its disk.
     var waitsWithoutEnd: Bool
 
     fileprivate var isMajorityAbsent: Bool { voters - absent.count < Electorate.quorum(of: voters) }
@@ -46,7 +47,7 @@ package enum WriteProblem: Hashable {
     }
   }
 
-  /// What is wrong and what to do, to be put behind "takes no writes: ".
+  /// The cause and the remedy, worded to follow "takes no writes: ".
   package var cause: String {
     switch self {
     case .noMajority(let shortage): return shortage.cause
@@ -75,7 +76,7 @@ package enum WriteProblem: Hashable {
     }
   }
 
-  /// What callers can still do.
+  /// A sentence about which requests still work, with further advice.
   var rest: String {
     switch self {
     case .noMajority(let shortage) where shortage.waitsWithoutEnd || shortage.isMajorityAbsent:

@@ -3,23 +3,25 @@ import QuartetBase
 import QuartetTopology
 import QuartetWire
 
-/// How a cluster will stand when it has these members, if no node fails or comes back meanwhile.
+/// Predicts the cluster's fault tolerance after a membership change, assuming that no node fails or recovers meanwhile.
 struct ChangeOutlook {
   let view: ClusterView
   let members: [NodeRow]
-  /// The stores that the change admits, or finds at new addresses. No leader can have heard them yet.
+  /// The data directories of nodes that the change adds or gives new addresses. They are assumed to work, because no
+  /// leader can have had contact with them yet.
   var arriving: Set<Identifier> = []
-  /// The voters of the keyspaces that are ruled at home.
+  /// The desired voters of each keyspace that has a local quorum.
   var placed: [String: Set<String>] = [:]
 
-  /// The stores that work in a keyspace, or will when they have caught up.
+  /// The ids of the data directories whose replicas of `keyspace` work, or will once they have caught up.
   func ready(in keyspace: KeyspaceHealth) -> Set<Identifier> { stores(of: keyspace.working, in: keyspace) }
 
-  /// What may be lost afterwards, in the keyspace that bears least.
+  /// The failures that every keyspace will tolerate after the change.
   var margin: SurvivalMargin? {
     let standings = view.keyspaces.map { keyspace in
       let voters = members.filter { placed[keyspace.name]?.contains($0.node.id.name) ?? true }
-      // While writes are refused for lack of room nobody is dependable, but a change can end that.
+      // `dependable` is empty while writes are refused for lack of disk space. The change may fix that, so count the
+      // working nodes that have space instead.
       let roomy = keyspace.working.filter { view.node($0)?.lacksRoom == false }
       let stores = stores(of: keyspace.problem == nil ? keyspace.dependable : roomy, in: keyspace)
       let healthy = Set(members.filter { stores.contains($0.store) }.map(\.node.id))
@@ -29,9 +31,9 @@ struct ChangeOutlook {
     return standings.map { SurvivalMargin(ofAll: [$0]) }.min { $0.rank < $1.rank }
   }
 
-  /// The members that will work in no keyspace.
+  /// The members that will still be out of service after the change.
   var lost: [String] {
-    // In a ruled keyspace any learner that answers counts as ready.
+    // Ignore keyspaces with a local quorum, because there any learner that answers counts as ready.
     let working = Set(view.keyspaces.filter { $0.home == nil }.flatMap(ready))
     return members.filter { !working.contains($0.store) }.map(\.node.id.name)
   }

@@ -4,11 +4,13 @@ import QuartetRaft
 import QuartetTopology
 import QuartetWire
 
-/// What a change of members costs: goals that it breaks, and losses that the cluster can bear now and not afterwards.
+/// Assesses the risks of a membership change: survival goals that it breaks, and failures that the cluster tolerates
+/// before it but not afterwards. The operator must accept each risk with `--accept-loss-of`.
 package struct ChangeVerdict {
-  /// Why each loss must be accepted, by its name.
+  /// An explanation of each risk, keyed by the name that `--accept-loss-of` takes, such as "supplier B".
   private var costs: [String: String] = [:]
-  /// Losses that would stop writes already. They cost nothing, but leaders wait unless the rows accept them.
+  /// Failures that would stop writes even before the change. They are recorded as accepted without asking the operator,
+  /// because leaders would otherwise wait.
   private var existingLosses: Set<NamedLoss> = []
   private let members: [NodeDescription]
   private let outlook: ChangeOutlook
@@ -26,7 +28,7 @@ package struct ChangeVerdict {
     for keyspace in change.record.view.keyspaces { try forecast(keyspace, change) }
     let before = Electorate(voters: change.before.voters.map { Voter($0.node) })
     for goal in change.goals {
-      // What was accepted once must not stand in the way of replacing a node.
+      // Report only shortfalls that are new or worse, so that one accepted earlier does not block replacing a node.
       let known = change.record.rows.goals.contains(goal) ? before.shortfalls(of: goal) : []
       for new in electorate.shortfalls(of: goal)
       where !known.contains(where: { $0.value == new.value && $0.votes - $0.mayLose >= new.votes - new.mayLose }) {
@@ -36,7 +38,7 @@ package struct ChangeVerdict {
   }
 
   private mutating func forecast(_ keyspace: KeyspaceHealth, _ change: MembershipChange) throws {
-    // Without a leader the group may need the very store that this change would shut out.
+    // Refuse if there is no leader: to recover, the group may need the very replica that this change would remove.
     guard let voters = keyspace.leader?.group.voters else {
       let cause =
         change.record.view.cutOffKeyspaces.contains(keyspace.name)
@@ -49,7 +51,8 @@ package struct ChangeVerdict {
       let votes = voters.contains(present[place].node.name)
       if !votes || keyspace.home != nil { present[place].role = votes ? .voter : .learner }
     }
-    // Removed nodes may still vote. The rows lack their replica ids, and the forecast only needs distinct ones.
+    // Removed nodes may still vote. The metadata no longer has their replica ids, so make some up: the forecast only
+    // needs them to be distinct.
     for row in change.before.nodes.values where row.state != .member && voters.contains(row.node.id.name) {
       present.append(
         Member(
@@ -60,12 +63,12 @@ package struct ChangeVerdict {
       from: Configuration(members: present), to: try change.roster.goal(of: keyspace.name),
       ready: outlook.ready(in: keyspace))
     switch forecast.obstacle {
-    // Leaders wait for a new node of an earlier change, and status names it.
+    // Waiting for a new node from an earlier change is no reason to refuse. The cluster status names that node.
     case nil, .newcomers: break
     case let obstacle?: throw OperatingError.refused("in \(keyspace.name) the change could not end: \(obstacle)")
     }
     existingLosses.formUnion(forecast.existingLosses)
-    // A keyspace with voters of its own may bear a loss that the others do not.
+    // Name the keyspace if it has a local quorum, because its voters, and so its risks, differ from the others'.
     let scope = keyspace.home == nil ? "" : " in \(keyspace.name)"
     for loss in forecast.losses.subtracting(forecast.existingLosses) {
       costs["\(loss)"] = "the loss of \(loss) would stop writes\(scope); now it would not"
@@ -75,7 +78,7 @@ package struct ChangeVerdict {
   private var electorate: Electorate { Electorate(voters: members.map { Voter($0) }) }
 
   package var margin: String { outlook.margin?.text ?? "nothing" }
-  /// The members that do not work, and that the change leaves as they are.
+  /// The members that are out of service, and that the change does not replace or remove.
   package var lost: [String] { outlook.lost }
 
   package var lines: [String] {
@@ -85,7 +88,8 @@ package struct ChangeVerdict {
       + (members.count.isMultiple(of: 2) ? [even] : [])
   }
 
-  /// The losses to record. Throws unless `list` names every cost.
+  /// Returns the losses to record as accepted. Throws unless `list`, the value of `--accept-loss-of`, names every risk
+  /// in `costs`.
   package func accepted(_ list: String) throws(OperatingError) -> [NamedLoss] {
     let named = list.lowercased().split(separator: ",").map {
       $0.split { $0.isWhitespace || $0 == "=" || $0 == ":" }.joined(separator: " ")
@@ -97,7 +101,8 @@ package struct ChangeVerdict {
         "nothing was changed, because\n" + open.map { "  \($0.value)\n" }.joined()
           + "To do it all the same, add --accept-loss-of '\(costs.keys.sorted().joined(separator: ", "))'")
     }
-    // Leaders may see a loss that this command does not, for example of a node that answers and lags.
+    // Also record any other loss that the operator named. Leaders may see a risk that this command does not, for
+    // example if a node answers but lags.
     let possible = members.flatMap { [NamedLoss.node($0.id), .supplier($0.supplier), .nation($0.nation)] }
     return Array(existingLosses.union(costs.keys.compactMap { NamedLoss($0) }))
       + possible.filter { named.contains("\($0)".lowercased()) }

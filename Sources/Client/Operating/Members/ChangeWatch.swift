@@ -5,15 +5,15 @@ import QuartetNetwork
 import QuartetTopology
 import QuartetWire
 
-/// Waits until every keyspace has the members that were recorded, and says meanwhile what they wait for.
+/// Waits until every keyspace has completed a recorded membership change, and reports the progress meanwhile.
 struct ChangeWatch {
   let members: [NodeRow]
   let voters: [NodeRow]
-  /// Of the write that recorded them.
+  /// The revision at which the change was written to the cluster metadata.
   let revision: Revision
-  /// The voters of the keyspaces that are ruled at home.
+  /// The desired voters of each keyspace that has a local quorum.
   var placed: [String: Set<String>] = [:]
-  /// The keyspaces that cannot hear of the change now.
+  /// The keyspaces not to wait for, because a partition keeps the change from reaching them.
   var skipped: [String] = []
 
   private func wanted(in keyspace: String) -> Set<String> { placed[keyspace] ?? Set(voters.map(\.node.id.name)) }
@@ -22,7 +22,7 @@ struct ChangeWatch {
     _ = try await watch(client, first, say: say) { _ in false }
   }
 
-  /// Waits only until these nodes have lost their votes, because an earlier change may wait for ever.
+  /// Waits only until the `leaving` nodes no longer vote, because the rest of an earlier change may never complete.
   /// - Returns: what the leaders still wait for.
   func run(
     _ client: QuartetClient, _ first: ClusterView, untilGone leaving: Set<String>, say: (String) -> Void
@@ -62,7 +62,7 @@ struct ChangeWatch {
         ? "" : "the leader has not begun"
     }
     guard lines.isEmpty else { return lines }
-    // A new voter hears of its vote a moment after the leader.
+    // Also wait for each new voter to learn of its promotion, which happens shortly after the leader knows.
     return view.nodes.filter { node in
       let own = node.status?.groups.filter {
         wanted(in: $0.keyspace).contains(node.name) && !skipped.contains($0.keyspace)

@@ -4,7 +4,8 @@ package import QuartetClient
 import QuartetModel
 package import QuartetWire
 
-/// What a command reads before it writes control rows.
+/// The cluster metadata, the genesis record and the nodes' status, which a command reads before it changes the
+/// metadata.
 package struct ClusterRecord {
   private let editor: ControlEditor
   package var rows: ControlRows { editor.rows }
@@ -15,20 +16,21 @@ package struct ClusterRecord {
     do {
       editor = try await ControlEditor(client)
     } catch let error as QuartetError {
-      // The last refusal may be that of a blank node, which says nothing of the cause.
+      // Explain the failure from the cluster's status. The client's last error may come from a node that has not
+      // joined, and then does not show the real cause.
       guard error.isTemporary else { throw error }
       let view = await ClusterView.ask(client, file)
       guard view.isAnswered, !view.writesPossible else { throw error }
       throw OperatingError(
         .unavailable, error.code.name, "nothing was changed: this needs a working majority. \(view.summary)")
     }
-    // The file may name only some of the founders.
+    // Add the nodes from the cluster map, because the file may list only some of the initial members.
     var file = file
     for node in try await client.cluster().nodes where file.node(node.name) == nil {
       file.nodes.append(ClusterFile.Node(node))
     }
     var view = await ClusterView.askUntilSure(client, file)
-    // An election, a transfer or a restart is no reason to refuse a command.
+    // Retry for about two seconds, so that an election, a leadership transfer or a restart does not fail the command.
     for _ in 0..<5 where Self.isUnsettled(view) {
       try await Task.sleep(nanoseconds: 400_000_000)
       view = await ClusterView.ask(client, file)
@@ -41,7 +43,7 @@ package struct ClusterRecord {
     genesis = try Genesis(decoding: try await client.identity(at: member.file.client).genesis)
   }
 
-  /// For a command that has asked the nodes itself.
+  /// Creates a record from data that the caller has already fetched.
   init(_ editor: ControlEditor, _ genesis: Genesis, _ view: ClusterView) {
     self.editor = editor
     self.genesis = genesis
@@ -59,7 +61,7 @@ package struct ClusterRecord {
     }
   }
 
-  /// Nodes whose program knows nothing of control rows.
+  /// The nodes whose version is too old to support cluster metadata.
   var outdated: [String] { view.nodes.filter { $0.status != nil && $0.status?.detail == nil }.map(\.file.name) }
 
   /// Writes `changes` unless the rows have changed since they were read.
@@ -73,6 +75,7 @@ package struct ClusterRecord {
 }
 
 extension WriteOptions {
-  /// For control rows: without a session, because a stolen key of a service could use up all sessions of `system`.
+  /// The options for writing cluster metadata. They use no session, because an attacker with a service's key could
+  /// exhaust the sessions of `system`.
   package static let control = WriteOptions(resending: .once)
 }

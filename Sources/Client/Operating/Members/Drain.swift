@@ -2,7 +2,8 @@ package import QuartetAdministration
 package import QuartetBase
 import QuartetTopology
 
-/// A node or supplier that is drained, or is to be. A command only writes the row: the leaders hand over by themselves.
+/// An existing or planned drain, which moves leadership away from a node or supplier. The command only records it in
+/// the cluster metadata, and the leaders then hand over by themselves.
 package struct Drain {
   package let target: DrainTarget
   package let name: String
@@ -19,7 +20,8 @@ package struct Drain {
     }
   }
 
-  /// Finds a name in any letter case. Recorded drains count too, so that one can be undone after its nodes have left.
+  /// Looks up a node or supplier by name, ignoring case. Recorded drains are searched too, so that a drain can be
+  /// undone after its nodes have left the cluster.
   package static func find(_ name: String, isSupplier: Bool, members: [NodeRow], rows: ControlRows)
     throws(OperatingError) -> Drain
   {
@@ -38,11 +40,11 @@ package struct Drain {
       : OperatingError(.notApplied, "unknownNode", "there is no node '\(name)'; there are \(names)")
   }
 
-  /// The row to write. A repeat keeps the administrator and the time of the first.
+  /// Returns the metadata change that starts the drain. Repeating a drain keeps the original administrator and time.
   package func beginning(in rows: ControlRows, level: UInt16, by caller: Principal?, at now: WallTime)
     throws(OperatingError) -> ControlRows.Change
   {
-    // An older leader does not know the row, so it would store it unchecked.
+    // Check the feature level here, because an older leader does not know drain rows and would store one unchecked.
     let needed = ControlKey.drain(target).level
     guard level >= needed else {
       throw .refused(
@@ -52,7 +54,8 @@ package struct Drain {
     return .drain(target, row)
   }
 
-  /// The row to delete. Throws for a node that would stay drained with its supplier.
+  /// Returns the metadata change that ends the drain. Throws if the node would stay drained because its whole supplier
+  /// is.
   package func ending(in rows: ControlRows) throws(OperatingError) -> ControlRows.Change {
     if let wider = overlapping(in: rows).first(where: \.isOfSupplier) {
       throw OperatingError(

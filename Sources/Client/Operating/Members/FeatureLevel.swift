@@ -4,8 +4,10 @@ import QuartetNetwork
 import QuartetSystem
 import QuartetWire
 
+/// The checks before and after raising the cluster's feature level at the end of an upgrade.
 package enum FeatureLevel {
-  /// The level that all nodes can apply, if all run the same program.
+  /// Returns the highest feature level that the nodes support. Throws unless all of them answer and report the same
+  /// one.
   package static func common(to nodes: [NodeAnswer]) throws(OperatingError) -> UInt16 {
     let silent = nodes.filter { $0.status == nil }.map(\.file.name)
     guard silent.isEmpty else {
@@ -17,7 +19,8 @@ package enum FeatureLevel {
     return highest
   }
 
-  /// Waits until every keyspace has committed in an era. Only then are earlier disk copies fenced.
+  /// Waits up to 30 s until every keyspace has committed an entry in an era above zero. Only then are nodes that run
+  /// from earlier disk copies fenced off.
   package static func awaitFirstEra(_ client: QuartetClient, _ first: ClusterView) async throws {
     let file = ClusterFile(nodes: first.nodes.map(\.file))
     var waits: [String] = []

@@ -3,17 +3,18 @@ import QuartetBase
 package import QuartetClient
 package import QuartetWire
 
-/// Keeps `cluster init` from founding a second cluster on blank nodes that were meant to join the first.
+/// Stops `cluster init` from bootstrapping a second cluster on blank nodes that were meant to join an existing one.
 package enum FoundingCheck {
   package static func run(_ founders: [ClusterFile.Node], _ client: QuartetClient) async throws {
     var statuses: [NodeStatus] = []
     for node in founders { statuses.append(try await client.status(at: node.client)) }
-    // The founding is being repeated, and keeps the record that is there.
+    // If a node already belongs to a cluster, this is a repeated `init`, which keeps the existing genesis record.
     guard statuses.allSatisfy(\.cluster.isZero) else { return }
     if let refused = statuses.first(where: \.facts.isRefusedByCluster) {
       throw refusal("the peers of \(refused.node) belong to a cluster already")
     }
-    // A node that has only just started has not met its peers yet.
+    // Also ask the peers in the nodes' settings directly, because a node that has just started has not contacted them
+    // yet.
     let listed = Set(statuses.flatMap { $0.detail?.members ?? [] }).filter { peer in
       !peer.client.isEmpty && !statuses.contains { $0.node == peer.name }
     }
@@ -23,7 +24,8 @@ package enum FoundingCheck {
     }
   }
 
-  /// Compares the restored states of blank founders. Returns nil if they have none, or if one has a cluster already.
+  /// Checks that the initial members hold matching restored state files, and describes those. Returns nil if they hold
+  /// none, or if a node already belongs to a cluster.
   package static func restoration(of founders: [ClusterFile.Node], _ client: QuartetClient) async throws -> Restoration?
   {
     var statuses: [NodeStatus] = []

@@ -2,22 +2,23 @@ import QuartetAdministration
 import QuartetBase
 import QuartetTopology
 
-/// What a change of members does to the keyspaces that are ruled at home.
+/// The effect of a membership change on keyspaces with a local quorum.
 extension MembershipChange {
-  /// Who is to vote in each ruled keyspace.
+  /// The desired voters of each keyspace that has a local quorum.
   var placedVoters: [String: Set<String>] {
     Dictionary(uniqueKeysWithValues: roster.placements.map { ($0.keyspace, Set($0.voters.map(\.id.name))) })
   }
 
-  /// The rules that the cluster does not have yet.
+  /// The local quorum rules that this change adds or alters.
   private var newRules: [HomeRule] { roster.homeRules.filter { !before.homeRules.contains($0) } }
 
-  /// The nations that are ruled at home now, and not afterwards.
+  /// The nations whose local quorum rule this change removes.
   package var nationsGivenUp: [String] {
     before.homeRules.map(\.nation).filter { old in !roster.homeRules.contains { $0.nation == old } }.map(\.description)
   }
 
-  /// Only an isolation may end a rule unasked.
+  /// Throws if a local quorum rule cannot be met after the change, unless it was already unmet. Only isolating a
+  /// supplier may break such a rule implicitly.
   func refuseUnmetRules() throws(OperatingError) {
     guard newRules.isEmpty || record.level >= 3 else {
       throw .refused(
@@ -49,7 +50,7 @@ extension MembershipChange {
     return moves + nationsGivenUp.map { "let every node vote in \($0) again" }
   }
 
-  /// What it costs to rule the new nations at home, a line each.
+  /// Warnings about the drawbacks of each local quorum that this change introduces.
   package var price: [String] {
     let nations = newRules.map(\.nation).filter { new in !before.homeRules.contains { $0.nation == new } }
     var lines = nations.flatMap { nation in

@@ -7,7 +7,10 @@ import QuartetRaft
 package import QuartetTopology
 import QuartetWire
 
-/// One change of members: planned from the rows and from what the nodes answer, judged, written, watched.
+/// One membership change, as a command carries it out.
+///
+/// The command plans it from the cluster metadata and the nodes' status, assesses its risks, and writes the desired
+/// members in one transaction. The leaders then reconfigure their groups by themselves, and the command only watches.
 package struct MembershipChange {
   package let client: QuartetClient
   package let record: ClusterRecord
@@ -15,8 +18,8 @@ package struct MembershipChange {
   package var roster: Roster
   package var goals: [SurvivalGoal] { roster.goals }
 
-  /// Reads the cluster, lets `edit` say what is to change, and judges that. Nothing is written.
-  /// - Parameter credentials: gives the caller's certificate, if the cluster has TLS. It is asked only when needed.
+  /// Reads the cluster's state, lets `edit` describe the change, and assesses the result. Nothing is written.
+  /// - Parameter credentials: returns the caller's certificate, if the cluster has TLS. It is called only when needed.
   package static func plan(
     _ client: QuartetClient, _ file: ClusterFile, credentials: () throws -> TLSCredentials?,
     edit: (inout MembershipChange) async throws -> Void
@@ -42,7 +45,8 @@ package struct MembershipChange {
     self.client = client
     self.record = record
     let founded = Dictionary(uniqueKeysWithValues: record.genesis.groups.map { ($0.keyspace, $0.configuration) })
-    // Not from the cluster file: this command may reach the nodes by other addresses than they reach each other.
+    // Prefer the addresses that nodes report for each other over the cluster file's, because this command may reach
+    // them by different addresses.
     let statuses = record.view.nodes.compactMap(\.status).filter { $0.cluster == record.genesis.cluster }
     let known =
       statuses.flatMap { status in (status.detail?.members ?? []).filter { $0.name != status.node } }
@@ -78,7 +82,7 @@ package struct MembershipChange {
       try admit(new, as: new.node)
       return try roster.remove(old)
     }
-    // The command is being repeated.
+    // The node has already been replaced by this data directory, so this is a repeated command with nothing to do.
     if new.store == row.store, !row.replaced.isEmpty, address == nil || address == listed,
       new.serves || !record.view.changes.isEmpty
     {
@@ -107,7 +111,7 @@ package struct MembershipChange {
         try admit(try await Newcomer(at: node.clientAddress, client), as: node)
         continue
       }
-      // A member that is down keeps its place.
+      // A member that does not answer stays a member, provided that its addresses are unchanged.
       let isMoved = node.clientAddress != row.node.clientAddress || node.peerAddress != row.node.peerAddress
       let new = try? await Newcomer(at: node.clientAddress, client)
       if let new, new.store != row.store {
@@ -124,7 +128,8 @@ package struct MembershipChange {
     roster.homeRules = file.homeRules ?? roster.homeRules
   }
 
-  /// - Parameter isReturning: the node is of a supplier that is readmitted, and begins as a learner.
+  /// Validates a blank node and adds it to the desired members.
+  /// - Parameter isReturning: true if the node's supplier is being readmitted. The node then starts as a learner.
   mutating func admit(_ new: Newcomer, as node: NodeDescription, isReturning: Bool = false) throws {
     guard new.matches(node) else {
       throw OperatingError.refused(
@@ -154,7 +159,8 @@ package struct MembershipChange {
     try isReturning ? roster.admit(node, store: new.store, as: .learner) : roster.admit(node, store: new.store)
   }
 
-  /// Whether a store still takes part. One that only answers this command, such as a revoked one, does not.
+  /// Whether the node still runs from its recorded data directory, and leads or is connected to a leader. Answering
+  /// this command is not enough, since a revoked node does that too.
   private func isHeard(_ row: NodeRow) -> Bool {
     let name = row.node.id.name
     return record.view.node(name)?.status?.store ?? row.store == row.store && record.view.isHeard(name)
@@ -162,7 +168,7 @@ package struct MembershipChange {
 
   // MARK: Carrying it out
 
-  /// What changes, a line each.
+  /// The plan as shown to the operator, one line for each change.
   package var steps: [String] {
     var lines: [String] = []
     for (id, row) in roster.nodes.sorted(by: { $0.key < $1.key }) where before.nodes[id] != row {
@@ -184,7 +190,8 @@ package struct MembershipChange {
     return lines + [goals.isEmpty ? "drop all goals" : "survive \(goals.map(\.description).joined(separator: "; "))"]
   }
 
-  /// A node of protocol 2 cannot dial a host name, so it would never send to the member that has one.
+  /// Refuses a host name as an address while a member runs protocol version 2. That version cannot dial host names, so
+  /// it would never reach the node.
   private func refuseNamesForOlderNodes() throws {
     let older = record.view.nodes.filter { node in
       node.status?.detail?.facts == nil && roster.members.contains { $0.store == node.status?.store }

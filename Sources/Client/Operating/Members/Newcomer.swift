@@ -5,7 +5,7 @@ import QuartetSystem
 import QuartetTopology
 import QuartetWire
 
-/// A node that is to join, as it describes itself.
+/// A node that is about to join the cluster, as described by its own status.
 struct Newcomer {
   let node: NodeDescription
   let store: Identifier
@@ -29,7 +29,7 @@ struct Newcomer {
     guard let detail = status.detail, let id = NodeID(status.node), let nation = Nation(status.nation),
       let supplier = Supplier(status.supplier)
     else { throw OperatingError.refused("the program at \(text) is too old to join a cluster: upgrade it") }
-    // A node that listens on all its addresses is reached where this command reached it.
+    // Replaces a wildcard listen address with the host at which this command reached the node.
     func reachable(_ listed: String?) -> String {
       guard let own = listed.flatMap({ try? Address(parsing: $0) }) else { return "" }
       guard ["0.0.0.0", "::"].contains(own.host) else { return own.description }
@@ -45,7 +45,8 @@ struct Newcomer {
     serves = status.notServing.isEmpty
   }
 
-  /// Returns nil if nothing listens at the address.
+  /// Returns a hint in case the operator gave a peer or HTTP port instead of the client port. Returns nil if nothing
+  /// listens at the address.
   private static func adviceOnPort(_ address: Address, _ client: QuartetClient) async -> String? {
     guard TCPProbe.answers("\(address)", within: .seconds(1)) else { return nil }
     // Peer and HTTP ports are usually the two above the client port.
@@ -63,7 +64,7 @@ struct Newcomer {
       + "HTTP port, give the client port"
   }
 
-  /// Throws if one of the nodes shows a revoked certificate: the change would wait for it for ever.
+  /// Throws if a joining node presents a revoked certificate, because the membership change would wait for it for ever.
   static func refuseRevoked(
     _ nodes: [NodeDescription], _ revoked: Revocations, _ credentials: () throws -> TLSCredentials?
   ) async throws {

@@ -1,7 +1,7 @@
 import QuartetBase
 
-/// Decides what a command prints while it waits for a change. Counts of entries rise all the time, so it prints one
-/// line, and ever more seldom.
+/// Throttles the progress output of a command that waits for a membership change. The progress text contains counters
+/// that change constantly, so it prints one line at a time, at intervals that double up to a minute.
 struct ReportPace {
   private var due: Moment
   private var pause = Interval.seconds(5)
@@ -12,7 +12,7 @@ struct ReportPace {
 
   /// - Parameters:
   ///   - waits: what the keyspaces wait for.
-  ///   - causes: what may be behind that. Each is printed once.
+  /// - causes: warnings that may explain the wait. Each is printed once.
   mutating func report(waits: [String], causes: [String], at now: Moment) -> [String] {
     guard now >= due, let first = waits.first else { return [] }
     let line = first + (waits.count > 1 ? " (other keyspaces wait too)" : "")

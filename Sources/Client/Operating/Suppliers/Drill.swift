@@ -5,19 +5,20 @@ import QuartetNetwork
 import QuartetTopology
 import QuartetWire
 
-/// Proves on a running cluster that a supplier may be lost, or a nation cut off: the other nodes stop talking to its
-/// nodes for a while.
+/// Tests on a running cluster that writes survive the loss of a supplier or the partition of a nation. The other nodes
+/// stop communicating with its nodes for a while, and the drill measures how long writes pause.
 package struct Drill {
   /// "supplier B" or "nation wales".
   package let subject: String
   package let silenced: [String]
-  /// Whether the nation must go on writing to its own keyspace.
+  /// True if the drilled nation has a local quorum, and so must keep writing to its keyspace during the partition.
   package let isRuledAtHome: Bool
   private let order: SupplierCut
   private let client: QuartetClient
   private let view: ClusterView
 
-  /// Changes nothing. It throws unless status says that the supplier may be lost.
+  /// Plans a drill without starting it. Throws unless the current status shows that writes would survive the loss of
+  /// the supplier.
   package init(supplier name: String, _ client: QuartetClient, _ file: ClusterFile) async throws {
     let record = try await ClusterRecord(client, file)
     let known = record.view.nodes.compactMap { Supplier($0.file.supplier) }
@@ -28,7 +29,8 @@ package struct Drill {
     try self.init("supplier \(supplier)", SupplierCut(supplier: supplier.label, purpose: .drill), nodes, client, record)
   }
 
-  /// Changes nothing. It throws unless status says that every keyspace would take writes on one side of the cut.
+  /// Plans a drill without starting it. Throws unless the current status shows that every keyspace would take writes on
+  /// one side of the partition.
   package init(nation: Nation, _ client: QuartetClient, _ file: ClusterFile) async throws {
     let record = try await ClusterRecord(client, file)
     let nodes = record.view.nodes.filter { $0.file.nation == nation.description }
@@ -68,8 +70,8 @@ package struct Drill {
     }
   }
 
-  /// Returns the longest pause of writes, which it has recorded.
-  /// - Parameter length: how long the silence lasts after writes have gone on.
+  /// Runs the drill, records the longest write pause in the cluster metadata, and returns that pause.
+  /// - Parameter length: how long the partition lasts once writes have resumed.
   package func run(for length: Interval, say: (String) -> Void) async throws -> Interval {
     let pause = try await PauseMeter.during(client, view.keyspaces.map(\.name)) { meter in
       if case let stuck = try await meter.keyspacesWithoutWrites(within: .seconds(10)), !stuck.isEmpty {
@@ -78,7 +80,7 @@ package struct Drill {
       }
       meter.reset()
       if case let refusals = await tell(.drill), let failure = refusals.first?.error {
-        // A node that has refused may be in the drill of another command.
+        // Cancel the drill, except on nodes that rejected it: they may be running another command's drill.
         _ = await tell(.endOfDrill, except: refusals.filter { $0.error.code == .invalidArgument }.map(\.node))
         throw failure
       }
@@ -86,7 +88,8 @@ package struct Drill {
       var stuck = try await meter.keyspacesWithoutWrites(within: .seconds(5))
       if stuck.isEmpty {
         say("every keyspace takes writes \(isRuledAtHome ? "despite the cut of" : "without") \(subject)")
-        // The nodes outside cannot see whether a ruled nation keeps its majority, so only this command can end that drill.
+        // Keep checking writes, and stop early if they stall. The nodes outside a nation cannot see whether it keeps
+        // its local quorum, so only this command can abort that drill.
         let end = Clock.now() + length
         repeat {
           stuck = try await meter.keyspacesWithoutWrites(within: .seconds(2))

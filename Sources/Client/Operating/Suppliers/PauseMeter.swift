@@ -50,7 +50,8 @@ final class PauseMeter: Sendable {
 
   func reset() { readings.withLock { $0 = $0.mapValues { _ in Reading(answered: Clock.now()) } } }
 
-  /// Waits until every keyspace has taken a write that is sent from now on, and returns those that have not in time.
+  /// Waits until every keyspace has accepted a write sent after this call began. Returns the keyspaces that have not
+  /// done so within `limit`.
   func keyspacesWithoutWrites(within limit: Interval) async throws -> [String] {
     let begun = Clock.now()
     while true {

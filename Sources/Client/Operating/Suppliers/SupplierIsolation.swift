@@ -17,21 +17,21 @@ package struct SupplierIsolation {
     package let unaware: [String]
     /// The keyspaces that took no write at the end.
     package let stuck: [String]
-    /// What an earlier change of members still waits for.
+    /// What an earlier, unfinished membership change is still waiting for.
     package let waiting: [String]
   }
 
   package let supplier: Supplier
   /// The supplier's nodes that are members.
   package let leaving: [String]
-  /// It refuses the supplier's certificates.
+  /// A client that refuses the certificates of the supplier being isolated.
   private let client: QuartetClient
   private let caller: Principal?
-  /// The other members.
+  /// The status of the other suppliers' members.
   private let view: ClusterView
   private let genesis: Genesis
 
-  /// Changes nothing.
+  /// Plans the isolation and checks that it leaves a quorum, without changing the cluster.
   /// - Parameter client: must refuse the supplier's certificates.
   package init(_ name: String, _ client: QuartetClient, _ file: ClusterFile, caller: Principal?) async throws {
     let label = Principal.label(ofSupplier: name)
@@ -68,8 +68,10 @@ package struct SupplierIsolation {
     }
   }
 
-  /// A replica that is suspended counts if no other node that stays refuses it. Then it waits after a start, or because
-  /// of the supplier's word, and the isolation ends both.
+  /// Describes a keyspace that would lack a quorum after the isolation, or returns nil if there is none.
+  ///
+  /// A suspended replica counts as a voter unless a remaining node refuses its node. It is then either rejoining after
+  /// a restart, or suspended because of a claim by the supplier's nodes, and the isolation ends both waits.
   static func lostMajority(in view: ClusterView, without leftOut: [String] = []) -> String? {
     let staying = view.nodes.filter { !leftOut.contains($0.name) }.compactMap(\.status)
     // The view holds only the members of the other suppliers.
@@ -79,7 +81,7 @@ package struct SupplierIsolation {
     }
   }
 
-  /// The nodes that were told that they have lost entries, if the others are no majority without them.
+  /// Returns the nodes that are reported to have lost log entries, but only if there is no quorum without them.
   static func nodesLackingEntries(in view: ClusterView) -> [String] {
     let lacking = view.nodes.filter { $0.status?.facts.replicas.contains(where: \.hasLostEntries) == true }.map(\.name)
     return lostMajority(in: view, without: lacking) == nil ? [] : lacking
@@ -111,10 +113,10 @@ package struct SupplierIsolation {
 
   private var electorate: Electorate { Electorate(voters: voters.map { Voter($0) }) }
 
-  /// The ruled keyspaces that will hear of the isolation only when their nation is back.
+  /// The partitioned keyspaces with a local quorum. They learn of the isolation only when their nation reconnects.
   package var cutOff: [String] { view.cutOffKeyspaces }
 
-  /// Who is likely to vote in each ruled keyspace afterwards. It is nil where the rule cannot be met.
+  /// The expected voters of each local quorum after the isolation. `voters` is nil if no local quorum is possible.
   private var placements: [(nation: Nation, voters: [NodeDescription]?)] {
     view.rows.homeRules.map { rule in
       let present = view.rows.groups[rule.nation.description]?.voters ?? []
@@ -124,7 +126,7 @@ package struct SupplierIsolation {
     }
   }
 
-  /// What may be lost afterwards.
+  /// Describes the failures that the cluster will tolerate after the isolation.
   package var margin: String {
     let statuses = view.nodes.compactMap(\.status)
     let groups = statuses.flatMap(\.groups)
@@ -135,7 +137,7 @@ package struct SupplierIsolation {
     return SurvivalMargin(ofAll: electorates.map { ($0, serving) }).text
   }
 
-  /// What changes, a line each.
+  /// The plan as shown to the operator, one line for each change.
   package var steps: [String] {
     let shares = Dictionary(grouping: voters, by: \.supplier).sorted { $0.key < $1.key }.map { "\($0) \($1.count)" }
     var lines = caller == nil ? [] : ["refuse every certificate and token of supplier \(supplier), also its services'"]
@@ -153,10 +155,11 @@ package struct SupplierIsolation {
     return lines
   }
 
-  /// If these nodes have really lost entries, the isolation may give up acknowledged writes.
+  /// The nodes that are needed for a quorum but reported to have lost log entries. If they really have, the isolation
+  /// may lose acknowledged writes.
   package var nodesLackingEntries: [String] { Self.nodesLackingEntries(in: view) }
 
-  /// It is nil if the nodes that stay have writers of backups at two suppliers, or at none.
+  /// A warning if all remaining backup writers belong to a single supplier.
   package var backupWarning: String? { view.loneWriterWarning }
 
   package var brokenGoals: [SurvivalGoal] { view.rows.goals.filter { !electorate.shortfalls(of: $0).isEmpty } }
@@ -171,7 +174,8 @@ package struct SupplierIsolation {
       say("the other nodes have cut supplier \(supplier) off")
       let (change, revision) = try await record(reason, keys)
       say("the isolation is recorded; the nodes finish it also if this command ends")
-      // A repeat finds no node that leaves, but their votes may not be dropped yet.
+      // Use all of the supplier's nodes instead of `leaving`. When the command is repeated, `leaving` is empty although
+      // they may still vote.
       let gone = change.roster.nodes.values.filter { $0.node.supplier.label == supplier.label }.map(\.node.id.name)
       var watch = change.watcher(of: revision)
       watch.skipped = cutOff
@@ -186,7 +190,8 @@ package struct SupplierIsolation {
     }
   }
 
-  /// A transfer is quicker than an election. Nothing depends on the answers.
+  /// Asks the supplier's leaders to transfer leadership, which is quicker than an election. This is best effort, and
+  /// failures are ignored.
   private func askForLeadership(_ trusting: QuartetClient) async {
     let deadline = Clock.now() + .milliseconds(300)
     await withTaskGroup(of: Void.self) { group in
@@ -206,10 +211,11 @@ package struct SupplierIsolation {
     }
   }
 
-  /// Returns the keys that the supplier has shown to the nodes.
+  /// Orders the other nodes to disconnect from the supplier. Returns the hashes of the supplier's keys that they have
+  /// seen.
   private func cut() async throws -> Set<Digest> {
     let answers = await SupplierCut(supplier: supplier.label, purpose: .isolation).send(to: view.nodes, client)
-    // A node that has missed it follows the rows.
+    // Fail only if every node failed. A node that missed the order learns of the isolation from the cluster metadata.
     if let failure = answers.failures.first?.error, answers.failures.count == answers.asked { throw failure }
     return answers.keys
   }
@@ -246,7 +252,7 @@ package struct SupplierIsolation {
 }
 
 extension SupplierCut {
-  /// Tells all nodes at once that have answered before.
+  /// Sends this order concurrently to every node that answered the earlier status request.
   func send(
     to nodes: [NodeAnswer], _ client: QuartetClient
   ) async -> (asked: Int, keys: Set<Digest>, failures: [(node: String, error: QuartetError)]) {

@@ -5,17 +5,19 @@ package import QuartetNetwork
 import QuartetTopology
 import QuartetWire
 
-/// Takes an isolated supplier back: with a new authority, new keys and blank disks. Its nodes learn first, are compared
-/// with the others, and vote only then. A repeat goes on where the last one stopped.
+/// Readmits an isolated supplier, with a new certificate authority, new keys and empty disks.
+///
+/// Its nodes join as learners, and become voters only after their data has been verified against the other nodes'.
+/// Repeating the command resumes an interrupted readmission.
 package struct SupplierReadmission {
   package private(set) var row: SupplierRow
-  /// What the cluster can bear when the nodes vote.
+  /// The cluster's fault tolerance and risks once the supplier's nodes vote again.
   package let verdict: ChangeVerdict
   private let label: String
   private let file: ClusterFile
   private let learning: MembershipChange
 
-  /// Changes nothing.
+  /// Plans and validates the readmission, without changing the cluster.
   /// - Parameter addresses: the client addresses of the blank nodes; nil for those that the supplier's nodes had.
   package init(
     _ name: String, authority: Certificate?, addresses: [String]?, _ client: QuartetClient, _ file: ClusterFile,
@@ -69,7 +71,8 @@ package struct SupplierReadmission {
       throw OperatingError.badData("--authority holds \(authority.title), not the authority of supplier \(row.name)")
     }
     try caller.context.roots.verify([authority])
-    // The nodes may not have met every authority of the supplier, so the date counts too.
+    // Check the creation date as well as the revoked keys, because the isolation revoked only the authorities that
+    // nodes had seen.
     let isOld = authority.validity.made.milliseconds < row.at.milliseconds / 1_000 * 1_000
     guard !isOld, !revocations.keys.contains(authority.keyHash) else {
       throw OperatingError(
@@ -95,7 +98,8 @@ package struct SupplierReadmission {
         + "made with --new-key")
   }
 
-  /// The supplier's nodes after the change. A restored cluster has no record of the earlier ones.
+  /// The supplier's nodes after the readmission. This can be empty in a restored cluster, which has no record of the
+  /// supplier's earlier nodes.
   package var nodes: [String] { learning.roster.members.filter { $0.node.supplier.label == label }.map(\.node.id.name) }
 
   /// The supplier's nodes that do not vote yet.
@@ -111,7 +115,7 @@ package struct SupplierReadmission {
       .sorted()
   }
 
-  /// What changes, a line each.
+  /// The plan as shown to the operator, one line for each change.
   package var steps: [String] {
     let isNew = row.accepted != learning.record.rows.suppliers[label]?.accepted
     let names = WriteProblem.list(learners)

@@ -5,7 +5,7 @@ import QuartetWire
 
 /// Reads the changes of one keyspace in order, without the values' bytes.
 struct ChangeFeed {
-  /// The ends of the history that a keyspace still has.
+  /// The range of revisions that a keyspace's history still covers.
   struct Bounds {
     let newest: Revision
     /// The keyspace is compacted through this revision.
@@ -32,7 +32,7 @@ struct ChangeFeed {
     let asOf: Revision
   }
 
-  /// The limit leaves some of the nodes' readers to the services.
+  /// Limits concurrent reads, so that the nodes keep some read capacity for other clients.
   private static let concurrentLookupsMax = 32
 
   let client: QuartetClient
@@ -51,7 +51,7 @@ struct ChangeFeed {
     return Bounds(newest: reply.revision, compacted: reply.value.compacted)
   }
 
-  /// Hands over the rows of each revision. Without `end` it stops when it has reached the newest.
+  /// Calls `take` with the rows of each revision through `end`, or through the newest revision if `end` is nil.
   mutating func read(through end: Revision? = nil, _ take: ([StateRow]) -> Void) async throws {
     while !hasReached(end) {
       var query = ChangeQuery(range: range, after: position, through: end ?? .zero)
@@ -80,8 +80,8 @@ struct ChangeFeed {
     }
   }
 
-  /// Runs the lookups side by side, and returns their results in the same order.
-  /// `reduce` lets the caller keep less than the values.
+  /// Runs the lookups concurrently, and returns their results in the same order. `reduce` maps each row to the part
+  /// that the caller needs, such as a digest.
   func values<Kept: Sendable>(
     of lookups: [Lookup], _ reduce: @escaping @Sendable (KeyValue?) -> Kept
   ) async throws -> [[Kept]] {

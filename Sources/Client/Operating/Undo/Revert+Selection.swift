@@ -2,26 +2,27 @@ package import QuartetBase
 package import QuartetModel
 
 extension Revert {
+  /// How a revert handles one selected transaction.
   package enum Treatment {
-    /// The transaction is put back, in parts if it is large or the selection is key by key.
+    /// Revert the transaction. It may be split if it is large, or if the selection is key by key.
     case plain
-    /// The transaction is put back, but never split into smaller units.
+    /// Revert the transaction as a single unit.
     case whole
-    /// The transaction stays, and is listed under this name.
+    /// Do not revert the transaction, but report it under this operation name.
     case listed(String)
   }
 
-  /// Says which transactions are put back. All conditions must hold.
+  /// Selects the transactions to revert. A transaction must meet all conditions.
   package struct Selection {
     package var after: Revision?
     package var through: Revision?
     package var stamps: Audit?
-    /// One of the transaction's keys must lie in it.
+    /// At least one of the transaction's keys must be in this range.
     package var range = KeyRange.all
-    /// Each key is put back by itself, also if others have changed the rest of its transaction.
+    /// If true, each key is reverted separately, even if other keys of its transaction have changed since.
     package var isKeyByKey = false
-    /// Decides on the rows of a revision.
-    /// The flag says that the chosen writer has only passed them on for another.
+    /// Chooses how to handle the rows of one revision. `isPassedOn` is true if the selected writer only forwarded the
+    /// write for another principal.
     package var treatment: ([StateRow], _ isPassedOn: Bool) -> Treatment = { _, _ in .plain }
 
     package init() {}

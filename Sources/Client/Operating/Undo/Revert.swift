@@ -2,9 +2,10 @@ package import QuartetBase
 package import QuartetClient
 package import QuartetModel
 
-/// Puts back what some transactions of one keyspace have changed.
+/// Reverts selected transactions of one keyspace, by writing back the values that their keys had before.
 ///
-/// It uses ordinary transactions, so services go on meanwhile.
+/// It uses ordinary transactions, so services keep running. Each write requires that its key is unchanged since the
+/// plan was made. If another client changes such a key, the revert plans again.
 package struct Revert {
   /// A range of revisions, as `--after` and `--through` give it.
   package struct Span {
@@ -14,9 +15,9 @@ package struct Revert {
 
   /// The state of one attempt to carry out the plan.
   private struct Attempt {
-    /// The keys that are still to be written, each with its family.
+    /// The keys that are still to be written, each with its family: the id of a group of transactions that share keys.
     var waiting: [Key: Int]
-    /// These families wait for the next plan, because a key changed while this one was under way.
+    /// The families that are postponed to the next plan, because one of their keys changed during this attempt.
     var disturbedFamilies: Set<Int> = []
   }
 
@@ -24,7 +25,7 @@ package struct Revert {
 
   package var keyspace: String { feed.keyspace }
   package private(set) var plan: RevertLedger.Plan
-  /// The revisions that hold all chosen transactions. It is nil if there is none.
+  /// The range of revisions that contains all selected transactions, or nil if none was selected.
   package private(set) var span: Span?
   /// The parts of the history that could not be examined.
   package private(set) var gaps = Audit.Gaps()
@@ -72,8 +73,8 @@ package struct Revert {
     return bounds.compacted
   }
 
-  /// Shows the ledger every revision through `newest`. Those after `end` are never chosen, but
-  /// they may stand in the way of those that are.
+  /// Feeds every revision through `newest` to the ledger. Revisions after `end` are never reverted, but may conflict
+  /// with those that are.
   private mutating func readHistory(
     _ selection: Selection, through end: Revision, newest: Revision, progress: (String) -> Void
   ) async throws {
@@ -130,7 +131,8 @@ package struct Revert {
     span = Span(after: span?.after ?? revision.previous, through: revision)
   }
 
-  /// Tells the ledger what each key held before the first chosen transaction changed it.
+  /// Fetches the digest that each key had before the first selected transaction changed it, and stores it in the
+  /// ledger.
   private mutating func readEarlierDigests() async throws {
     let unread = Array(ledger.unread)
     let lookups = unread.map { revision, keys in
@@ -160,7 +162,7 @@ package struct Revert {
     }
   }
 
-  /// Returns what the wanted keys of each unit held just before it.
+  /// Returns, for each unit, the values that its keys had just before it. Only keys that satisfy `isWanted` are read.
   package func earlierValues(of units: [RevertLedger.Unit], where isWanted: (Key) -> Bool) async throws
     -> [[Key: Value]]
   {
@@ -174,8 +176,8 @@ package struct Revert {
 
   // MARK: Writing
 
-  /// Carries out the plan. Afterwards ``plan`` says what was left.
-  /// Other writers can only make the plan smaller meanwhile.
+  /// Carries out the plan, and plans again after concurrent writes, which can only shrink it. Afterwards ``plan`` lists
+  /// what was not reverted.
   package mutating func run(progress: (String) -> Void) async throws {
     while true {
       let isComplete = try await carryOutPlan(progress: progress)
@@ -184,8 +186,8 @@ package struct Revert {
     }
   }
 
-  /// Returns false if somebody has changed a key that was still to be written.
-  /// That key's family waits for the next plan.
+  /// Makes one attempt at the plan. Returns false if another client changed a key that was still to be written. The
+  /// steps that are related to that key are then left for the next plan.
   private mutating func carryOutPlan(progress: (String) -> Void) async throws -> Bool {
     let families = plan.steps.flatMap { step in step.keys.map { ($0.key, step.family) } }
     var attempt = Attempt(waiting: Dictionary(uniqueKeysWithValues: families))
@@ -195,7 +197,7 @@ package struct Revert {
     }
     if attempt.disturbedFamilies.isEmpty { return true }
 
-    // The next plan must know the last of this one's writes.
+    // Read this attempt's last writes into the ledger, so that the next plan accounts for them.
     _ = try await catchUp(attempt.waiting)
     return false
   }
@@ -205,7 +207,8 @@ package struct Revert {
   ) async throws {
     let loaded = try await loadEarlierValues(of: batch)
 
-    // A compare cannot tell that an absent key was put and deleted again, but the changes do.
+    // Check the change feed first. A transaction's compare cannot detect that an absent key was created and deleted
+    // again.
     let changedFamilies = try await catchUp(attempt.waiting)
     attempt.disturbedFamilies.formUnion(changedFamilies)
     let undisturbed = loaded.filter { !attempt.disturbedFamilies.contains($0.step.family) }
@@ -233,7 +236,7 @@ package struct Revert {
     return zip(steps, values).map { RevertPacking.LoadedStep(step: $0, earlierValues: $1) }
   }
 
-  /// Leaves the families of a batch to the next plan, after one of its compares has failed.
+  /// Postpones a batch, and the steps that share keys with it, to the next plan after one of its compares has failed.
   private mutating func postpone(_ batch: [RevertLedger.Step], in attempt: inout Attempt) async throws {
     let changedFamilies = try await catchUp(attempt.waiting)
     guard !changedFamilies.isEmpty else {
@@ -243,7 +246,7 @@ package struct Revert {
     attempt.disturbedFamilies.formUnion(batch.map(\.family))
   }
 
-  /// Shows the ledger the newest changes. Returns the families of the waiting keys among them.
+  /// Feeds the newest changes to the ledger. Returns the family ids of the `waiting` keys that have changed.
   private mutating func catchUp(_ waiting: [Key: Int]) async throws -> Set<Int> {
     var changedFamilies: Set<Int> = []
     // The closure changes `self`, so the feed that calls it must be a copy.

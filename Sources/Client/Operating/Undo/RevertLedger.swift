@@ -1,18 +1,18 @@
 package import QuartetBase
 package import QuartetModel
 
-/// Decides which transactions of one keyspace can be put back.
-/// It must be shown every revision from the first one in question.
+/// Decides which transactions of one keyspace can be reverted. The caller must feed it every revision, starting with
+/// the first selected one.
 ///
-/// Each key is written once at most, straight to its last good value. So no reader sees an
-/// attacker's earlier values again, and a repeat can tell from the values what is back already.
+/// The plan writes each key at most once, directly to its last good value. So no reader sees an attacker's intermediate
+/// values again, and a repeated revert can recognise from the values which keys are already done.
 package struct RevertLedger {
-  /// Changes of one revision that are put back together or not at all.
+  /// Changes of one revision that are reverted together or not at all.
   package struct Unit {
     package let revision: Revision
     package let stamp: Stamp?
     package let keys: [Key]
-    /// The name of the operation that it belongs to, if it is to be left alone for that.
+    /// If set, the unit is part of this named operation, and is reported instead of reverted.
     package let operation: String?
   }
 
@@ -28,46 +28,46 @@ package struct RevertLedger {
   /// Sets keys to what they held before one revision.
   package struct Step {
     package let revision: Revision
-    /// Steps whose transactions share keys, also through others, have the same family.
+    /// Identifies a group of related steps: those whose transactions share keys, directly or transitively.
     let family: Int
     package var keys: [Write] = []
   }
 
-  /// A unit that is left because of later changes.
+  /// A unit that is not reverted, because some of its keys were changed again later.
   package struct Conflict {
     package let unit: Unit
-    /// The keys that stand in the way.
+    /// The keys that were changed later.
     package let keys: [Key]
   }
 
   package struct Plan {
     /// The newest step comes first.
     package var steps: [Step] = []
-    /// The units that are put back, or are back already.
+    /// The units that this plan reverts, or that are already reverted.
     package var undone: [Unit] = []
     package var conflicts: [Conflict] = []
-    /// The units that are left because they belong to operations.
+    /// The units that are only reported, because their `operation` is set.
     package var operations: [Unit] = []
 
     package var keyCount: Int { steps.reduce(0) { $0 + $1.keys.count } }
   }
 
-  /// The history of one key, from the first unit that has changed it.
+  /// The history of one key, starting at the first selected change to it.
   private struct Trail {
     /// The digest of the key's value now. It is nil if the key is absent or leased.
     var digest: Digest?
     /// The revision of the key's row now. It is zero if the key is absent.
     var revision = Revision.zero
-    /// The newest change that belongs to no unit.
+    /// The revision of the key's newest change that is not being reverted.
     var foreign = Revision.zero
     /// The digest before each unit that has changed the key, oldest first.
     var earlier: [Digest?] = []
-    /// The first place in `earlier` that has the present digest.
-    /// It is looked for only once, because a key may have been changed very often.
+    /// The first index in `earlier` that equals the current digest. It is cached, because a key may have been changed
+    /// very often.
     lazy var firstMatch: Int = earlier.firstIndex(of: digest) ?? .max
 
-    /// Whether a later change stands in the way of the last unit in `earlier`. It does not if it
-    /// has left a value that the key had before that unit, or before an older one.
+    /// Whether a later change prevents reverting the unit at `revision`, the last one in `earlier`. There is no
+    /// conflict if the later change restored a value that the key had before this unit or before an older one.
     mutating func blocks(_ revision: Revision) -> Bool {
       let hasChangedSince = foreign > revision
       guard hasChangedSince else { return false }
@@ -80,7 +80,8 @@ package struct RevertLedger {
       revision = row.value == nil ? .zero : row.revision
     }
 
-    /// Steps back over the last unit. Returns false if the key keeps the value of a later change.
+    /// Rewinds the key to its value before the last unit. Returns false if the key keeps a later change's value
+    /// instead.
     mutating func undoLastUnit(at revision: Revision) -> Bool {
       guard !earlier.isEmpty else { return false }
       let before = earlier.removeLast()
@@ -89,7 +90,7 @@ package struct RevertLedger {
       return true
     }
 
-    /// Lets the last unit stay. To older units it then is a later change like any other.
+    /// Leaves the last unit unreverted. For older units it then counts as a later change that may conflict.
     mutating func keepLastUnit(at revision: Revision) {
       guard !earlier.isEmpty else { return }
       earlier.removeLast()
@@ -97,10 +98,10 @@ package struct RevertLedger {
     }
   }
 
-  /// A copy of the trails on which a plan takes the units back, newest first.
+  /// A working copy of the key histories, on which planning simulates reverting the units, newest first.
   private struct Rewind {
     var trails: [Key: Trail]
-    /// Each of these keys gets the value that it had before the revision.
+    /// Maps each key to revert to a revision. The key gets the value that it had just before that revision.
     var targets: [Key: Revision] = [:]
 
     mutating func blockedKeys(of unit: Unit) -> [Key] {
@@ -126,12 +127,12 @@ package struct RevertLedger {
 
   private var units: [Unit] = []
   private var trails: [Key: Trail] = [:]
-  /// The keys whose value before their first unit must be read, by the revision of that unit.
+  /// The keys whose original value the caller must still fetch, grouped by the revision of their first selected change.
   package private(set) var unread: [Revision: [Key]] = [:]
 
   package init() {}
 
-  /// Splits a revision into the parts that are put back whole.
+  /// Splits the rows of a revision into units, each of which is reverted entirely or not at all.
   package static func parts(of rows: [StateRow], keyByKey: Bool) -> [[StateRow]] {
     if keyByKey { return rows.map { [$0] } }
     let fitsOneTransaction = rows.count <= Limits.transactionOperationsMax
@@ -145,7 +146,7 @@ package struct RevertLedger {
     return parts
   }
 
-  /// Takes rows of one revision that are to be put back, unless they belong to `operation`.
+  /// Records rows of one revision as a unit to revert. If `operation` is given, the unit is only reported.
   package mutating func select(_ rows: [StateRow], operation: String? = nil) {
     guard let first = rows.first else { return }
     let keys = rows.map(\.key)
@@ -167,7 +168,7 @@ package struct RevertLedger {
     }
   }
 
-  /// Takes rows that stay.
+  /// Records changes that are not to be reverted.
   package mutating func pass(_ rows: [StateRow]) {
     for row in rows {
       trails[row.key]?.advance(to: row)
@@ -175,7 +176,7 @@ package struct RevertLedger {
     }
   }
 
-  /// Takes the digests of the keys that ``unread`` lists under `revision`, in that order.
+  /// Stores the original digests of the keys that ``unread`` lists under `revision`. They must be in the same order.
   package mutating func learn(_ digests: [Digest?], before revision: Revision) {
     let keys = unread.removeValue(forKey: revision) ?? []
     for (key, digest) in zip(keys, digests) {
@@ -224,7 +225,7 @@ package struct RevertLedger {
     return steps
   }
 
-  /// Returns a family for each unit. Units that share a key are joined by union and find.
+  /// Returns a group id for each unit. Units that share a key, directly or transitively, get the same id (union-find).
   private static func families(of units: [Unit]) -> [Int] {
     var parents = Array(units.indices)
 
@@ -254,7 +255,7 @@ package struct RevertLedger {
 }
 
 extension StateRow {
-  /// A revert treats a leased key as absent. So it neither breaks a lock, nor brings one back
-  /// that nothing would end.
+  /// The value's digest, or nil for a leased key. A revert treats leased keys as absent, so that it neither breaks a
+  /// lock nor recreates one that would never expire.
   fileprivate var lastingDigest: Digest? { lease == nil ? value?.digest : nil }
 }

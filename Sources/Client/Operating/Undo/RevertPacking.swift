@@ -13,8 +13,8 @@ enum RevertPacking {
   /// This much is reserved for the encoding of a compare or an operation, beside its key.
   private static let overheadBytes = 128
 
-  /// The room for values that is left if a transaction has as many compares and operations as it
-  /// may, all with the longest keys.
+  /// The bytes left for values in the worst case: a transaction with the maximum number of compares and operations, all
+  /// with keys of the maximum length.
   private static let valueBytesMax =
     Limits.transactionBytesMax
     - 2 * Limits.transactionOperationsMax * (Limits.keyBytesMax + overheadBytes)
@@ -35,7 +35,7 @@ enum RevertPacking {
     return batches
   }
 
-  /// A step is divided only if its earlier values exceed one transaction.
+  /// Builds the transactions for a batch. A step is split only if its values are too large for one transaction.
   static func transactions(for batch: [LoadedStep]) throws -> [Transaction] {
     var transactions: [Transaction] = []
     var current = Transaction(success: [])
@@ -47,7 +47,7 @@ enum RevertPacking {
 
       for (place, write) in loaded.step.keys.enumerated() {
         let value = values[place]
-        // The first key asks for room for its whole step, so that the step stays together.
+        // At a step's first key, check that the whole step fits, so that it is not split needlessly.
         let neededBytes = place == 0 ? stepBytes : size(of: value)
         let isFull = currentBytes > 0 && currentBytes + neededBytes > valueBytesMax
         if isFull {

@@ -10,7 +10,7 @@ package struct RevisionDiff {
 
   package struct Difference {
     package let kind: Kind
-    /// The key's last change. Its value has no bytes.
+    /// The key's last change, without the contents of its value.
     package let last: StateRow
   }
 

@@ -1,7 +1,7 @@
 import QuartetBase
 import Synchronization
 
-/// Follows the slowest of the nodes that check their histories at the same time.
+/// Tracks nodes that verify their histories concurrently, and reports the progress of the slowest.
 final class HistoryProgress: Sendable {
   private let checked: Mutex<[String: Revision]>
   private let onAdvance: @Sendable (Revision) -> Void
@@ -11,7 +11,7 @@ final class HistoryProgress: Sendable {
     self.onAdvance = onAdvance
   }
 
-  /// - Parameter revision: it is nil when the node has ended.
+  /// - Parameter revision: how far the node has verified its history, or nil once it has stopped.
   func note(_ revision: Revision?, of node: String) {
     checked.withLock { checked in
       let before = checked.values.min() ?? .zero

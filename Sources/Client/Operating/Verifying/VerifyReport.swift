@@ -4,8 +4,8 @@ import QuartetModel
 
 /// What a comparison of all replicas found.
 package struct VerifyReport: Sendable {
-  /// A replica that was found damaged since its node started, and was rebuilt from the others by itself: it is well now,
-  /// its disk may not be.
+  /// A replica that was found corrupt since its node started, and was rebuilt automatically from the others. The
+  /// replica is healthy again, but its disk may be faulty.
   package struct Mended: Hashable, Sendable {
     package var node: String
     package var keyspace: String
@@ -13,7 +13,7 @@ package struct VerifyReport: Sendable {
 
   package var keyspaces: [DigestComparison.Report]
   package var mended: [Mended] = []
-  /// These keyspaces were not compared, because no leader told their revision.
+  /// The keyspaces that were not compared, because no leader answered with their current revision.
   package var silent: [String] = []
 
   package var nodes: [DigestComparison.NodeReport] { keyspaces.flatMap(\.nodes) }
@@ -23,10 +23,10 @@ package struct VerifyReport: Sendable {
     silent.isEmpty && keyspaces.allSatisfy { $0.nodes.contains { $0.name == node && $0.isVerified && !$0.isWrong } }
   }
 
-  /// Compares what the members hold.
+  /// Compares the replicas of all members.
   /// - Parameters:
   ///   - keyspace: nil for all.
-  ///   - say: is told in words how far the comparison is.
+  /// - say: receives progress messages.
   package static func verify(
     _ keyspace: String?, _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval,
     say: @escaping @Sendable (String) -> Void
@@ -45,7 +45,7 @@ package struct VerifyReport: Sendable {
       names = [keyspace]
     }
     let sources = await ClusterView.askDirectly(client, cluster).nodes.map { node in
-      // A silent node would cost the whole time-out in every keyspace.
+      // Shorten the timeout for an unreachable node, which would otherwise cost the full timeout in every keyspace.
       ClientDigestSource(
         client: client, name: node.name, timeout: node.status == nil ? min(timeout, .seconds(2)) : timeout)
     }
