@@ -3,7 +3,7 @@ package import QuartetJSON
 import QuartetRights
 import QuartetWire
 
-// The values of the rows `c/role/`, `c/grant/` and `c/token/`.
+// The JSON encoding of the metadata rows under `c/role/`, `c/grant/` and `c/token/`.
 
 extension RowReader {
   mutating func roleNames() throws(RowError) -> [String] {
@@ -41,7 +41,7 @@ extension Role {
 
   var json: JSONValue { share.isEmpty ? ["rights": rightsJSON] : ["rights": rightsJSON, "share": shareJSON] }
 
-  /// The amounts that the role sets. Null stands for no bound, which only built-in roles have.
+  /// The role's quotas as JSON. Null means unlimited, which only built-in roles can be.
   package var shareJSON: JSONValue {
     .object(
       SharedResource.allCases.filter { share[$0] > 0 }.map {
@@ -49,7 +49,7 @@ extension Role {
       })
   }
 
-  /// The rights, as the row has them.
+  /// The role's permissions, in the JSON form in which they are stored.
   package var rightsJSON: JSONValue {
     .array(
       rights.map {
@@ -66,7 +66,8 @@ extension AccessRules.Token {
         Principal($0).flatMap { $0.kind == .token ? $0 : nil }
       },
       roles: try reader.roleNames(), expires: WallTime(milliseconds: try reader.milliseconds("expires_ms")))
-    // Older programs accept the row whatever this field holds, and all nodes must agree.
+    // Ignore an invalid `issued_ms`. Older versions do not read this field, and all nodes must agree on whether the row
+    // is valid.
     issued = (try? reader.milliseconds("issued_ms")).map { WallTime(milliseconds: $0) }
   }
 

@@ -1,6 +1,6 @@
 public import QuartetBase
 
-/// Where the rows that steer the cluster stand in the keyspace `system`.
+/// The key of a row of cluster metadata. These rows are stored under `c/` in the keyspace `system`.
 public enum ControlKey: Hashable, Sendable {
   case node(NodeID)
   case group(keyspace: String)
@@ -8,9 +8,9 @@ public enum ControlKey: Hashable, Sendable {
   case goals
   case level
   case era
-  /// A certificate or an authority, by the SHA-256 of its public key.
+  /// The revocation of a certificate or an authority, identified by the SHA-256 of its public key.
   case revoked(Digest)
-  /// Every certificate of a name.
+  /// The revocation of every certificate with this name.
   case revokedName(Principal)
   case role(String)
   /// The roles of a principal, or of all below a prefix such as `b/service/`.
@@ -19,19 +19,19 @@ public enum ControlKey: Hashable, Sendable {
   case token(Digest)
   /// A supplier that is or was isolated, by its label.
   case supplier(String)
-  /// The last drill of a supplier's loss, by its label.
+  /// The last successful failure drill of the supplier or nation with this label.
   case drill(String)
   /// A node or supplier that should not lead.
   case drain(DrainTarget)
 
   public static let keyspace = "system"
 
-  /// Every row that steers the cluster, those of other kinds included.
+  /// The key range of all cluster metadata, including kinds of row that this version does not know.
   public static let range = KeyRange(prefix: "c/")
 
-  /// Returns nil for every other key, for example those of newer programs.
+  /// Parses a key. Returns nil if it is not a known metadata key, for example one that a newer version wrote.
   public init?(_ key: Key) {
-    // Not `String(decoding:)`: it would repair bytes that are no text, and two keys would have one name.
+    // Avoid `String(decoding:)`: it replaces invalid UTF-8, so two different keys could get the same name.
     guard let text = String(validating: key.bytes, as: UTF8.self) else { return nil }
     let parts = text.split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false).map(String.init)
     guard parts.count >= 2, parts[0] == "c" else { return nil }
@@ -58,7 +58,8 @@ public enum ControlKey: Hashable, Sendable {
     self = found
   }
 
-  /// Whether roles can be granted to it: `b/service/booking`, `b/service/` or `b/`. Nodes and tokens take no grants.
+  /// Whether `text` is a name or prefix that can be granted roles, such as `b/service/booking`, `b/service/` or `b/`.
+  /// Nodes and tokens cannot.
   public static func isGrantee(_ text: String) -> Bool {
     guard text == text.lowercased() else { return false }
     let whole = text.hasSuffix("/") ? [text + "any", text + "service/any"] : [text]
@@ -101,7 +102,7 @@ public enum ControlKey: Hashable, Sendable {
     }
   }
 
-  /// Whether the row shuts somebody out.
+  /// Whether the row can deny access to a key, a name or a supplier.
   public var isRevocation: Bool {
     switch self {
     case .revoked, .revokedName, .supplier: true

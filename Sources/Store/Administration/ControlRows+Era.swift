@@ -1,12 +1,14 @@
 import QuartetBase
 public import QuartetWire
 
-/// The row `c/era` numbers the commands that change the desired members.
+/// Maintains the row `c/era`, a counter that rises with each membership change. The era forms the high bits of Raft
+/// terms, which fences off nodes that run from older disk copies.
 extension ControlRows {
-  /// Terms stay below 2^53, which readers of JSON with doubles would round.
+  /// This limit keeps Raft terms below 2^53. JSON parsers that use doubles would round larger numbers.
   static let eraMax: UInt32 = 1 << 21 - 1
 
-  /// Returns `changes`, with the next era if they need one.
+  /// Returns `changes`, plus an increment of the era if they alter a group or the feature level, and that level
+  /// supports eras.
   public func raisingEra(with changes: [Change], in genesis: Genesis) -> [Change] {
     var level: UInt16 = level ?? genesis.featureLevel
     var needsEra = false
@@ -20,7 +22,8 @@ extension ControlRows {
     return needsEra && level >= Versions.levelOfEras ? changes + [nextEra(in: genesis)] : changes
   }
 
-  /// The change that is missing if an older program, which knows no eras, has written the members or the level.
+  /// Returns an increment of the era if a group or the feature level was written without one, as older versions do.
+  /// Otherwise returns nil.
   public func missingEra(in genesis: Genesis) -> Change? {
     guard level ?? genesis.featureLevel >= Versions.levelOfEras else { return nil }
     let keys: [ControlKey] = groups.keys.map { .group(keyspace: $0) } + [.level]

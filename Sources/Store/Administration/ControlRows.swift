@@ -4,17 +4,20 @@ public import QuartetModel
 public import QuartetRights
 public import QuartetTopology
 
-/// The rows that steer the cluster as one read found them, and the transactions that change them.
+/// A parsed snapshot of the cluster metadata: members, survival goals, roles, tokens and revocations.
+///
+/// It remembers the revision of each row, so that ``transaction(_:)`` can build a write that fails if the rows it
+/// relies on have changed.
 public struct ControlRows: Hashable, Sendable {
   public private(set) var nodes: [NodeID: NodeRow] = [:]
-  /// By keyspace.
+  /// The desired members of each Raft group, keyed by keyspace.
   public private(set) var groups: [String: GroupRow] = [:]
   public private(set) var nextReplica: NextReplicaRow?
-  /// What every change of members must keep.
+  /// The survival goals that membership changes must preserve.
   public private(set) var goals: [SurvivalGoal] = []
-  /// The cluster's feature level; nil while it is that of genesis.
+  /// The cluster's feature level, or nil if it is unchanged since bootstrap.
   public private(set) var level: UInt16?
-  /// The number of the last command that changed the desired members; 0 while there is no such row.
+  /// A counter that rises with each command that changes the desired members. It is 0 if the row is absent.
   public private(set) var era: UInt32 = 0
   public private(set) var revoked: [Digest: RevokedRow] = [:]
   public private(set) var revokedNames: [Principal: RevokedRow] = [:]
@@ -23,19 +26,20 @@ public struct ControlRows: Hashable, Sendable {
   /// The names of roles, by principal or prefix.
   public private(set) var grants: [String: [String]] = [:]
   public private(set) var tokens: [Digest: AccessRules.Token] = [:]
-  /// By label.
+  /// The suppliers that are or were isolated, keyed by their label.
   public private(set) var suppliers: [String: SupplierRow] = [:]
   public private(set) var drills: [String: DrillRow] = [:]
   public private(set) var drains: [DrainTarget: DrainRow] = [:]
   private var drainedNodes: Set<NodeID> = []
-  /// What the roles, grants and tokens above allow.
+  /// The access rules derived from `roles`, `grants` and `tokens`.
   public private(set) var access = AccessRules()
-  /// Whom the revocations and suppliers above shut out.
+  /// The keys and names to refuse, derived from `revoked`, `revokedNames` and `suppliers`.
   public private(set) var revocations = Revocations()
   /// When each of the rows above was last written.
   private var revisions: [ControlKey: Revision] = [:]
 
-  /// A row that cannot be read. The others are not used without it: they may belong to the same change.
+  /// The error for a row that cannot be parsed. The whole snapshot is then rejected, because other rows may be part of
+  /// the same change.
   public struct Unreadable: Error, Hashable, Sendable, CustomStringConvertible {
     public let key: ControlKey
     public let error: RowError
@@ -63,10 +67,10 @@ public struct ControlRows: Hashable, Sendable {
     case unchanged(ControlKey)
   }
 
-  /// No rows: the cluster is as it was founded.
+  /// Creates empty metadata, which describes a cluster that is unchanged since bootstrap.
   public init() {}
 
-  /// Reads what one query of ``ControlKey/range`` gave, with values. Rows of other kinds are passed over.
+  /// Parses the result of one query of ``ControlKey/range``, which must include values. Unknown keys are skipped.
   public init(_ items: [KeyValue]) throws(Unreadable) {
     for item in items {
       guard let key = ControlKey(item.key) else { continue }
@@ -122,7 +126,8 @@ public struct ControlRows: Hashable, Sendable {
     drainedNodes.contains(node)
   }
 
-  /// What callers may do at `quartet serve`. The roles that were given for it alone count too.
+  /// The access rules for `quartet serve`. Unlike `access`, they include roles that were granted only for use through
+  /// that server.
   package var accessAtServe: AccessRules {
     let valid = access.tokens.mapValues {
       AccessRules.Token(principal: $0.principal, roles: $0.roles.map(Role.plainName), expires: $0.expires)
@@ -130,15 +135,16 @@ public struct ControlRows: Hashable, Sendable {
     return AccessRules(grants: grants.mapValues { $0.map(Role.plainName) }, roles: Array(roles.values), tokens: valid)
   }
 
-  /// The nations that are to be ruled at home, in their order.
+  /// The configured local quorum rules, in the order of `Nation.allCases`.
   public var homeRules: [HomeRule] { Nation.allCases.compactMap { groups[$0.description]?.home?.rule } }
 
-  /// The stores that were removed, isolated or replaced. None of them becomes a member again.
+  /// The ids of the data directories that were removed, isolated or replaced. None of them can become a member again.
   private var departed: Set<Identifier> {
     Set(nodes.values.flatMap { $0.replaced + ($0.state == .member ? [] : [$0.store]) })
   }
 
-  /// Whether these rows lack a change of members that `other` has. Then they are not newer, whatever their revision.
+  /// Whether `other` contains a membership change that this snapshot lacks. If so, this snapshot is not the newer one,
+  /// whatever its revision.
   public func lacksChange(of other: ControlRows) -> Bool {
     let departed = departed
     return !departed.isSuperset(of: other.departed)
@@ -148,10 +154,11 @@ public struct ControlRows: Hashable, Sendable {
   /// When a row was last written; zero if it is absent.
   func revision(of key: ControlKey) -> Revision { revisions[key] ?? .zero }
 
-  /// Writes all of `changes`, or nothing when somebody else changed the membership since the read.
+  /// Builds a transaction that writes all of `changes`, or nothing if the membership has changed since this snapshot.
   ///
-  /// Compared are the rows written, those of all groups, `c/next`, goals and level: a plan looks at them. A node's
-  /// address may change meanwhile. An absent row must still be absent. Of two changes of one row the last counts.
+  /// It checks the revisions of the rows that it writes, and of those on which plans depend: all groups, `c/next`, the
+  /// goals and the feature level. Other rows, such as a node's address, may change meanwhile. A checked row that was
+  /// absent must still be absent. If two changes affect one row, the last wins.
   public func transaction(_ changes: [Change]) -> Transaction {
     var puts: [ControlKey: [UInt8]?] = [:]
     var read = Set(groups.keys.map { ControlKey.group(keyspace: $0) }).union([.nextReplica, .goals, .level])

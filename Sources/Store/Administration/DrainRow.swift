@@ -2,9 +2,9 @@ public import QuartetBase
 import QuartetJSON
 import QuartetTopology
 
-/// What a drain keeps leadership away from.
+/// The node or supplier that a drain moves leadership away from.
 public enum DrainTarget: Hashable, Comparable, Sendable {
-  /// Whichever store has this name.
+  /// The node with this name, even if its data directory is replaced.
   case node(NodeID)
   /// All present and future nodes of the supplier with this label.
   case supplier(String)
@@ -34,10 +34,11 @@ public enum DrainTarget: Hashable, Comparable, Sendable {
 public struct DrainRow: Hashable, Sendable {
   /// The name of the node or supplier as people write it.
   public let name: String
-  /// The administrator. It is empty without TLS.
+  /// The administrator who started the drain. Empty in a cluster without TLS.
   public let by: String
   public let at: WallTime
-  /// The members that it covered then. Until the first membership change, no other row names a node's supplier.
+  /// The members that the drain covered when it started. They are stored here because, until the first membership
+  /// change, no other row records a node's supplier.
   public let nodes: [NodeID]
 
   public init(name: String, by: String, at: WallTime, nodes: [NodeID]) {

@@ -2,17 +2,18 @@ public import QuartetBase
 public import QuartetRaft
 import QuartetTopology
 
-/// What leaders would meet on the way to a goal, if no node fails or comes back meanwhile.
+/// Simulates the steps of a membership change to find what would block it, assuming that no node fails or recovers
+/// meanwhile.
 public struct Forecast: Hashable, Sendable {
-  /// Losses that an administrator has yet to accept by name.
+  /// The failures that the group would stop tolerating, and that an administrator has not yet accepted.
   public private(set) var losses: Set<NamedLoss> = []
-  /// Those of ``losses`` that would stop writes already. Leaders ask for them because they first drop the voters that
-  /// are down and due to leave, and then compare with that smaller group.
+  /// The subset of ``losses`` that would stop writes even before the change. Leaders still need them to be accepted,
+  /// because they first remove outgoing voters that are down, and use that smaller group as the baseline.
   public private(set) var existingLosses: Set<NamedLoss> = []
-  /// Where the change would stop even then; nil when it ends.
+  /// What would block the change even if all losses were accepted, or nil if it would complete.
   public private(set) var obstacle: MembershipWait?
 
-  /// - Parameter ready: the stores that work, new ones included.
+  /// - Parameter ready: the data directory ids of the working nodes, including those that are joining.
   public init(from present: Configuration, to goal: GroupGoal, ready: Set<Identifier>) {
     var conditions: [ReplicaID: ReplicaCondition] = [:]
     for member in present.members + goal.members where ready.contains(member.store) {

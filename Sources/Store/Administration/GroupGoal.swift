@@ -2,18 +2,18 @@ public import QuartetBase
 public import QuartetRaft
 import QuartetTopology
 
-/// Who is to belong to a group, put together from the rows.
+/// The desired membership of one Raft group, derived from the cluster metadata.
 public struct GroupGoal: Hashable, Sendable {
   /// Sorted by replica id. Invariant: each replica and each node once, none departing, and at least one voter.
   public let members: [Member]
-  /// Nodes that nobody may talk to: the group does without their votes at once.
+  /// The nodes of isolated suppliers. The group removes them as voters without waiting for replacements.
   public let isolated: Set<NodeID>
-  /// Losses that the group may become unable to bear.
+  /// The failures that the group need not tolerate after the change, because an administrator accepted the risk.
   public internal(set) var acceptedLosses: Set<NamedLoss>
 
-  /// Rows that contradict one another, or the group.
+  /// An inconsistency within the metadata, or between the metadata and the group's configuration.
   public enum Fault: Error, Hashable, Sendable, CustomStringConvertible {
-    /// Neither a row nor the group's configuration tells where the node stands.
+    /// Neither the metadata nor the group's configuration describes this node.
     case unknownNode(NodeID)
     case notAMember(NodeID, NodeRow.State)
     case otherStore(NodeID)
@@ -27,7 +27,8 @@ public struct GroupGoal: Hashable, Sendable {
     }
   }
 
-  /// Nodes without a row are founders that nobody has changed: `present` tells what genesis said of them.
+  /// Combines a group's row with its nodes' rows. A node without a row is unchanged since bootstrap, so its details
+  /// come from the current configuration, `present`.
   public init(_ row: GroupRow, nodes: [NodeID: NodeRow], present: Configuration) throws(Fault) {
     var members: [Member] = []
     for wanted in row.members {

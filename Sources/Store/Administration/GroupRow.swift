@@ -3,15 +3,15 @@ public import QuartetJSON
 public import QuartetRaft
 public import QuartetTopology
 
-/// The row `c/group/KEYSPACE`: who is to belong to the group.
+/// The row `c/group/KEYSPACE`: the desired members of a keyspace's Raft group.
 public struct GroupRow: Hashable, Sendable {
-  /// One replica that the group is to have. Nation, supplier and labels stand in the node's row alone.
+  /// One desired replica. Its nation, supplier and labels are stored only in the node's row.
   public struct Replica: Hashable, Sendable {
     public let replica: ReplicaID
     public let node: NodeID
     public let store: Identifier
     public let role: MemberRole
-    /// Members of newer programs, by name.
+    /// Unknown JSON fields from newer versions, sorted by name and kept for writing back.
     public let others: [JSONMember]
 
     public init(replica: ReplicaID, node: NodeID, store: Identifier, role: MemberRole) {
@@ -40,12 +40,13 @@ public struct GroupRow: Hashable, Sendable {
     }
   }
 
-  /// The wish that the keyspace is ruled at home.
+  /// The keyspace's local quorum policy, and the voters that were chosen for it.
   public struct Home: Hashable, Sendable {
     public let rule: HomeRule
-    /// The replicas that were chosen to vote, ascending. Older commands keep this list, so their edits are noticed.
+    /// The replicas that were chosen to vote, ascending. Older versions preserve this list without updating it, so a
+    /// mismatch reveals that one of them changed the voters.
     public let voters: [ReplicaID]
-    /// Members of newer programs, by name.
+    /// Unknown JSON fields from newer versions, sorted by name and kept for writing back.
     public let others: [JSONMember]
 
     init(_ rule: HomeRule, voters: [ReplicaID], others: [JSONMember]) {
@@ -70,19 +71,20 @@ public struct GroupRow: Hashable, Sendable {
 
   /// Sorted by replica id.
   public let members: [Replica]
-  /// It is nil if every member is to vote.
+  /// The local quorum policy, or nil for the default, in which every member votes.
   public let home: Home?
-  /// Losses that an administrator accepted by name, sorted: the change may leave the group unable to bear them.
+  /// The failures that the group need not tolerate after the change, because an administrator accepted them. Sorted by
+  /// name.
   public let acceptedLosses: [NamedLoss]
-  /// Members of newer programs, by name.
+  /// Unknown JSON fields from newer versions, sorted by name and kept for writing back.
   public let others: [JSONMember]
 
-  /// Refuses what could not be read again.
+  /// Validates the members as parsing does, so that a row that is written can be read back.
   public init(members: [Replica], acceptedLosses: [NamedLoss] = []) throws(RowError) {
     try self.init(members, acceptedLosses, nil, [])
   }
 
-  /// The row that a group has until a command writes one.
+  /// Creates the implicit row of a group that is unchanged since bootstrap.
   public init(founders: Configuration) throws(RowError) {
     try self.init(
       members: founders.members.map { Replica(replica: $0.replica, node: $0.node, store: $0.store, role: $0.role) })
@@ -99,7 +101,7 @@ public struct GroupRow: Hashable, Sendable {
     try self.init(members, losses, home, reader.others)
   }
 
-  /// The row with other members, and with what newer programs wrote.
+  /// Returns a copy with new members and accepted losses. It keeps the local quorum policy and unknown fields.
   public func with(members: [Replica], acceptedLosses: [NamedLoss] = []) throws(RowError) -> GroupRow {
     try GroupRow(members, acceptedLosses, home, others)
   }
@@ -107,7 +109,8 @@ public struct GroupRow: Hashable, Sendable {
   /// The nodes that are to vote.
   public var voters: Set<NodeID> { Set(members.filter { $0.role != .learner }.map(\.node)) }
 
-  /// The row in which these nodes vote and all others learn. Whoever rules a nation at home accepts its loss.
+  /// Returns a copy in which `voters` vote and all other members are learners. A local quorum `rule` also marks the
+  /// loss of its nation as accepted, since the keyspace cannot survive that.
   func placing(_ voters: Set<NodeID>, by rule: HomeRule?) throws(RowError) -> GroupRow {
     let placed = members.map { member in
       let role: MemberRole = voters.contains(member.node) ? .voter : .learner
@@ -131,7 +134,7 @@ public struct GroupRow: Hashable, Sendable {
       guard replicas.insert(member.replica).inserted else { throw .twice("replica \(member.replica)") }
       guard nodes.insert(member.node).inserted else { throw .twice("node \(member.node)") }
     }
-    // A witness holds no data.
+    // Require at least one full voter, because witnesses hold no data.
     guard members.contains(where: { $0.role == .voter }) else { throw .noVoter }
     self.members = members.sorted { $0.replica < $1.replica }
     acceptedLosses = Set(losses).sorted { $0.description < $1.description }
@@ -139,7 +142,7 @@ public struct GroupRow: Hashable, Sendable {
     self.others = others
   }
 
-  /// The one form of the row.
+  /// The row's canonical JSON encoding.
   public var bytes: [UInt8] {
     row(
       [
@@ -151,7 +154,7 @@ public struct GroupRow: Hashable, Sendable {
   }
 }
 
-/// `departing` is a state on the way, which nobody can wish for.
+/// The roles that a row may request. `departing` is omitted, because it exists only during a membership change.
 private let roleNames: [(role: MemberRole, name: String)] = [
   (.voter, "voter"), (.learner, "learner"), (.witness, "witness"),
 ]

@@ -3,28 +3,32 @@ public import QuartetRaft
 import QuartetTopology
 
 extension GroupGoal {
-  /// The next step from `present`, for the group's leader. The same arguments always give the same step, so another leader
-  /// goes on where one stopped.
+  /// Returns the leader's next step from the configuration `present` towards this goal. The result depends only on the
+  /// arguments, so a new leader continues where the last one stopped.
   ///
-  /// 1. Voters that are to go and do not answer go at once, all together: they only raise the quorum. Waiting for their
-  ///    successors would gain nothing: whatever the group can lose with them, it can lose without them.
-  /// 2. Missing members come as learners, in the same entry if no other replica is left on their nodes.
-  /// 3. Once every new voter is ready, the desired voters replace the present ones in one change. One after the other
-  ///    would be safe too, but one supplier might have half of the votes on the way.
-  ///    If some are late and the number of voters is even, one that is ready votes already: the majority stays as it is, so
-  ///    no loss becomes worse.
-  /// 4. A living replica whose successor is on the same node must go before that can learn. Then the other new voters vote
-  ///    first, and such replicas go one at a time, each when the successor of the one before votes.
+  /// Step 1: remove all outgoing voters that are down, at once. They only enlarge the quorum, so there is no need to
+  /// wait for their replacements: any failure that the group tolerates with them, it tolerates without them.
   ///
-  /// Steps 3 and 4 wait if the group would then stop at a loss that it can bear now, unless the row accepts it by name. The
-  /// command has checked that too, but nodes may have died since.
+  /// Step 2: add the missing members as learners, in the same entry if their nodes hold no other replica of the group.
   ///
-  /// Learners that are not wanted go with the next entry, whichever it is: nobody counts them.
+  /// Step 3: once every new voter is ready, switch to the desired voters in one change. Switching one by one would be
+  /// safe too, but one supplier might hold half of the votes in between. If some are late and the number of voters is
+  /// even, promote one ready learner early. The quorum size stays the same, so fault tolerance cannot fall.
+  ///
+  /// Step 4: a working replica must leave before a replacement on the same node can join. In that case promote the
+  /// other new voters first. Then remove such replicas one at a time, each after the previous replacement has become a
+  /// voter.
+  ///
+  /// Steps 3 and 4 wait if the group would no longer tolerate a failure that it tolerates now, unless that loss was
+  /// accepted. The command checked this too, but nodes may have failed since.
+  ///
+  /// Unwanted learners are removed with whichever entry comes next, because they do not count towards a quorum.
   public func nextStep(from present: Configuration, conditions: [ReplicaID: ReplicaCondition]) -> MembershipStep {
     MembershipPlan(present: present, goal: self, conditions: conditions).step
   }
 }
 
+/// Computes the next step of a membership change. ``GroupGoal/nextStep(from:conditions:)`` describes the algorithm.
 struct MembershipPlan {
   let present: Configuration
   let goal: GroupGoal
@@ -45,7 +49,8 @@ struct MembershipPlan {
     return learning == present ? changeOfVoters(from: voters) : .propose(learning)
   }
 
-  /// When every member that finds room on its node is there.
+  /// Decides how to change the voters. It is called once every desired member that can be added as a learner has been
+  /// added.
   private func changeOfVoters(from voters: Set<ReplicaID>) -> MembershipStep {
     let newcomers = goal.members.filter { $0.votes && !keepsItsVote($0.replica) }
     let learners = newcomers.filter { present.member($0.replica)?.role == .learner }
@@ -91,8 +96,10 @@ struct MembershipPlan {
     return .propose(configuration(voters: next))
   }
 
-  /// What `voters` can lose now and `next` could not. Of a node, supplier or nation that has no living vote yet, it counts
-  /// whether any other of its kind can be lost: nobody relies on a margin that is not there.
+  /// Returns the failures that `voters` tolerate and `next` would not.
+  ///
+  /// A node, supplier or nation without a ready voter yet has no baseline. It is reported only if the group currently
+  /// tolerates the loss of any one of that kind, because otherwise no existing tolerance is given up.
   private func newLosses(from voters: Set<ReplicaID>, to next: Set<ReplicaID>) -> Set<NamedLoss> {
     let kinds: [(Member) -> NamedLoss?] = [
       { .node($0.node) }, { Supplier($0.supplier).map { .supplier($0) } }, { .nation($0.nation) },
@@ -108,6 +115,7 @@ struct MembershipPlan {
     return losses
   }
 
+  /// The number of ready voters, in total and in each failure domain.
   private struct LivingVotes {
     var votes: [NamedLoss: Int] = [:]
     var ready = 0
@@ -126,7 +134,8 @@ struct MembershipPlan {
     return living
   }
 
-  /// The configuration in which these vote, the other desired members learn as far as there is room, and nobody else is.
+  /// Builds the configuration in which `voters` vote. The other desired members become learners where there is room for
+  /// them, and all remaining members leave.
   private func configuration(voters: Set<ReplicaID>) -> Configuration {
     let before = Set(present.incoming)
     let isJoint = before.symmetricDifference(voters).count > 1
@@ -134,7 +143,7 @@ struct MembershipPlan {
     for old in present.members {
       var member = goal.member(old.replica) ?? old
       if voters.contains(old.replica) {
-        // A voter and a witness turn into each other by way of a learner.
+        // Keep the current role: a voter must become a learner before it can become a witness, and vice versa.
         if old.votes { member.role = old.role }
       } else if goal.member(old.replica) != nil {
         member.role = .learner
@@ -154,18 +163,18 @@ struct MembershipPlan {
     return Configuration(members: members, outgoing: isJoint ? present.incoming : []).with(era: present.era)
   }
 
-  /// Whether it votes now and is to go on voting in the same role.
+  /// Whether the replica votes now, and has the same role in the goal.
   private func keepsItsVote(_ replica: ReplicaID) -> Bool {
     guard let now = present.member(replica), now.votes else { return false }
     return goal.member(replica)?.role == now.role
   }
 
-  /// Why these could not commit an entry now; nil when they could. A voter that lags counts as missing, because writes
-  /// would pause until it has caught up.
+  /// Returns why `voters` could not commit an entry now, or nil if they could. A lagging voter counts as missing,
+  /// because writes would pause until it has caught up.
   private func shortfall(of voters: Set<ReplicaID>) -> MembershipWait.Shortfall? {
     let ready = voters.filter { condition(of: $0).isReady }
     let needed = voters.count / 2 + 1
-    // Witnesses alone would have nothing to answer from.
+    // At least one ready voter must hold data. Witnesses vote but store none, so they cannot serve requests.
     let holdsData = ready.contains { (present.member($0) ?? goal.member($0))?.role != .witness }
     guard ready.count < needed || !holdsData else { return nil }
     let missing = voters.subtracting(ready).sorted().compactMap { present.member($0) ?? goal.member($0) }

@@ -1,44 +1,45 @@
 public import QuartetBase
 public import QuartetRaft
 
-/// What a group's leader does next about its members.
+/// A leader's next action in a membership change.
 public enum MembershipStep: Hashable, Sendable {
-  /// The group is as the rows want it.
+  /// The group has its desired members.
   case done
   case wait(MembershipWait)
-  /// Hand this to `Event.change`.
+  /// Propose this configuration to Raft, through `Event.change`.
   case propose(Configuration)
 }
 
-/// Why a change of members stands still.
+/// The reason why a membership change cannot proceed yet.
 public enum MembershipWait: Hashable, Sendable, CustomStringConvertible {
-  /// The voters of before and after must both agree until the change is committed. `shortfall`: why they cannot now.
+  /// The group is in joint consensus, which needs a quorum of both the old and the new voters. The value is set if
+  /// either lacks one.
   case joint(Shortfall?)
-  /// The present voters can commit nothing.
+  /// The current voters lack a quorum.
   case majority(Shortfall)
-  /// New voters that would count in the quorum and not help it.
+  /// These new voters are not ready. Promoting them would enlarge the quorum without helping to reach it.
   case newcomers([Absentee])
-  /// The desired voters could commit nothing.
+  /// The desired voters would lack a quorum.
   case desiredMajority(Shortfall)
-  /// A node holds one replica of a group at a time, and the one that has to go first is needed.
+  /// This replica must leave before its replacement on the same node can join, but it is needed for the quorum.
   case place(Absentee, Shortfall)
-  /// The living voters can bear these losses now, and could not afterwards. Nobody accepted that.
+  /// The group tolerates these failures now but would not after the next step, and no administrator has accepted that.
   case losses([NamedLoss])
-  /// The rows want a replica on another node or store than it has: they are wrong.
+  /// The metadata is invalid: it assigns an existing replica id to a different node or data directory.
   case moved(ReplicaID)
   /// The group has as many members as it may have; some must be removed first.
   case room
 
-  /// Voters that are too few.
+  /// Describes a set of voters in which too few are ready for a quorum.
   public struct Shortfall: Hashable, Sendable {
     public var ready: Int
     public var needed: Int
     public var voters: Int
-    /// The voters that do not help.
+    /// The voters that are not ready.
     public var missing: [Absentee]
   }
 
-  /// One replica that is waited for, or in the way.
+  /// A replica that holds up the change, with its condition.
   public struct Absentee: Hashable, Sendable, CustomStringConvertible {
     public var replica: ReplicaID
     public var node: NodeID
@@ -73,7 +74,7 @@ public enum MembershipWait: Hashable, Sendable, CustomStringConvertible {
 
 extension MembershipWait.Shortfall: CustomStringConvertible {
   public var description: String {
-    // Enough votes and still a shortfall: the ready ones are all witnesses.
+    // If enough voters are ready, the shortfall means that all of them are witnesses.
     let count =
       ready < needed
       ? "\(ready) of \(voters) voters \(ready == 1 ? "is" : "are") ready, \(needed) needed"

@@ -1,7 +1,8 @@
 public import QuartetBase
 public import QuartetTopology
 
-/// Something that may be lost at once, as administrators name it: `supplier b`, `node wales-1`, `nation wales`.
+/// The failure of one node, supplier or nation, as `--accept-loss-of` names it: `supplier b`, `node wales-1`, `nation
+/// wales`.
 public enum NamedLoss: Hashable, Sendable, CustomStringConvertible {
   case node(NodeID)
   case supplier(Supplier)

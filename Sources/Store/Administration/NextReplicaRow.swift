@@ -1,14 +1,14 @@
 public import QuartetBase
 public import QuartetJSON
 
-/// The row `c/next`: the replica id that the next new store gets in every group. Without the row it is one more than the
-/// greatest in genesis.
+/// The row `c/next`: the replica id that the next joining node gets in every group. If the row is absent, that id is
+/// one above the highest in the genesis record.
 public struct NextReplicaRow: Hashable, Sendable {
   public let replica: ReplicaID
-  /// Members of newer programs, by name.
+  /// Unknown JSON fields from newer versions, sorted by name and kept for writing back.
   public let others: [JSONMember]
 
-  /// Refuses what could not be read again.
+  /// Throws if the id is out of range, so that a row that is written can be read back.
   public init(_ replica: ReplicaID) throws(RowError) { try self.init(replica, []) }
 
   private init(_ replica: ReplicaID, _ others: [JSONMember]) throws(RowError) {
@@ -19,7 +19,7 @@ public struct NextReplicaRow: Hashable, Sendable {
     self.others = others
   }
 
-  /// The row to write when ``replica`` has been given to a store.
+  /// Returns the row with the next id, to be written once ``replica`` has been assigned.
   public func following() throws(RowError) -> NextReplicaRow {
     try NextReplicaRow(ReplicaID(replica.rawValue + 1), others)
   }
@@ -30,6 +30,6 @@ public struct NextReplicaRow: Hashable, Sendable {
     others = reader.others
   }
 
-  /// The one form of the row.
+  /// The row's canonical JSON encoding.
   public var bytes: [UInt8] { row(["replica": .integer(replica.rawValue)], others).serialized() }
 }

@@ -3,26 +3,27 @@ public import QuartetJSON
 import QuartetRaft
 public import QuartetTopology
 
-/// The row `c/node/NAME`: who the node is, where it listens, and which store may speak in its name.
+/// The row `c/node/NAME`: a node's description and addresses, and the id of the only data directory that may act as
+/// that node.
 public struct NodeRow: Hashable, Sendable {
   public enum State: String, Hashable, Sendable, CaseIterable {
     case member
     /// An administrator took it out of every group.
     case removed
-    /// Nobody talks to it, and groups do not wait for others before they do without it.
+    /// The node's supplier is isolated. Other nodes refuse it, and groups remove it without waiting for a replacement.
     case isolated
   }
 
   public let node: NodeDescription
   public let store: Identifier
-  /// All stores that the node had before, oldest first. One would not do: a node that was away through two replacements
-  /// still believes in the first store, and its word must not count.
+  /// The ids of all earlier data directories of this node, oldest first. The last one alone is not enough: a peer that
+  /// was down during two replacements still expects the first, and its claim must be recognised as outdated.
   public let replaced: [Identifier]
   public let state: State
-  /// Members of newer programs, by name.
+  /// Unknown JSON fields from newer versions, sorted by name and kept for writing back.
   public let others: [JSONMember]
 
-  /// Refuses what could not be read again.
+  /// Validates the fields as parsing does, so that a row that is written can be read back.
   public init(
     node: NodeDescription, store: Identifier, replaced: [Identifier] = [], state: State = .member
   ) throws(RowError) {
@@ -38,7 +39,8 @@ public struct NodeRow: Hashable, Sendable {
       throw .invalid("labels", expected: "at most \(Member.labelsMax)")
     }
     for (name, text) in [("client", node.clientAddress), ("peer", node.peerAddress), ("http", node.httpAddress)] {
-      // Whether it can be dialled is for the network to say; here it must be fit for logs. Empty: none.
+      // Check only that the address is safe to log, and leave the rest to the network layer. An empty string means no
+      // address.
       guard text.utf8.count <= 261, text.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
         throw .invalid(name, expected: "an address without blanks, of at most 261 characters")
       }
@@ -50,12 +52,13 @@ public struct NodeRow: Hashable, Sendable {
     self.others = others
   }
 
-  /// The node with an empty disk, or on another machine: the present store is refused from now on.
+  /// Returns the row after the node's disk or machine is replaced. The current data directory moves to `replaced`, and
+  /// is refused from then on.
   public func replacing(with store: Identifier, on node: NodeDescription? = nil) throws(RowError) -> NodeRow {
     try NodeRow(node ?? self.node, store, replaced + [self.store], .member, others)
   }
 
-  /// The same node and store with other addresses or labels.
+  /// Returns a copy with new addresses or labels, and the same data directory.
   public func with(node: NodeDescription) throws(RowError) -> NodeRow {
     try NodeRow(node, store, replaced, state, others)
   }
@@ -90,7 +93,7 @@ public struct NodeRow: Hashable, Sendable {
     try self.init(node, store, replaced, state, reader.others)
   }
 
-  /// The one form of the row: known members in this order, then the others.
+  /// The row's canonical JSON encoding: the known fields in a fixed order, then the unknown ones.
   public var bytes: [UInt8] {
     let labels = node.labels.map { JSONMember($0.name, .string($0.value)) }
     return row(
@@ -107,7 +110,7 @@ public struct NodeRow: Hashable, Sendable {
 
 func storeID(_ text: String) -> Identifier? { Identifier(text).flatMap { $0.isZero ? nil : $0 } }
 
-/// An object of the known members that are present, then the others.
+/// Builds a JSON object from the `known` fields that are not nil, followed by `others`.
 func row(_ known: KeyValuePairs<String, JSONValue?>, _ others: [JSONMember]) -> JSONValue {
   .object((JSONValue.object(present: known).members ?? []) + others)
 }

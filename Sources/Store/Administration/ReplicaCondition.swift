@@ -1,12 +1,13 @@
-/// What the leader knows of one replica, its own included.
+/// The leader's view of the health of one replica, which may be its own.
 ///
-/// It should not change with each lost packet: a voter that is to go and cannot be reached is removed at once.
+/// The values should not flap with each lost packet, because an outgoing voter is removed as soon as it is unreachable.
 public struct ReplicaCondition: Hashable, Sendable {
-  /// It has links both ways to a majority of the voters, so that it can help to elect as well as to commit.
+  /// The replica is connected in both directions to a majority of the voters, so it can take part in elections as well
+  /// as commits.
   public var isReachable: Bool
-  /// It vouches for its disk and its state.
+  /// The replica reports no fault in its disk or its state.
   public var isHealthy: Bool
-  /// It is no further behind the commit than a new voter may be (`Capacity.promotionLag`).
+  /// The replica is close enough to the commit index to be promoted to voter (`Capacity.promotionLag`).
   public var hasCaughtUp: Bool
 
   public init(isReachable: Bool, isHealthy: Bool, hasCaughtUp: Bool) {
@@ -15,7 +16,7 @@ public struct ReplicaCondition: Hashable, Sendable {
     self.hasCaughtUp = hasCaughtUp
   }
 
-  /// Of a replica that the leader knows nothing of.
+  /// The condition assumed for a replica about which the leader has no information.
   public static let unknown = ReplicaCondition(isReachable: false, isHealthy: false, hasCaughtUp: false)
 
   var isAlive: Bool { isReachable && isHealthy }

@@ -1,8 +1,8 @@
 public import QuartetBase
 import QuartetJSON
 
-/// The row `c/revoked/SHA256`: a certificate or an authority that every node refuses. The key alone decides.
-/// A row `c/revoked-name/PRINCIPAL` has the same form.
+/// The row `c/revoked/SHA256`: a certificate or an authority that every node refuses. The row's existence revokes it,
+/// whatever its value. A row `c/revoked-name/PRINCIPAL` has the same format.
 public struct RevokedRow: Hashable, Sendable {
   /// The name in the certificate.
   public let name: String
@@ -38,7 +38,7 @@ public struct RevokedRow: Hashable, Sendable {
   }
 }
 
-/// Returns nil for none, so that the member is left out.
+/// Encodes digests as a sorted JSON array. Returns nil if there are none, so that the field is omitted.
 func hashes(_ digests: [Digest]) -> JSONValue? {
   digests.isEmpty ? nil : .array(digests.map(\.description).sorted().map { .string($0) })
 }

@@ -2,20 +2,21 @@ import QuartetBase
 import QuartetRaft
 public import QuartetTopology
 
-/// Who votes in the keyspaces that are ruled at home. It follows from the members, so no edit can forget it.
+/// Chooses the voters of keyspaces with a local quorum. They are computed from the members on demand, so no edit can
+/// leave them out of date.
 extension Roster {
-  /// The voters of one ruled keyspace.
+  /// The voters chosen for one keyspace with a local quorum rule.
   public struct Placement: Hashable, Sendable {
     public let rule: HomeRule
     /// In order of their names.
     public let voters: [NodeDescription]
-    /// If no voters meet the rule, all members vote.
+    /// False if no set of voters satisfies the rule. In that case all members vote.
     public let isMet: Bool
 
     public var keyspace: String { rule.nation.description }
   }
 
-  /// One for each rule, in the order of the nations.
+  /// The chosen voters for each local quorum rule, in the order of `Nation.allCases`.
   public var placements: [Placement] {
     let candidates = voters.map(\.node)
     var votes = rows.groups.filter { $0.value.home != nil && rule(of: $0.key) != nil }.mapValues(\.voters)
@@ -32,7 +33,7 @@ extension Roster {
 
   private func rule(of keyspace: String) -> HomeRule? { homeRules.first { $0.nation.description == keyspace } }
 
-  /// The rows of all groups, with the votes where the rules want them.
+  /// Returns the rows of all groups, with voters and learners assigned according to the local quorum rules.
   func placedGroups() throws(RowError) -> [String: GroupRow] {
     var placed = groups
     let (placements, everybody) = (placements, Set(voters.map(\.node.id)))

@@ -2,19 +2,21 @@ public import QuartetBase
 public import QuartetRaft
 public import QuartetTopology
 
-/// Who is to belong to the cluster, while a command plans a change. ``changes(accepting:)`` gives the rows to write.
+/// The desired membership of the cluster, which a command edits while it plans a change. ``changes(accepting:)``
+/// returns the metadata rows to write.
 ///
-/// A store joins once, and has one replica id in all groups for as long as it exists.
+/// Invariant: a data directory joins only once, and keeps one replica id in all groups for as long as it exists.
 public struct Roster: Sendable {
-  /// Removed nodes included.
+  /// All known nodes, including removed ones.
   public private(set) var nodes: [NodeID: NodeRow]
-  /// The placing of voters keeps them. ``changes(accepting:)`` does not write them.
+  /// The survival goals that the choice of voters must meet. ``changes(accepting:)`` does not write them.
   public var goals: [SurvivalGoal]
-  /// In the order of the nations.
+  /// The local quorum rules, in the order of `Nation.allCases`.
   public var homeRules: [HomeRule]
-  /// The nodes that do not answer, and so could not take up a vote.
+  /// The unreachable nodes, which are avoided when new voters are chosen.
   public var silent: Set<NodeID> = []
-  /// The roles of ruled keyspaces count only in ``placedGroups()``.
+  /// The group rows, keyed by keyspace. For a keyspace with a local quorum the roles here are provisional, and
+  /// ``placedGroups()`` assigns the final ones.
   private(set) var groups: [String: GroupRow]
   private var next: NextReplicaRow
   let rows: ControlRows
@@ -25,8 +27,8 @@ public struct Roster: Sendable {
   }
 
   /// - Parameters:
-  ///   - founded: each keyspace's configuration at genesis. It counts where there is no row.
-  ///   - addresses: where a founder listens now.
+  /// - founded: each keyspace's configuration at bootstrap, used where the metadata has no row.
+  /// - addresses: returns the current addresses of an initial member.
   public init(
     _ rows: ControlRows, founded: [String: Configuration],
     addresses: (NodeID) -> (client: String, peer: String, http: String)
@@ -54,10 +56,11 @@ public struct Roster: Sendable {
     }
   }
 
-  /// By name.
+  /// The current members, sorted by name.
   public var members: [NodeRow] { nodes.values.filter { $0.state == .member }.sorted { $0.node.id < $1.node.id } }
 
-  /// The members that are to vote in every keyspace that is not ruled at home. The others are learners of a supplier that returns.
+  /// The members that vote in the keyspaces without a local quorum. Any other member is a learner of a supplier that is
+  /// being readmitted.
   public var voters: [NodeRow] {
     members.filter { row in
       groups.values.contains { $0.home == nil && $0.voters.contains(row.node.id) }
@@ -72,7 +75,7 @@ public struct Roster: Sendable {
     return row
   }
 
-  /// A blank store becomes a voter of every group. It takes the place of a member that has its name.
+  /// Adds a node with an empty data directory as a voter of every group. It replaces any member with the same name.
   public mutating func admit(_ node: NodeDescription, store: Identifier) throws {
     guard rows.suppliers[node.supplier.label]?.state ?? .readmitted == .readmitted else {
       throw Refusal(
@@ -81,7 +84,7 @@ public struct Roster: Sendable {
     try admit(node, store: store, as: .voter)
   }
 
-  /// The same for a supplier that returns, whose nodes begin as learners.
+  /// Adds a node in the given role, even if its supplier was isolated. A readmitted supplier's nodes start as learners.
   public mutating func admit(_ node: NodeDescription, store: Identifier, as role: MemberRole) throws {
     guard !nodes.values.contains(where: { $0.store == store || $0.replaced.contains(store) }) else {
       throw Refusal(
@@ -104,13 +107,15 @@ public struct Roster: Sendable {
   private mutating func editMembers(_ edit: ([GroupRow.Replica]) -> [GroupRow.Replica]) throws {
     let everybody = Set(voters.map(\.node.id))
     groups = try groups.mapValues { row in
-      // A ruled keyspace may lose its last voter in the edit, and gets new ones only afterwards.
+      // The edit might remove the last voter of a local quorum, which would make the row invalid. So let all voters of
+      // the cluster vote for now. `placedGroups()` chooses the real ones later.
       let open = try row.home.map { try row.placing(everybody, by: $0.rule) } ?? row
       return try row.with(members: edit(open.members))
     }
   }
 
-  /// Takes a supplier's nodes out of every group. Unlike removed nodes, they take no part in that change.
+  /// Removes a supplier's nodes from every group and marks them as isolated. Unlike nodes that are removed normally,
+  /// they take no part in committing that change.
   public mutating func isolate(supplier label: String) throws {
     for row in nodes.values where row.node.supplier.label == label {
       if row.state == .member { try remove(row.node.id) }
@@ -118,7 +123,7 @@ public struct Roster: Sendable {
     }
   }
 
-  /// Makes voters of a supplier's learners.
+  /// Promotes a supplier's learners to voters.
   public mutating func promote(supplier label: String) throws {
     groups = try groups.mapValues { group in
       try group.with(
@@ -129,7 +134,7 @@ public struct Roster: Sendable {
     }
   }
 
-  /// Gives a member other addresses or labels.
+  /// Updates a member's addresses or labels.
   public mutating func describe(_ node: NodeDescription) throws {
     let row = try member(node.id)
     guard row.node.nation == node.nation, row.node.supplier == node.supplier else {
@@ -140,7 +145,7 @@ public struct Roster: Sendable {
     nodes[node.id] = try row.with(node: node)
   }
 
-  /// Who is to belong to one group.
+  /// Returns the desired membership of one keyspace's group.
   public func goal(of keyspace: String, accepting losses: [NamedLoss] = []) throws -> GroupGoal {
     guard let row = try placedGroups()[keyspace] else {
       throw Refusal(description: "there is no keyspace '\(keyspace)'")
@@ -150,8 +155,8 @@ public struct Roster: Sendable {
       present: Configuration(members: []))
   }
 
-  /// The rows that differ from those that were read. The first change writes a row for every founder: a new node
-  /// learns their addresses from these.
+  /// Returns the rows that differ from those that were read. The first membership change also writes a row for every
+  /// initial member, from which new nodes learn their addresses.
   public func changes(accepting losses: [NamedLoss] = []) throws(RowError) -> [ControlRows.Change] {
     var changes: [ControlRows.Change] = nodes.values.filter { rows.nodes[$0.node.id] != $0 }.map { .node($0) }
     for (keyspace, group) in try placedGroups() {

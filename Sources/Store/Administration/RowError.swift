@@ -1,12 +1,12 @@
 public import QuartetJSON
 
-/// Why the value of a control row was refused. It names the member concerned, so that an administrator can mend it.
+/// Why a row of cluster metadata is invalid. The error names the JSON field, so that an administrator can correct it.
 public enum RowError: Error, Hashable, Sendable, CustomStringConvertible {
   case notJSON(JSONError)
-  /// The value, or this member, is no object.
+  /// The row, or the named field, is not a JSON object.
   case notAnObject(String)
   case missing(String)
-  /// The member has the wrong type, or a value that its rule refuses.
+  /// The named field has the wrong type or an invalid value.
   case invalid(String, expected: String)
   /// Two members of the group with the same replica id, or on the same node.
   case twice(String)

@@ -1,7 +1,8 @@
 import QuartetBase
 import QuartetJSON
 
-/// Takes the known members out of an object; what is left belongs to newer programs and is written back as it was.
+/// Parses a metadata row by consuming the known fields of its JSON object. The remaining fields come from newer
+/// versions, and can be written back unchanged.
 struct RowReader {
   private var members: [JSONMember]
 
@@ -16,7 +17,7 @@ struct RowReader {
     self.members = members
   }
 
-  /// The members that nobody took, by name: so that a row has one form whatever order it was written in.
+  /// The fields that have not been consumed. They are sorted by name, so that a row has one canonical encoding.
   var others: [JSONMember] { members.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) } }
 
   mutating func optional(_ name: String) -> JSONValue? {
@@ -29,13 +30,13 @@ struct RowReader {
     return value
   }
 
-  /// A string that `parse` accepts.
+  /// Consumes a string field and converts it with `parse`. Throws if it is missing or invalid.
   mutating func text<Value>(_ name: String, _ expected: String, _ parse: (String) -> Value?) throws(RowError) -> Value {
     guard let parsed = try value(name).string.flatMap(parse) else { throw .invalid(name, expected: expected) }
     return parsed
   }
 
-  /// An array of strings that `parse` accepts; empty when it is absent.
+  /// Consumes an array of strings and converts each with `parse`. An absent field gives an empty array.
   mutating func texts<Value>(
     _ name: String, _ expected: String, _ parse: (String) -> Value?
   ) throws(RowError) -> [Value] {
@@ -49,7 +50,8 @@ struct RowReader {
     return parsed
   }
 
-  /// A date or a length of time. The limit is the year 2248, so that it also fits as nanoseconds.
+  /// Consumes a timestamp or duration. The limit is the year 2248, so that the value also fits in 64 bits as
+  /// nanoseconds.
   mutating func milliseconds(_ name: String) throws(RowError) -> Int64 {
     guard let number = try value(name).int64, (0..<1 << 43).contains(number) else {
       throw .invalid(name, expected: "a number of milliseconds")
@@ -64,6 +66,6 @@ struct RowReader {
     return ReplicaID(number)
   }
 
-  /// Readers of JSON with doubles would round what is greater.
+  /// The highest replica id. JSON parsers that use doubles would round larger numbers.
   static let replicaMax: UInt64 = 1 << 53 - 1
 }

@@ -1,12 +1,12 @@
 public import QuartetBase
 import QuartetJSON
 
-/// The row `c/supplier/LABEL`. A supplier has one from its first isolation on.
+/// The row `c/supplier/LABEL`, which is created when a supplier is first isolated.
 public struct SupplierRow: Hashable, Sendable {
   public enum State: String, Hashable, Sendable {
     /// Every certificate and token of the supplier is refused.
     case isolated
-    /// Its new authority is accepted, and its nodes do not vote yet.
+    /// The supplier is being readmitted: its new certificate authority is accepted, but its nodes do not vote yet.
     case returning
     /// Its nodes vote again.
     case readmitted
@@ -21,7 +21,8 @@ public struct SupplierRow: Hashable, Sendable {
   public let reason: String
   /// The only authorities whose certificates are accepted.
   public var accepted: Set<Digest> = []
-  /// The keys, authorities and tokens that it had before an isolation. They stay refused for ever.
+  /// The hashes of the keys, authorities and tokens that the supplier had before an isolation. They are refused
+  /// permanently.
   public var former: Set<Digest>
 
   public init(name: String, by: String, at: WallTime, reason: String, former: Set<Digest>) {
@@ -52,9 +53,9 @@ public struct SupplierRow: Hashable, Sendable {
   }
 }
 
-/// The row `c/drill/LABEL`: when the loss of a supplier was last proven.
+/// The row `c/drill/LABEL`: the last drill which showed that writes survive the loss of a supplier.
 public struct DrillRow: Hashable, Sendable {
-  /// The label under which the drill of a nation's cut is kept, beside those of suppliers.
+  /// Returns the row label for a nation's partition drill. These rows share `c/drill/` with the suppliers' drills.
   public static func label(of nation: Nation) -> String { "nation.\(nation)" }
 
   public let at: WallTime

@@ -1,7 +1,7 @@
-/// Why a backup cannot be written, read or restored.
+/// An error in writing, reading or restoring backup and archive files.
 package struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
   package enum Code: String, Sendable {
-    /// A file lacks its end. Its writer was interrupted, or it was cut later.
+    /// A file is incomplete: its writer was interrupted, or it was truncated later.
     case unfinished
     case damaged
     /// A folder cannot be listed.
@@ -11,15 +11,15 @@ package struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible 
     case wrongKey
     /// Two sources, or a source and its own digests, contradict each other.
     case contradiction
-    /// The sources do not have the keyspace, the point or the writer that was asked for.
+    /// The sources do not contain the requested keyspace, recovery point or writer.
     case notThere
     case refused
   }
 
   package let code: Code
-  /// It says what is wrong and what to do, and never holds a key or a value.
+  /// A message that says what is wrong and what to do. It never contains a row's key or value.
   package let description: String
-  /// The storage gave an error for a file that it lists. The file may be intact.
+  /// True if the storage lists the file but failed to read it. The file itself may be intact.
   var isReadFailure: Bool = false
 
   package init(_ code: Code, _ description: String) {

@@ -1,7 +1,9 @@
 package import QuartetBase
 
-/// Says how far some series were at one time. A writer's mark shows the loss of a series' last
-/// files. A proof is a mark that names the series which a trial has restored.
+/// A small file that records which revision each backup series had reached at one time.
+///
+/// Backup writers write marks so that the loss of a series' last files can be detected. A trial restore writes one too,
+/// called a proof, which lists the series that it restored.
 package struct BackupMark: Hashable, Sendable {
   package struct Entry: Hashable, Sendable {
     package var keyspace: String
@@ -19,7 +21,7 @@ package struct BackupMark: Hashable, Sendable {
     }
   }
 
-  /// Files are not signed, so these bound what a mark may claim.
+  /// Limits for validating a mark when it is read. Backup files are not signed, so their contents are untrusted.
   private static let entriesMax = 1 << 10
   private static let entryBytesMin = 24
   private static let revisionLimit: UInt64 = 1 << 47

@@ -4,14 +4,18 @@ import QuartetNetwork
 package import QuartetReplica
 package import QuartetStorage
 
-/// Writes one node's backups, a step at a time. One thread calls it, and a step hangs if the
-/// storage does.
+/// Writes one node's backups, a step at a time.
+///
+/// Each keyspace is backed up as a series: a full copy followed by incremental files. When a new series is due, the
+/// previous one continues until the new one has caught up. Files are never rewritten. Call this type from one thread
+/// only. A step blocks if the storage hangs.
 package final class BackupWriter {
   package struct Setting {
     package var repository: String
     package var cluster: Identifier
     package var writer: String
-    /// The PEM files for a keyspace. They are read for every file, so they can be renewed.
+    /// Returns the paths of the PEM certificates that encrypt a keyspace's backups. They are read again for every
+    /// backup file, so they can be renewed while the node runs.
     package var certificates: (String) -> [String]
     /// A new full copy begins when the present one is this old: 30 days.
     package var baseInterval = Interval.seconds(30 * 86_400)
@@ -36,10 +40,11 @@ package final class BackupWriter {
     /// The open series, the newest last. An older one goes on until the newest has caught up. This
     /// is nil until the repository has been read.
     var series: [SeriesWriter]?
-    /// They are kept apart from the series, so that a failure of the storage does not cut their runs short.
+    /// The index writer of each series. They are stored outside `series`, which is reset after a storage failure, so
+    /// that their pending entries survive it.
     var indexes: [SeriesName: LabelIndex.Writer] = [:]
     var lastNumber = 0
-    /// The series through this number are of a state that was wrong.
+    /// Series with this number or lower were copied from a faulty state, and must not be continued.
     var lastWrongNumber = 0
     var renewal: BackupPace.Renewal?
     var progress = BackupPace.Progress()
@@ -50,9 +55,9 @@ package final class BackupWriter {
     let positions: [String]
   }
 
-  /// A mark is written this often even if no series has moved.
+  /// A mark (progress file) is written this often even if no series has advanced.
   private static let idleMarkInterval = Interval.seconds(60)
-  /// The newest series, and the one that goes on until the newest has caught up.
+  /// At most two series are open: the newest, and its predecessor until the newest has caught up.
   private static let openSeriesMax = 2
 
   private let setting: Setting
@@ -60,9 +65,9 @@ package final class BackupWriter {
   private var keyspaces: [String: Keyspace] = [:]
   private var lastMark: WrittenMark?
   private var markIndex = LabelIndex.Writer()
-  /// A state has reached the feature level of indexes.
+  /// True once some keyspace has reached the feature level that allows index files.
   private var writesIndexes = false
-  /// The node keeps this on its own disk, and gives it back after a restart.
+  /// The writer's persistent state. The node saves it in its data directory, and passes it to `init` after a restart.
   package private(set) var memory: WriterMemory
 
   package init(_ setting: Setting, files: any Files, memory: WriterMemory = WriterMemory()) {
@@ -80,7 +85,7 @@ package final class BackupWriter {
   ) -> (progress: [GroupID: BackupPace.Progress], problem: String) {
     var progress: [GroupID: BackupPace.Progress] = [:]
     var firstFailure: (any Error)?
-    // An administrator who asks for new full copies has dealt with an earlier loss.
+    // Clear the warning about lost backup files: an administrator who requests new full copies has dealt with it.
     if tasks.contains(where: { $0.renewal == .wanted }) { memory.lossNoticed = nil }
 
     for task in tasks {
@@ -140,9 +145,9 @@ package final class BackupWriter {
     }
 
     let hasNewestEnded = try advance(&series, &keyspace.indexes, task, from: state)
-    // The request for a renewal is cleared only now, so that a step that fails does not forget it.
-    // A series that has ended is replaced in a later step, so that a compaction under way cannot
-    // start one series after another.
+    // Clear the request for a new series only here, so that it survives a step that throws. If the newest series had to
+    // end, request its replacement for a later step, so that a running compaction cannot start one series after
+    // another.
     keyspace.renewal = hasNewestEnded ? .wanted : nil
 
     if series.last?.hasCaughtUp == true { series = series.suffix(1) }
@@ -154,17 +159,17 @@ package final class BackupWriter {
     }
   }
 
-  /// Returns the series that can go on. If the repository has less than this writer has put there,
-  /// it records the loss, and nothing relies on the missing files any longer.
+  /// Returns the series that can be continued. If files that this writer wrote are missing from the repository, it
+  /// records the loss and resets the reported progress to what is still there.
   private func openSeries(of name: String, in directory: String, _ keyspace: inout Keyspace) throws -> [SeriesWriter] {
     if let open = keyspace.series, open.allSatisfy(\.isInPlace) { return open }
 
-    // A full copy that was asked for must not wait for a file that may never be readable again.
+    // Skip the readability check if a new full copy was requested, because the last file may never be readable again.
     let lastWritten = keyspace.renewal == nil ? memory.ends[name] : nil
     try requireReadable(lastWritten, in: directory)
     let series = try resume(in: directory, &keyspace.lastNumber)
     guard let end = memory.ends[name] else { return series }
-    // A number is not used again, so that a copy of the old storage can be merged with the new one.
+    // Never reuse a series number, so that a copy of the old storage can be merged with the new one.
     keyspace.lastNumber = max(keyspace.lastNumber, end.series)
 
     let isAllThere = series.contains { ($0.name.number, $0.position) >= (end.series, end.revision) }
@@ -176,8 +181,9 @@ package final class BackupWriter {
     return series
   }
 
-  /// Tells an outage from a loss: while its server is away, a mount may still list files that it cannot read. It may
-  /// also go on listing a write that failed, so one readable file with that last revision is enough.
+  /// Throws if the last file written is listed but unreadable, so that an outage is not mistaken for lost backups. A
+  /// mount may still list files while its server is down. It may also list a failed write, so one readable file that
+  /// ends at that revision is enough.
   private func requireReadable(_ end: WriterMemory.End?, in directory: String) throws {
     guard let end else { return }
     let series = SeriesName(writer: setting.writer, number: end.series)
@@ -196,8 +202,8 @@ package final class BackupWriter {
     throw ArchiveError(.unreadable, "\(failure). If the storage is sound otherwise, run 'quartet backup create --base'")
   }
 
-  /// Opens this writer's newest series in the repository, and the one before it if that is the
-  /// only complete one of the two.
+  /// Opens this writer's newest series in the repository. If its full copy is unfinished and the previous series is
+  /// complete, opens that one too.
   private func resume(in directory: String, _ lastNumber: inout Int) throws -> [SeriesWriter] {
     let names = try files.names(in: directory).compactMap { SeriesName($0) }
     let ownNames = names.filter { $0.writer == setting.writer }.sorted()
@@ -286,7 +292,7 @@ package final class BackupWriter {
     var entries: [BackupMark.Entry] = []
     for (name, keyspace) in keyspaces.sorted(by: { $0.key < $1.key }) {
       for series in keyspace.series ?? [] {
-        // A moment means nothing to another process, so the mark holds the time on the wall clock.
+        // Convert the monotonic time to wall-clock time, because other processes read the mark.
         var asOf = WallTime.zero
         if let moment = series.asOf {
           asOf = WallTime(milliseconds: wall.milliseconds - (now - moment).milliseconds)

@@ -19,8 +19,8 @@ extension Files {
     }
   }
 
-  /// Returns the folders of a series or of a writer's marks. They are named by a number or a day.
-  /// Other folders are those of a file server, such as `@eaDir`, and may not even be readable.
+  /// Returns the subfolders whose name is a number or a date, as the backup writer creates them. Others, such as
+  /// `@eaDir`, belong to a file server and may not even be readable.
   package func folders(in directory: String) throws(StorageError) -> [String] {
     let own = try names(in: directory).filter { name in
       name.allSatisfy { $0.isASCII && ($0.isNumber || $0 == "-") }
@@ -49,8 +49,8 @@ extension Files {
 }
 
 extension StorageError {
-  /// A repository is somebody else's storage, so people need the system's own words for its
-  /// errors.
+  /// The operating system's text for this error. Backups are on external storage, whose faults operators must diagnose
+  /// from that text.
   package var systemText: String {
     guard case .io(let code, _) = self, let text = strerror(code) else { return description }
     return String(cString: text)

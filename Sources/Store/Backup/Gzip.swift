@@ -15,7 +15,7 @@ package enum Gzip {
     return packed
   }
 
-  /// Returns nil if `packed` is damaged, or overflows the room for about `bytes` bytes.
+  /// Decompresses `packed`. Returns nil if it is corrupt, or expands to more than `bytes + 1` bytes.
   package static func expand(_ packed: [UInt8], bytes: Int) -> [UInt8]? {
     run(packed, room: bytes + 1, quartet_begin_gunzip, inflate, inflateEnd)
   }
@@ -28,7 +28,7 @@ package enum Gzip {
     var isDone = false
 
     let output = [UInt8](unsafeUninitializedCapacity: room) { output, count in
-      // zlib keeps the address of the stream.
+      // zlib stores the stream's address, so use one stable pointer for all calls.
       withUnsafeMutablePointer(to: &stream) { stream in
         let status = begin(stream)
         guard status == Z_OK else { return }

@@ -1,30 +1,32 @@
 import QuartetBase
 
-/// Copies of the labels of a run of files, so that a reader need not open each of them.
+/// An index file, which holds copies of the labels (plaintext metadata) of consecutive backup files, so that a reader
+/// need not open each of them.
 ///
-/// An index lies beside the last file of its run, as `NAME.index`. Every 20th file gets an index of the last 20, every
-/// 400th of the last 400, and every 8,000th of the last 8,000. So nothing is rewritten, and a reader that goes backwards
-/// opens fewer than 20 of each kind before it reaches the largest. Indexes only save time: a file that none describes
-/// is opened, and only the listing of a folder says which files there are.
+/// An index is stored as `NAME.index` beside the last file that it covers. Every 20th file gets an index of the last
+/// 20, every 400th of the last 400, and every 8,000th of the last 8,000. So nothing is rewritten, and a reader that
+/// goes backwards opens fewer than 20 of each size before it reaches the largest. Indexes are only an optimisation: the
+/// folder listing decides which files exist, and a file that no index covers is opened.
 ///
 /// The body is a list, compressed with gzip, of each file's `FOLDER/NAME`, size (4 bytes) and description. The label
 /// is the size of that list (4 bytes).
 package enum LabelIndex {
   package static let suffix: String = ".index"
   static let featureLevel: UInt16 = 4
-  /// The longest first. Each is a multiple of the next.
+  /// The numbers of files that an index can cover, the largest first. Each is a multiple of the next.
   private static let runLengths: [Int] = [8_000, 400, 20]
   private static let listBytesMax: Int = 64 << 20
 
-  /// Indexes the files of one series, or one writer's marks, that this process writes.
+  /// Writes the indexes for one series, or for one writer's marks. It covers only files that this process has written.
   package struct Writer {
-    /// The entries since the last of the longest runs, and where each begins.
+    /// The encoded entries since the last index of the largest size. `offsets` holds the start of each.
     private var list = ByteWriter()
     private var offsets: [Int] = []
 
     package init() {}
 
-    /// A failure is not reported, because the file itself is safe.
+    /// Records a file, and writes an index if one is due. A failure to write the index is ignored, because the backup
+    /// file itself is safe.
     package mutating func add(_ written: LabelledFile.Written, in repository: String) {
       offsets.append(list.count)
       list.text(LabelIndex.name(of: written.file))
@@ -40,7 +42,7 @@ package enum LabelIndex {
     }
   }
 
-  /// Passes each file to `take`, the last first, with its label at hand if an index has it.
+  /// Passes the files to `take` in reverse order, each with its label preloaded if an index covers it.
   /// - Parameter indexes: the paths of the indexes that lie beside the files.
   /// - Returns: the faults of the indexes that could not be read.
   package static func visit(
@@ -83,7 +85,8 @@ package enum LabelIndex {
     return summaries
   }
 
-  /// A copy of the repository may lie anywhere, so only the last two parts of the path count.
+  /// Returns `FOLDER/NAME`, the last two path components, so that an index stays valid when the repository is copied
+  /// elsewhere.
   private static func name(of file: LabelledFile) -> String {
     let path = file.path.utf8
     var slashes = 0

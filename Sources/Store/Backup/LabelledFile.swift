@@ -1,6 +1,6 @@
 package import QuartetBase
 
-/// A file of a repository: a body, and behind it a label that needs no key.
+/// A file in a backup repository: a body, followed by a label of plaintext metadata that can be read without a key.
 ///
 /// | bytes | what |
 /// |---|---|
@@ -13,7 +13,7 @@ package import QuartetBase
 /// It gets its final name at once, because write-once storage refuses a rename. So only its end
 /// shows that it is finished.
 package struct LabelledFile {
-  /// All that a file tells without its body. An index holds copies of these.
+  /// A file's metadata, which can be read without its body. Index files hold copies of it.
   struct Summary {
     /// The version, the label and the body's checksum.
     let description: [UInt8]
@@ -26,11 +26,12 @@ package struct LabelledFile {
   }
 
   private static let version: UInt16 = 1
-  /// The layout is the same. An older `restore` would overlook encrypted operations, so it must refuse the file.
+  /// The format version of files that may hold encrypted values. The layout is that of version 1, but an older
+  /// `restore` would overlook encrypted operations, so it must refuse the file.
   private static let encryptableVersion: UInt16 = 2
   private static let ending = Array("QUARTETB".utf8)
   private static let checksumBytes = 8
-  /// The tail is the last two lines of the table above.
+  /// The size of the trailer: the description's length (4) and checksum (8), and `QUARTETB` (8).
   private static let tailBytes = 20
   /// The description is the version, the label and the body's checksum. The label may be empty.
   private static let descriptionBytesMin = 10
@@ -38,7 +39,7 @@ package struct LabelledFile {
 
   package let path: String
   package let files: any Files
-  /// An index's copy, which is read in place of the file's own.
+  /// The file's metadata as copied from an index. If set, the label is read from here without opening the file.
   var indexed: Summary?
 
   package init(_ path: String, _ files: any Files) {
@@ -56,7 +57,8 @@ package struct LabelledFile {
 
   /// Makes the file and its directory, syncs them, and reads the file back. It refuses a file that
   /// is already there.
-  /// - Parameter repository: it is never made, because its storage may have just been unmounted.
+  /// - Parameter repository: the root directory. It is never created here, because its storage may just have been
+  ///   unmounted.
   @discardableResult
   package func write(
     _ body: [UInt8] = [], in repository: String, mayHoldEncryptedValues: Bool = false, label: (inout ByteWriter) -> Void
@@ -77,8 +79,8 @@ package struct LabelledFile {
 
     let file = try files.open(path, .create)
     defer { file.close() }
-    // Write-once storage may refuse a change of mode after the file is closed, and object storage cannot open it a
-    // second time until then.
+    // Set the permissions through the open handle. Write-once storage may refuse to change them after the file is
+    // closed, and object storage cannot open the file a second time before that.
     file.share(like: repository)
     try file.write(bytes, at: 0)
     try file.sync()
@@ -122,7 +124,8 @@ package struct LabelledFile {
   }
 
   /// Reads the whole file, and checks it.
-  /// - Parameter expected: the ``indexedChecksum`` of the label that the caller relies on.
+  /// - Parameter expected: the ``indexedChecksum``, if the caller took the label from an index. The file's own label
+  ///   must match it.
   package func labelAndBody<Label>(
     describedBy expected: UInt64? = nil, _ decode: (inout ByteReader) throws -> Label
   ) throws(ArchiveError) -> (label: Label, body: [UInt8]) {
@@ -170,7 +173,7 @@ package struct LabelledFile {
     }
   }
 
-  /// Returns a reader that stands behind the format version.
+  /// Checks the format version, and returns a reader positioned at the label that follows it.
   private func labelReader(_ summary: Summary) throws -> ByteReader {
     var reader = ByteReader(summary.description)
     let version = try reader.u16("label's version")

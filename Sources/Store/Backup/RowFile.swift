@@ -4,9 +4,9 @@ package import QuartetNetwork
 import QuartetSQLite
 package import QuartetStorage
 
-/// A finished file of rows. Its body is a SQLite database, compressed as gzip and encrypted as CMS.
+/// A completed backup file of rows. Its body is a SQLite database, compressed with gzip and encrypted as CMS.
 ///
-/// It is a class because a repository has millions, and each chain of files refers to them again.
+/// It is a class to avoid copies: a repository has millions of files, and several file chains can refer to each.
 package final class RowFile {
   private static let schema = """
     CREATE TABLE rows(
@@ -43,7 +43,8 @@ package final class RowFile {
     bytes = found.bytes
   }
 
-  /// The process would die when it first calls a function that the library lacks.
+  /// Throws if the system's SQLite is too old for backups. Otherwise the process would crash at its first call of a
+  /// missing function.
   package static func checkLibrary(version: Int = Library.version) throws(ArchiveError) {
     let oldest = Library.versionForBackups
     guard version < oldest.number else { return }
@@ -121,7 +122,7 @@ package final class RowFile {
 
   // MARK: Reading
 
-  /// Returns the one of `keys` that opens the file.
+  /// Returns the key among `keys` that decrypts this file, or throws.
   package func key(among keys: [PrivateKey]) throws(ArchiveError) -> PrivateKey {
     guard let key = keys.first(where: { label.recipients.contains($0.keyHash) }) else {
       let wanted = label.recipients.map(\.short).joined(separator: " or ")
@@ -135,7 +136,8 @@ package final class RowFile {
   /// Whether the revisions in the label are those in the file's name.
   package var fitsName: Bool { path.hasSuffix(".\(label.after)-\(label.through).rows") }
 
-  /// Returns the file with its own label, if only its index was wrong.
+  /// Reopens the file with its own label instead of the index's copy, to recover from a wrong index. Returns nil if it
+  /// was not indexed, is corrupt, or belongs to another cluster or keyspace.
   package func withOwnLabel() -> RowFile? {
     guard isIndexed, let own = try? RowFile(file), (try? own.body()) != nil else { return nil }
     return own.label.cluster == label.cluster && own.label.keyspace == label.keyspace ? own : nil

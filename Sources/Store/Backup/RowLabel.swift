@@ -7,35 +7,36 @@ package import QuartetStorage
 package struct RowLabel: Sendable {
   /// This is stored in place of the time if the last row has none.
   private static let noTime: Int64 = -1
-  /// These bound the lists that a label may claim to hold.
+  /// Limits and element sizes for validating the lists in a label when it is decoded.
   private static let listCountMax = 1 << 16
   private static let stateDigestBytes = 72
   private static let keyHashBytes = 32
 
   package var cluster: Identifier
   package var keyspace: String
-  /// The file has the revisions after `after` through `through`.
+  /// The file covers the revisions from `after` (exclusive) to `through` (inclusive).
   package var after: Revision
   package var through: Revision
   package var rowCount: UInt64
-  /// The size of the database within.
+  /// The uncompressed size of the file's SQLite database.
   var imageBytes: UInt64 = 0
-  /// Compaction had deleted rows through this one when they were read.
+  /// How far compaction had progressed when the rows were exported. Obsolete rows up to this id are missing.
   package var swept: RowID
-  /// Identifies the newest row through `through`, so that the writer notices another history.
+  /// Identifies the newest row at or before `through`. The writer compares it with the node's state to detect a
+  /// divergent history.
   package var anchor: RowExport.Anchor
   /// The state's header when the last rows were read. It may be of a later revision.
   package var header: StateHeader
-  /// When the series began, and when this file was written, by the writer's clock. That clock may
-  /// be wrong, so `began` only tells two series of one name apart.
+  /// When the series began, and when this file was written, by the writer's clock. That clock may be wrong, so a
+  /// restore uses `began` only to distinguish two series with the same name.
   package var began = WallTime.zero
   package var written = WallTime.zero
   /// The time of the last row. It is nil without rows, and below feature level 2.
   package var stamped: WallTime?
-  /// The series has reached the newest revision, with this file or before.
+  /// True if the series' initial full copy is complete, as of this file or an earlier one.
   package var hasCaughtUp = false
   package var digests: [StateDigest] = []
-  /// The hashes of the keys that open the file.
+  /// The hashes of the keys that can decrypt the file.
   package var recipients: [Digest] = []
 
   init(cluster: Identifier, keyspace: String, _ export: RowExport) {
@@ -124,10 +125,11 @@ package struct RowLabel: Sendable {
     guard isPlausible else { throw .invalid(field: "a row file's label") }
   }
 
-  /// Files are not signed, so a label with a good checksum may still hold any numbers.
+  /// Whether the label's numbers are within sane bounds. Files are not signed, so a valid checksum does not guarantee
+  /// that.
   private var isPlausible: Bool {
     let hasRevisions = after < through
-    // A restore goes on above the last revision, so it needs room there.
+    // A restored cluster continues above the last revision, so require headroom there.
     let revisionsFit = max(through.rawValue, header.applied, header.base) < RowID.revisionMax / 2
     let sizesFit = max(rowCount, imageBytes) <= UInt64(LabelledFile.bytesMax)
     return hasRevisions && revisionsFit && sizesFit

@@ -1,14 +1,14 @@
 package import QuartetBase
 
-/// Names a series: one full copy of a keyspace by one writer, and all the files that go on from it.
+/// The name of a backup series: one writer's full copy of a keyspace, and the incremental files that follow it.
 ///
 /// ```
 /// REPO/CLUSTER/england/wales-1.4f1c2a9b.0002/0007/0007041.412345-412388.rows
 /// REPO/CLUSTER/marks/wales-1.4f1c2a9b/2026-12-21/02-31-07.250.mark
 /// REPO/CLUSTER/proofs/2026-12-21/04-00-12.007.mark
 /// ```
-/// A writer is a node's name with the beginning of its store's id. Every attempt to write a file
-/// takes a new number.
+/// A writer is identified by its node's name and a prefix of its data directory's id. Every attempt to write a file
+/// uses a new file number.
 package struct SeriesName: Hashable, Comparable, Sendable, CustomStringConvertible {
   private static let storeDigits = 8
   private static let seriesDigits = 4
@@ -29,7 +29,7 @@ package struct SeriesName: Hashable, Comparable, Sendable, CustomStringConvertib
     guard let number = UInt32(text[dot...].dropFirst()) else { return nil }
     self.init(writer: String(text[..<dot]), number: Int(number))
 
-    // Another spelling of the number would name a directory that `description` cannot find.
+    // Accept only the canonical zero-padded form, because the directory's path is later rebuilt from `description`.
     guard description == text else { return nil }
   }
 

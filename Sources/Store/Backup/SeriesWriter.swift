@@ -4,8 +4,7 @@ import QuartetNetwork
 import QuartetReplica
 import QuartetStorage
 
-/// Adds files to one series. The label of the last file is all that it needs to go on after a
-/// restart.
+/// Appends files to one backup series. After a restart it resumes from the label of the last intact file.
 struct SeriesWriter {
   /// Why a series cannot go on.
   enum Break: String, Error {
@@ -25,8 +24,8 @@ struct SeriesWriter {
   /// The file that the full copy begins with.
   private var firstFile: WrittenFile?
   private(set) var lastFile: WrittenFile?
-  /// When the last file was known to exist. A state that was confirmed later must have its
-  /// revisions.
+  /// A time at which `lastFile` was known to exist. If the node's state is confirmed as up to date after this time, it
+  /// must contain that file's revisions.
   private var knownSince: Moment
   private(set) var hasBacklog = true
   /// The writer has written everything that was committed before this moment.
@@ -34,7 +33,7 @@ struct SeriesWriter {
 
   var position: Revision { lastFile?.label.through ?? .zero }
   var hasCaughtUp: Bool { lastFile?.label.hasCaughtUp == true }
-  /// Storage that removes files by their age takes the full copy first.
+  /// True if the series' first file is gone. Storage that expires files by age removes the full copy first.
   var hasLostBeginning: Bool { lastFile != nil && firstFile == nil }
 
   /// Finds the first and the last whole file, if the series has any.
@@ -51,7 +50,7 @@ struct SeriesWriter {
       nextNumber = max(nextNumber, number + 1)
       guard let label = Self.labelIfWhole(file) else { return true }
 
-      // Its writer may have been killed before the sync.
+      // Sync the file, because the process that wrote it may have been killed before doing so.
       let opened = try files.open(file.path, .readOnly)
       defer { opened.close() }
       try opened.sync()
@@ -86,7 +85,8 @@ struct SeriesWriter {
     var export = try state.export(after: position)
     let isStateBehindBackup = export.header.revision < position
     if isStateBehindBackup {
-      // A state may lag for a while after a restart, but not once it is confirmed as up to date.
+      // The state may be behind its backup for a while after a restart. If it is still behind once it is confirmed as
+      // up to date, the histories have diverged.
       if let confirmed = task.source.asOf, confirmed > knownSince { throw Break.otherHistory }
       hasBacklog = false
       return nil
@@ -121,8 +121,8 @@ struct SeriesWriter {
     guard isSameHistory else { throw .otherHistory }
   }
 
-  /// Returns true if compaction has moved on, into rows that are not backed up yet. A full copy of
-  /// a compacted state can go on for as long as no more is deleted.
+  /// Returns true if compaction has advanced since `sweptBefore`, into rows that are not backed up yet. Earlier
+  /// compaction is harmless: a full copy of a compacted state can continue as long as nothing more is deleted.
   private func hasLostRows(_ export: RowExport, sweptBefore: RowID) -> Bool {
     let hasCompactionMoved = export.swept != sweptBefore
     let isBeyondBackup = export.swept > RowID(lastOf: position)

@@ -1,7 +1,7 @@
 package import QuartetBase
 
-/// What a writer keeps in its node's data directory. Without it, storage that was replaced while the node was down
-/// would look like storage that has never been used.
+/// A backup writer's record of its progress, kept in the node's data directory. Without it, backup storage that was
+/// replaced while the node was down would look as if it had never been used.
 package struct WriterMemory: Hashable, Sendable {
   /// How far the newest series of a keyspace goes.
   struct End: Hashable, Sendable {
@@ -14,19 +14,20 @@ package struct WriterMemory: Hashable, Sendable {
   private static let bytesMax: Int = 1 << 16
 
   var ends: [String: End] = [:]
-  /// When the writer found that the repository lacked files. It is nil once new full copies were asked for.
+  /// When the writer found that files were missing from the repository. A request for new full copies resets it to nil.
   package internal(set) var lossNoticed: WallTime?
 
   package init() {}
 
-  /// A file that is missing or damaged gives an empty memory, because the backups must go on.
+  /// Loads the record. A missing or corrupt file gives an empty record, so that backups can continue.
   package init(readFrom directory: String, _ files: any Files) {
     let bytes = try? files.contents(of: "\(directory)/\(Self.fileName)", limit: Self.bytesMax)
     guard let bytes, let memory = try? WriterMemory(bytes: bytes) else { return }
     self = memory
   }
 
-  /// The version (2), whether there is a loss (1) and its time (8), and a list of keyspace, series (4) and revision (8).
+  /// Decodes the file. Its fields, with sizes in bytes: version (2), loss flag (1), time of the loss if flagged (8),
+  /// and a list of keyspace, series (4) and revision (8).
   private init(bytes: [UInt8]) throws(DecodeError) {
     var reader = ByteReader(bytes)
     let version = try reader.u16("version")

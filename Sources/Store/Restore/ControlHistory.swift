@@ -2,9 +2,10 @@ import QuartetAdministration
 import QuartetBase
 import QuartetModel
 
-/// The control rows at the point of a restore, and as they were when the sources end.
+/// Tracks the cluster metadata during a restore, both at the recovery point and at the end of the sources. Later
+/// changes by principals that were named with `--distrust` are kept apart.
 struct ControlHistory {
-  /// What one name has changed after the point.
+  /// The metadata keys that one principal changed after the recovery point.
   struct Activity {
     var keys: Set<ControlKey> = []
     var isIgnored: Bool = false
@@ -12,14 +13,14 @@ struct ControlHistory {
 
   let distrusted: [Principal]
   private(set) var atPoint: RestoredControl.Rows = [:]
-  /// The rows at the end, without the changes that are ignored.
+  /// The metadata at the end of the sources, without distrusted writers' changes after the recovery point.
   private(set) var newest: RestoredControl.Rows = [:]
-  /// The values that ignored changes have given to rows.
+  /// The values that distrusted writers set after the recovery point. They are reported, but not restored.
   private(set) var ignored: RestoredControl.Rows = [:]
-  /// The last writer of each row that was changed after the point.
+  /// The last writer of each row that changed after the recovery point.
   private(set) var writers: [ControlKey: String] = [:]
   private(set) var activities: [String: Activity] = [:]
-  /// The rows at the point that a distrusted name has written.
+  /// The rows at the recovery point that a distrusted principal wrote.
   private(set) var suspect: [ControlKey: Stamp] = [:]
 
   init(distrusting distrusted: [Principal]) { self.distrusted = distrusted }
@@ -36,7 +37,7 @@ struct ControlHistory {
     }
   }
 
-  /// Takes the rows of one revision.
+  /// Records the metadata changes of one revision after the recovery point.
   mutating func takeAfterPoint(_ rows: [StateRow]) {
     let changes = rows.compactMap { row in ControlKey(row.key).map { (key: $0, value: row.value) } }
     guard !changes.isEmpty else { return }
@@ -55,8 +56,8 @@ struct ControlHistory {
     }
   }
 
-  /// Only an administrator can write control rows. A writer who is none without the ignored changes was made one by
-  /// a thief.
+  /// True if `writer` is an administrator only because of ignored changes. Only administrators can write metadata, so a
+  /// writer who lacks that role in the trusted rows must have got it from the attacker.
   private func owesRoleToDistrusted(_ writer: String) -> Bool {
     guard activities.values.contains(where: \.isIgnored), Principal(writer) != nil else { return false }
     let trusted = RestoredControl.parsed(newest)

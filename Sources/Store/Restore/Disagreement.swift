@@ -1,15 +1,15 @@
 import QuartetBackup
 import QuartetBase
 
-/// The sources hold two histories of one keyspace. Only an administrator can say which is right.
+/// The sources of a restore hold divergent histories of one keyspace. Only an administrator can decide which is right.
 struct Disagreement: Error {
   /// The sources that hold one of the histories.
   struct Side {
-    /// The names are those that `--without` takes.
+    /// The backup series, named as `--without` expects them.
     let series: [String]
     let hasSurvivors: Bool
     let end: Revision
-    /// It is zero if the rows have no times.
+    /// The time of this history's last change, or zero if its rows have no timestamps.
     let lastChange: WallTime
     let era: UInt32
 
@@ -28,7 +28,8 @@ struct Disagreement: Error {
   let chosen: Side
   let other: Side
 
-  /// The side of the earlier era, or else the one that stopped first. A time in the future is of a wrong clock.
+  /// Returns the side that was probably abandoned: the one in the earlier era, or else the one whose last change is
+  /// older. Returns nil if the times are equal, unknown, or in the future, which indicates a wrong clock.
   private func earlier(at now: WallTime) -> Side? {
     if chosen.era != other.era, !chosen.names.isEmpty { return chosen.era < other.era ? chosen : other }
     let chosenTime = chosen.lastChange.milliseconds
@@ -48,7 +49,7 @@ struct Disagreement: Error {
     ]
   }
 
-  /// Names the sides in all keyspaces, and says how to go on.
+  /// Builds the error that lists the divergent histories of all keyspaces, and says how to proceed.
   static func refusal(of all: [Disagreement], at now: WallTime) -> ArchiveError {
     var lines = all.flatMap(\.lines)
     var advice = "Leave out the series of the wrong history with --without, or restore an earlier point."
@@ -67,7 +68,7 @@ struct Disagreement: Error {
     return ArchiveError(.contradiction, lines.joined(separator: "\n"))
   }
 
-  /// For a restore to a point before the histories are known to differ.
+  /// The warning that replaces the error if the recovery point is before the known divergence.
   var warning: String {
     "\(other.names) had another history of \(keyspace) by revision \(revision). "
       + "Its requests are not listed as undone, and may run again"

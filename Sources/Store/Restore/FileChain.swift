@@ -5,15 +5,15 @@ import QuartetNetwork
 import QuartetReplica
 import QuartetStorage
 
-/// The files of one series, as a source of rows. Where the series lacks a file, or ends, the chain
-/// goes on with the files of a stand-in.
+/// The files of one backup series, as a source of rows for a restore. Where the series lacks a file, or ends, the chain
+/// continues with files of another series, called a stand-in.
 struct FileChain: RowSource {
   struct Link {
     let file: RowFile
-    /// The series that the file belongs to, which may be a stand-in.
+    /// The series that the file belongs to: the chain's own, or one that fills a gap in it.
     let series: Series
 
-    /// A damaged file leaves its series, so that the next choice of a source goes around it.
+    /// Reads the file's rows. A corrupt file is dropped from its series, so that the next choice of a source avoids it.
     func batch(_ keys: [PrivateKey]) throws(ArchiveError) -> RowBatch {
       do {
         return try file.batch(keys)
@@ -25,7 +25,7 @@ struct FileChain: RowSource {
   }
 
   let series: Series
-  /// The files through `outline.reach`, and then the series' own files behind the first gap.
+  /// The contiguous files through `outline.reach`, followed by the series' own files after the first gap.
   let links: [Link]
   /// The number of links before the first gap.
   private let gaplessCount: Int
@@ -59,7 +59,7 @@ struct FileChain: RowSource {
     outline.time = lastTimed?.stamped ?? .zero
     outline.timedRevision = lastTimed?.anchor.id.revision ?? .zero
 
-    // A backup holds only committed entries.
+    // Every restorable revision is certain, because a backup holds only committed entries.
     outline.certain = reach
     let covered = ([series] + standIns).filter { $0.reach <= reach }
     outline.asOf = covered.compactMap(\.asOf).latest
@@ -67,13 +67,13 @@ struct FileChain: RowSource {
     outline.claimedAsOf = marked.map(\.asOf).latest ?? .zero
   }
 
-  /// Follows the files from the first revision until none has the next. At each step it prefers
-  /// the series' own file.
+  /// Collects contiguous files from the first revision until no series has the next one. At each step it prefers a file
+  /// of `series` over one of `standIns`.
   private static func gaplessLinks(of series: Series, standIns: [Series]) -> [Link] {
     let candidates = [series] + standIns
     var links: [Link] = []
     var position = Revision.zero
-    // Compaction had thinned all files so far through this row. It is nil if they differ in that.
+    // The compaction position (`swept`) that all files so far share, or nil if they differ.
     var commonThinning: RowID?
 
     func nextLink(where fits: (RowLabel) -> Bool) -> Link? {
@@ -83,7 +83,8 @@ struct FileChain: RowSource {
       return nil
     }
 
-    // A thinned file lacks deletions, so it fits only behind files that lack the deleted rows too.
+    // A file exported after compaction lacks deletion records. It may only follow files that were compacted equally
+    // far, or deleted keys would reappear.
     func nextLink() -> Link? {
       if links.isEmpty { return nextLink { _ in true } }
       let last = RowID(lastOf: position)
@@ -112,7 +113,7 @@ struct FileChain: RowSource {
     links.filter { $0.file.label.after < point }.map(\.series.name.writer)
   }
 
-  /// Returns where reading must begin to meet the last row at or before `point`.
+  /// Returns a revision after which to start reading, such that the last row at or before `point` is included.
   func start(beforeLastRowThrough point: Revision) -> Revision {
     let last = links[..<gaplessCount].last { $0.file.label.rowCount > 0 && $0.file.label.through <= point }
     return last?.file.label.after ?? .zero
@@ -130,8 +131,8 @@ struct FileChain: RowSource {
 
   // MARK: Finding the revision at a time
 
-  /// Looks for the first row after `time`, and returns the revision before it. If the rows do not
-  /// settle the matter, it returns the end of the last file before `time`.
+  /// Returns the revision just before the first row that is later than `time`. If the rows' timestamps do not determine
+  /// it, falls back to the end of the last file before `time`.
   func revision(at time: WallTime) throws -> Revision? {
     let files = links[..<gaplessCount].map(\.file)
     // A keyspace that was never written is empty at any time, whatever the writer's clock has said.
@@ -152,7 +153,7 @@ struct FileChain: RowSource {
       if let exact { return exact }
     }
 
-    // Below feature level 2 only the files have times, so the point is up to one interval early.
+    // Below feature level 2 only files have timestamps, so the result can be up to one backup interval too early.
     guard let lastEarlier else { return nil }
     let label = files[lastEarlier].label
     guard label.hasCaughtUp, isAboveFloor else { return nil }
@@ -164,8 +165,8 @@ struct FileChain: RowSource {
     return lastRowTime.milliseconds > time.milliseconds
   }
 
-  /// Returns true if the labels show that the floor had been written by `time`. Compaction removes
-  /// deletions, so a time below the floor would seem to lie after them.
+  /// Returns true if the labels show that the oldest restorable revision (the floor) existed by `time`. Compaction
+  /// removes deletion records, so an earlier time could wrongly map to a revision after those deletions.
   private func hadReachedFloor(at time: WallTime, _ files: [RowFile]) -> Bool {
     let floor = outline.floor
     if floor == .zero { return true }
@@ -176,14 +177,14 @@ struct FileChain: RowSource {
     }
   }
 
-  /// Returns the revision before the file's first row after `time`. It returns nil unless the rows
-  /// before that one are known to be no later than `time`, and `time` is not below the floor.
+  /// Returns the revision just before the file's first row that is later than `time`. Returns nil unless the preceding
+  /// rows are known to be no later than `time`, and the state at `time` has not been compacted away.
   private func exactRevision(
     at time: WallTime, in link: Link, followsEarlierFile: Bool, isAboveFloor: Bool
   ) throws -> Revision? {
     let rows = try link.batch(keys).rows
     guard !rows.isEmpty else { return nil }
-    // The file's label promises a later row. If there is none, no row counts as earlier.
+    // According to its label, the file has a row later than `time`. If it does not, treat all its rows as later.
     let firstLaterRow = rows.firstIndex { $0.isStamped(after: time) } ?? 0
 
     if firstLaterRow == 0 {

@@ -29,7 +29,8 @@ struct FolderWalk {
     }
   }
 
-  /// Passes on the same files, descending by name, for their labels. Those come from indexes where possible.
+  /// Calls `take` for each file with `suffix` in the folders of `directory`, descending by name. Labels are preloaded
+  /// from index files where possible.
   mutating func visitLabels(below directory: String, suffix: String, _ take: (LabelledFile) -> Void) {
     let all = labelledFiles(below: directory)
     let indexes = Set(all.lazy.map(\.path).filter { $0.hasSuffix(LabelIndex.suffix) })

@@ -5,24 +5,27 @@ import QuartetModel
 import QuartetReplica
 import QuartetStorage
 
-/// Writes the restored state of one keyspace. It keeps the rows through the point. From the time
-/// after the point it records the requests that are undone, and the changes to the control rows.
+/// Writes the restored state file of one keyspace.
 ///
-/// For a plan it writes no state, and reads only what the report needs.
+/// It copies the rows up to the recovery point, and checks them against the sources' digests. It then reads on, to mark
+/// later requests as undone and to collect later changes to the cluster metadata.
+///
+/// A dry run (`--plan`) writes no state, and reads only what the report needs.
 final class KeyspaceRestore {
-  /// The first revision of a restored cluster lies above a multiple of this.
+  /// A restored cluster's revisions start just above a multiple of this step.
   private static let revisionStep: UInt64 = 1 << 32
-  /// A cluster that began much higher could not read its own backups.
+  /// The limit on the revision that a source may claim. A cluster that started much higher could not read its own
+  /// backups.
   private static let revisionLimit: UInt64 = 1 << 46
 
   private let restoring: Restoring
   private let sources: KeyspaceSources
-  /// It is nil for a plan.
+  /// The state file being written, or nil in a dry run.
   private let file: RestoredStateFile?
   private let logTime: LogTime
   private(set) var report: Restoring.Report
 
-  /// The revisions after the point through this one are never used.
+  /// The new cluster skips all revisions after the recovery point, up to and including this one.
   private let lastSkippedRevision: Revision
   /// The revision and the stamp of the last row that the restore itself has written.
   private var ownRevision: Revision
@@ -35,7 +38,8 @@ final class KeyspaceRestore {
   private var witnesses: ArraySlice<KeyspaceSources.Witness> = []
 
   private var control: ControlHistory
-  /// The rows through the point that distrusted names have written, apart from control rows.
+  /// The number of rows that distrusted principals wrote up to the recovery point, and the time of the last. Cluster
+  /// metadata is not counted.
   private var distrustedRows: (count: Int, last: WallTime) = (0, .zero)
   private var leasedKeys: Set<Key> = []
 
@@ -75,7 +79,7 @@ final class KeyspaceRestore {
   // MARK: Reading the sources
 
   /// Reads the chosen source to its end, and then every other source that goes further.
-  /// - Throws: ``Disagreement`` before anything after the point is passed on.
+  /// - Throws: ``Disagreement`` if a digest does not match. That happens before any request is reported as undone.
   func restore(_ choice: KeyspaceSources.Choice) throws {
     prepare(for: choice)
     let rowsInAll = (choice.source as? FileChain)?.rowCount
@@ -120,7 +124,7 @@ final class KeyspaceRestore {
     file.header.skipped = (outline.header?.skipped ?? []).filter { $0.upperBound < point }
   }
 
-  /// Keeps the part of `batch` through the point, and undoes the rest.
+  /// Restores the part of `batch` up to the recovery point, and marks the rest as undone.
   private func take(_ batch: RowBatch, _ header: StateHeader, _ choice: KeyspaceSources.Choice) throws {
     let point = choice.revision
     if batch.after > position { warnOfGap(through: batch.after) }
@@ -143,7 +147,7 @@ final class KeyspaceRestore {
         + "are not whole in any source, so \(consequence)")
   }
 
-  // MARK: Through the point
+  // MARK: Up to the recovery point
 
   private func keep(_ batch: RowBatch, from source: any RowSource) throws {
     report.rows += batch.rows.count
@@ -186,7 +190,8 @@ final class KeyspaceRestore {
     }
   }
 
-  /// Sessions end with a restore, so the requests that opened them go too.
+  /// Whether to restore an idempotency record. Expired records are dropped, as are those that opened a session, because
+  /// a restore ends all sessions.
   private func isWorthKeeping(_ remembered: Remembered) -> Bool {
     if case .session? = try? remembered.answer() { return false }
     return remembered.keepUntil >= logTime
@@ -205,7 +210,7 @@ final class KeyspaceRestore {
     }
   }
 
-  // MARK: After the point
+  // MARK: After the recovery point
 
   private func undo(_ batch: RowBatch) throws {
     var rest = batch.rows[...]
@@ -226,13 +231,13 @@ final class KeyspaceRestore {
 
     if isSystem { control.takeAfterPoint(rows) }
 
-    // The marker keeps the request from running again. It never replaces a restored row.
+    // Write a marker row that stops the undone request from running again, unless its key is already in use.
     guard let marker = try restoring.undoRows(sources.keyspace, rows), let file else { return }
     let isKeyFree = try file.head(marker.key) == nil
     if isKeyFree { try write(marker.key, marker.value, in: file) }
   }
 
-  /// Adds a row of the restore's own, in a new revision. A nil value deletes the key.
+  /// Writes a row on behalf of the restore itself, in a new revision. A nil value deletes the key.
   private func write(_ key: Key, _ value: Value?, in file: RestoredStateFile) throws(StorageError) {
     ownRevision = Revision(ownRevision.rawValue + 1)
     let previous = try file.head(key)
@@ -252,8 +257,8 @@ final class KeyspaceRestore {
 
   // MARK: Finishing
 
-  /// Completes the state file. A keyspace that was left out needs this too: it begins empty, but
-  /// its revisions do not go back.
+  /// Completes the state file. Call this for a keyspace that is not restored too: it starts empty, but must not reuse
+  /// old revisions.
   func finish() throws {
     let controlChanges = try decideControlRows()
     if distrustedRows.count > 0 {
@@ -263,7 +268,7 @@ final class KeyspaceRestore {
     }
     guard let file else { return }
 
-    // Backups hold no leases, so nothing else would ever delete their keys.
+    // Delete the leased keys. Backups hold no leases, so these keys would otherwise never expire.
     for key in leasedKeys.sorted() { try write(key, nil, in: file) }
     for change in controlChanges { try write(change.key, change.value, in: file) }
 
@@ -275,7 +280,7 @@ final class KeyspaceRestore {
     report.goesOnAfter = ownRevision
   }
 
-  /// Returns what changes the control rows of the point into those that the new cluster begins with.
+  /// Returns the writes that turn the cluster metadata at the recovery point into the new cluster's initial metadata.
   private func decideControlRows() throws(ArchiveError) -> [(key: Key, value: Value?)] {
     guard isSystem else { return [] }
     let wanted = RestoredControl(control, administrators: restoring.administrators)

@@ -3,10 +3,11 @@ import QuartetBase
 import QuartetModel
 import QuartetStorage
 
-/// Finds the series that do not hold a part of the chosen source's history. That happens when a
-/// node's state was wrong, or when nodes have run from old copies of their disks.
+/// Detects backup series whose history diverges from the chosen source's. That happens if a node's state was faulty, or
+/// if nodes ran from old copies of their disks.
 extension KeyspaceSources {
-  /// Returns nil if all sources agree with `source` through `limit`. It reads one file for each.
+  /// Checks that `source` contains every other source's last row up to `limit`, which costs one file read for each.
+  /// Returns nil if they all agree.
   func disagreement(with source: any RowSource, through limit: Revision) throws -> Disagreement? {
     var differing: [Series] = []
     var first = limit
@@ -55,7 +56,8 @@ extension KeyspaceSources {
       era: headers.map { Term($0.appliedTerm).era }.max() ?? 0)
   }
 
-  /// Returns true if a longer series has the row. That one is then compared in this one's place.
+  /// Returns true if a longer series contains `row`. It then continues the same history, so it is enough to compare the
+  /// longer series.
   private func isContinued(_ series: Series, after row: RowExport.Anchor) throws -> Bool {
     for case let chain as FileChain in ranked where chain.series.reach > series.end && chain.hasKeys {
       let holdsRevision = chain.outline.floor < row.id.revision
@@ -71,8 +73,8 @@ extension KeyspaceSources {
       return try source.rows(at: revision).contains { RowExport.Anchor($0) == row }
     }
 
-    // Compaction may have removed the row. But in one history a lower revision is later only if
-    // most clocks were wrong.
+    // Compaction may have removed the row, so compare timestamps instead. Within one history, a lower revision has a
+    // later time only if most clocks were wrong.
     guard let time, outline.time != .zero, outline.timedRevision > revision else { return true }
     return time.milliseconds <= outline.time.milliseconds
   }

@@ -2,7 +2,7 @@ import QuartetBackup
 import QuartetBase
 
 extension KeyspaceSources {
-  /// The revisions from the lowest floor to the furthest reach of the sources that can restore any.
+  /// The lowest (`floor`) and highest (`reach`) revision that any source can restore.
   private struct Coverage {
     let isEmpty: Bool
     let floor: Revision
@@ -46,7 +46,7 @@ extension KeyspaceSources {
     series.allSatisfy { ($0.earliest ?? .zero).milliseconds > time.milliseconds }
   }
 
-  /// Names the file that is damaged or missing where the sources end.
+  /// Builds the error that names the corrupt or missing file after the last restorable revision.
   private func refusalForGap(after coverage: Coverage) -> ArchiveError {
     let reach = coverage.reach
     let fault = series.flatMap(\.faults).first { Series.lastRevision(inName: $0.path) > reach }

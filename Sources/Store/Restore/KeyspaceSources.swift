@@ -6,33 +6,34 @@ import QuartetReplica
 
 /// Chooses the source and the revision that one keyspace is restored from.
 ///
-/// The sources are ranked by how far they reach without a gap. Each in turn translates the point
-/// into a revision, and the first that can restore its revision is chosen. If none can, the restore
-/// is refused with the reason. Neither the number of a series nor a writer's clock decides.
+/// The sources are ranked by the last revision that they hold without a gap. Each in turn translates the recovery point
+/// into a revision, and the first that can restore that revision is chosen. If none can, the restore fails with the
+/// reason. Series numbers and writers' clocks do not decide which source is the most recent.
 struct KeyspaceSources {
   struct Choice {
     let source: any RowSource
     let revision: Revision
   }
 
-  /// A digest that a writer or a survivor noted. The restored rows must give the same one.
+  /// A state digest that a backup writer or a surviving node recorded. The restored rows must produce the same digest.
   struct Witness {
     let name: String
     let digest: StateDigest
-    /// It is nil for the survivors.
+    /// The series that recorded the digest, or nil if it comes from a surviving node.
     let series: Series?
   }
 
   private static let unprovenGrowthMax: UInt64 = 1 << 32
   private static let unprovenRevisionMax: UInt64 = 1 << 40
-  /// An idle writer makes a mark every minute.
+  /// The longest expected gap between a running writer's marks (progress files). An idle writer writes one every
+  /// minute.
   private static let markIntervalMax = Interval.seconds(90)
 
   let keyspace: String
   let series: [Series]
   let survivors: (any RowSource)?
   private let keys: [PrivateKey]
-  /// It is false for a plan that needs only the rows from the point on.
+  /// False for a dry run that needs only the rows from the recovery point onwards.
   private let readsAllRows: Bool
   /// The sources in the order in which they are tried.
   private(set) var ranked: [any RowSource] = []
@@ -51,22 +52,23 @@ struct KeyspaceSources {
     let complete = series.filter(\.hasCaughtUp)
     var revisions = complete.map(\.end) + ranked.map(\.outline.end)
     if complete.isEmpty {
-      // No full copy is complete, but the labels still show how far the writers' states were.
+      // No full copy is complete, so use the revisions that the writers' nodes had reached, as recorded in the file
+      // labels.
       revisions += series.compactMap { $0.files.last?.label.header.revision }
     }
     return revisions.max() ?? .zero
   }
 
-  /// The last revision that the old cluster is seen to have reached. It is above `known` if a writer
-  /// had begun to back up more.
+  /// The highest revision that the old cluster is known to have reached. It exceeds `known` if a writer had started,
+  /// but not finished, backing up later revisions.
   var seen: Revision {
     let ofStates = series.compactMap { $0.files.last?.label.header.revision }
     let ofNames = series.flatMap(\.faults).map { Series.lastRevision(inName: $0.path) }
     return ([known] + series.map(\.end) + ofStates + ofNames).max() ?? .zero
   }
 
-  /// The same as `known`, but a name or a mark counts only so far as a cluster could have got.
-  /// Anybody who can write to the storage can put any number there.
+  /// `known`, capped at a revision that the cluster could plausibly have reached. File names and marks are untrusted,
+  /// because anybody who can write to the storage can put any number there.
   var believed: Revision {
     let proven = ranked.map(\.outline.end) + series.compactMap { $0.files.last?.label.header.revision }
     guard let last = proven.max() else { return min(known, Revision(Self.unprovenRevisionMax)) }
@@ -75,7 +77,7 @@ struct KeyspaceSources {
 
   // MARK: Ranking the sources
 
-  /// Puts the source that reaches furthest first, and among equals the survivors.
+  /// Sorts the sources by their last restorable revision, highest first. In a tie, the surviving nodes come first.
   private mutating func rank() {
     let usable = series.filter { !$0.files.isEmpty }
     let chains = usable.map { candidate in
@@ -88,16 +90,17 @@ struct KeyspaceSources {
     ranked = sources.sorted { $0.outline.reach > $1.outline.reach }
   }
 
-  /// Chains that reach equally far hold the same state. The better one opens with the keys, needs
-  /// fewer stand-ins, and has less compacted history. The name only makes the choice repeatable.
+  /// The tie-breaker for chains that end at the same revision, and so hold the same state. It prefers one that the keys
+  /// decrypt, then one that needs less from other series, then one that is compacted further. The name only makes the
+  /// choice deterministic.
   private static func merit(of chain: FileChain) -> (Int, Revision, Revision, SeriesName) {
     (chain.hasKeys ? 1 : 0, chain.series.reach, chain.outline.floor, chain.series.name)
   }
 
   // MARK: Choosing
 
-  /// Chooses a source, and checks its files before any is restored. If one is damaged, it chooses
-  /// again without that file, so that another writer's can stand in.
+  /// Chooses a source, and verifies its files before restoring any. If one is corrupt, it chooses again without that
+  /// file, so that another writer's file can replace it.
   mutating func choose(_ point: Restoring.Point) throws -> Choice {
     while true {
       let faultsBefore = faultCount
@@ -105,12 +108,13 @@ struct KeyspaceSources {
 
       switch outcome {
       case .success(let choice):
-        // The furthest source is read too, for the time after the point.
+        // Also verify the top-ranked source, which is read for the changes after the recovery point.
         discardDamagedFiles(of: [choice.source] + ranked.prefix(1), readAfter: start(of: choice))
-        // The comparison of sources reads earlier files. Its verdict is asked for later.
+        // Run the comparison of sources only to discover corruption in the earlier files that it reads. The caller asks
+        // for its result later.
         if !readsAllRows { _ = try? disagreement(with: choice.source, through: choice.source.outline.reach) }
       case .failure:
-        // The refusal must not offer a revision that damage has taken.
+        // Verify the files before failing, so that the error does not suggest a revision that is in a corrupt file.
         discardDamagedFiles(of: ranked, readAfter: readsAllRows ? .zero : known)
       }
 
@@ -149,15 +153,15 @@ struct KeyspaceSources {
     throw refusal(of: point)
   }
 
-  /// Translates `point` into a revision, which `source` may or may not reach. Returns nil if the
-  /// point is a time that the source cannot place.
+  /// Translates `point` into a revision, which `source` may not be able to restore. Returns nil if `point` is a time
+  /// that the source cannot map to a revision.
   private func revision(
     for point: Restoring.Point, in source: any RowSource, known: Revision
   ) throws -> Revision? {
     switch point {
     case .end:
-      // A source that stops before the known end is passed over. To accept a loss, the operator
-      // must name a revision.
+      // Demand the last known revision, so that a source that ends earlier is rejected. To accept data loss, the
+      // operator must name a revision.
       return max(known, source.outline.reach)
 
     case .revision(let revision):
@@ -165,8 +169,8 @@ struct KeyspaceSources {
 
     case .time(let time):
       guard let revision = try source.revision(at: time) else { return nil }
-      // If the source ends before the time, the revisions that it lacks may be before the time
-      // too. It must then reach the known end, unless its writer was still at work at that time.
+      // If the source has no row after `time`, it may be missing revisions from before `time`. So demand the last known
+      // revision, unless its writer was still up to date at that time and no later files are lost.
       let endsBeforeTime = revision == source.outline.reach
       let watchedUntil = source.outline.claimedAsOf.milliseconds + Self.markIntervalMax.milliseconds
       let coversTime = time.milliseconds <= watchedUntil && !hasLostFiles(after: revision)
@@ -179,7 +183,8 @@ struct KeyspaceSources {
     series.contains { one in one.gaps.contains { $0.upperBound > revision && one.floor <= revision } }
   }
 
-  /// Checks the backup files of `sources`. For those that will not be read, it takes an index's word.
+  /// Verifies the backup files of `sources`, and drops the corrupt ones. It skips indexed files that end at or before
+  /// `start`, which will not be read.
   private func discardDamagedFiles(of sources: [any RowSource], readAfter start: Revision) {
     for case let chain as FileChain in sources {
       for link in chain.links where link.file.label.through > start || !link.file.isIndexed {
@@ -188,7 +193,7 @@ struct KeyspaceSources {
     }
   }
 
-  // MARK: Witnesses
+  // MARK: Recorded digests
 
   /// Returns the digests of all sources that the rows of `source` can be checked against, ascending
   /// by revision.

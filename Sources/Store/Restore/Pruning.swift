@@ -2,11 +2,14 @@ import QuartetBackup
 package import QuartetBase
 import QuartetSystem
 
-/// Decides which series of a repository may be removed. It never removes a part of one.
+/// Decides which backup series can be deleted from a repository, and deletes them.
+///
+/// A series is deleted only as a whole, and only if it ended before the retention period and a recent trial restore of
+/// another series got at least as far. The record of such a trial is called a proof.
 package struct Pruning {
   private static let secondsPerDay: Int64 = 86_400
   package static let proofAgeMax = Interval.seconds(7 * secondsPerDay)
-  /// The machine that has made a proof may be this far ahead of the one that prunes.
+  /// The allowed clock skew between the machine that recorded a trial restore and the one that prunes.
   private static let clockTolerance = Interval.seconds(60)
 
   private let repository: Repository
@@ -15,7 +18,7 @@ package struct Pruning {
   package let cutoff: WallTime
   /// The series to remove.
   package private(set) var series: [Series] = []
-  /// The keyspaces that no trial has restored lately. All their series stay.
+  /// The keyspaces without a recent trial restore. All their series are kept.
   package private(set) var unproven: [String] = []
 
   /// - Parameter keep: how far back from `now` every moment stays restorable.
@@ -40,8 +43,8 @@ package struct Pruning {
 
   // MARK: Planning
 
-  /// Returns the entries of the proofs that are recent enough, the newest first. A proof from the
-  /// future was dated by a wrong clock, so its age is not known.
+  /// Returns the entries of recent proofs (records of trial restores), the newest first. A proof dated in the future is
+  /// skipped, because its clock was wrong and its age is unknown.
   private func recentProofs() throws -> [BackupMark.Entry] {
     var entries: [BackupMark.Entry] = []
     try repository.files.visitNewestFirst(in: repository.proofsDirectory, suffix: ".mark") { file in
@@ -54,12 +57,14 @@ package struct Pruning {
     return entries
   }
 
-  /// Returns nil if the series is gone, has lost files since the proof, or shows the proof to be old.
+  /// Returns the series that a trial restore verified. Returns nil if it is gone, has lost files since, or has
+  /// timestamps which show that the trial is too old.
   private func series(provenBy proof: BackupMark.Entry, among all: [Series]) -> Series? {
     guard let series = all.last(where: { $0.name == proof.series }) else { return nil }
     let isStillWhole = series.gaps.isEmpty && series.reach >= proof.revision
 
-    // The proof was made before the next rows were backed up, whatever date it bears.
+    // Do not trust the proof's own date. The trial ran before the next rows were backed up, so use their timestamp to
+    // estimate its age.
     let later = series.files.filter { $0.label.after >= proof.revision }
     let madeBy = later.lazy.compactMap(\.label.stamped).first ?? now
     let isRecent = now.milliseconds - madeBy.milliseconds <= Self.proofAgeMax.milliseconds
@@ -70,7 +75,7 @@ package struct Pruning {
     among all: [Series], proven: Series, through provenRevision: Revision
   ) -> [Series] {
     let covered = all.filter { $0 !== proven && $0.end <= provenRevision }
-    // A restore that is under way may be reading the generation before the proven one.
+    // Keep the series before the verified one too, because a running restore may be reading it.
     func order(_ series: Series) -> (Int, Revision, SeriesName) {
       (series.name.writer == proven.name.writer ? 1 : 0, series.end, series.name)
     }
@@ -78,14 +83,15 @@ package struct Pruning {
     let previous = idle.filter(\.hasCaughtUp).max { order($0) < order($1) }
 
     let obsolete = idle.filter { $0 !== previous && hasEndedBeforeCutoff($0) && isReadable($0) }
-    // Two series of one name share a directory, which goes as a whole.
+    // Series with the same name share a directory, which is deleted as a whole. So all of them must be obsolete.
     return obsolete.filter { candidate in
       let namesakes = all.filter { $0.name == candidate.name }
       return namesakes.allSatisfy { namesake in obsolete.contains { $0 === namesake } }
     }
   }
 
-  /// Returns true if its writer may still be at work, and would go on with this series.
+  /// Returns true if the series' writer was active within the last day and has no complete later series, so it may
+  /// still append to this one.
   private func isInUse(_ series: Series, among all: [Series]) -> Bool {
     let siblings = all.filter { $0.name.writer == series.name.writer }
     let times = siblings.flatMap { [$0.mark?.mark.written, $0.files.last?.label.written].compactMap(\.self) }
@@ -96,14 +102,15 @@ package struct Pruning {
     return !later.contains(where: \.hasCaughtUp)
   }
 
-  /// A writer's clock may be slow, so the cluster's time of the rows counts too.
+  /// Whether all timestamps of the series are before the cutoff. The rows' own timestamps are checked too, because the
+  /// writer's clock may be slow.
   private func hasEndedBeforeCutoff(_ series: Series) -> Bool {
     let fileTimes = series.files.flatMap { [$0.label.written, $0.label.time] }
     let markTimes = [series.mark?.mark.written, series.markedAsOf].compactMap(\.self)
     return (fileTimes + markTimes).allSatisfy(isBeforeCutoff)
   }
 
-  /// Nobody knows how far a series goes if a part of it cannot be read.
+  /// False if part of the series cannot be read. Its last revision is then unknown, so it must be kept.
   private func isReadable(_ series: Series) -> Bool {
     let hasDamagedFile = series.faults.contains { $0.error.code == .damaged }
     return !hasDamagedFile && !repository.unreadable.contains { $0.path.hasPrefix(series.directory) }
@@ -126,12 +133,12 @@ package struct Pruning {
       try LocalFiles.remove(file.path)
       return true
     }
-    // A file server's own folder may stay behind. It holds no backups.
+    // Ignore a failure: a folder that the file server created may be impossible to remove, and holds no backups.
     try? LocalFiles.remove(series.directory)
   }
 
-  /// Removes the days before the cutoff, but keeps the newest day. If the writer's furthest series
-  /// of a keyspace was removed here, all days go, because that series would look lost.
+  /// Removes a writer's daily folders of marks from before the cutoff, except the newest. If the writer's most advanced
+  /// series of a keyspace was pruned, it removes all its marks, which would otherwise report that series as lost.
   private func removeOldMarks(of writer: String) throws {
     let directory = "\(repository.marksDirectory)/\(writer)"
     let days = try repository.files.folders(in: directory)

@@ -3,14 +3,14 @@ package import QuartetBase
 import QuartetStorage
 import QuartetSystem
 
-/// Finds the clusters under the path that somebody has named.
+/// Finds the backups of each cluster under a path that the operator gave.
 extension Repository {
   private static let searchDepth: Int = 3
-  /// Somebody may name a home directory by mistake.
+  /// Limits the folders searched at each depth, in case the path is a large tree such as a home directory.
   private static let searchedFoldersMax: Int = 500
 
-  /// Reads every cluster under `path`, or the one cluster whose directory it is. The one that was
-  /// written last comes last.
+  /// Reads the backups of every cluster under `path`, which may also be a single cluster's directory. The result is
+  /// sorted by the time of the last write, oldest first.
   package static func all(in path: String, files: any Files = PosixFiles()) throws -> [Repository] {
     let path = try LocalFiles.absolute(path)
     let names: [String]
@@ -31,7 +31,7 @@ extension Repository {
       nested = repositories(below: path, files)
     }
 
-    // A cluster that cannot be read must not let an older one pass for the only one.
+    // Drop empty clusters but keep unreadable ones. Otherwise an older cluster could appear to be the only one.
     found.removeAll { $0.series.isEmpty && $0.unreadable.isEmpty }
     guard !found.isEmpty else {
       throw ArchiveError(.notThere, "'\(path)' holds no backups\(hint(for: path, nested: nested))")
@@ -40,7 +40,8 @@ extension Repository {
     return found.sorted { $0.written.milliseconds < $1.written.milliseconds }
   }
 
-  /// Returns the cluster whose directory this is. A copy may have been given any name.
+  /// Returns the id of the cluster whose backups are in `path`. It comes from the directory's name or, since a copy may
+  /// be renamed, from a file's label.
   private static func cluster(ofDirectory path: String, _ files: any Files) -> Identifier? {
     if let named = Identifier(String(path.split(separator: "/").last ?? "")) { return named }
 
@@ -59,7 +60,7 @@ extension Repository {
     }
   }
 
-  /// Returns the paths below `path` that could be named as repositories.
+  /// Returns the paths of other backup repositories that are nested below `path`.
   private static func repositories(below path: String, _ files: any Files) -> [String] {
     var found: Set<String> = []
     var level = [path]

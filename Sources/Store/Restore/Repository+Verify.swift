@@ -4,6 +4,7 @@ package import QuartetNetwork
 import QuartetReplica
 
 extension Repository {
+  /// The result of verifying a repository's files.
   package struct Verdict {
     package var fileCount = 0
     package var faults: [ArchiveError] = []
@@ -49,8 +50,9 @@ extension Repository {
     return verdict
   }
 
-  /// A damaged file is always a fault. An unfinished one is not, if its write was repeated, also by
-  /// another writer, or was still under way when the file was read or copied.
+  /// Reports each unusable file as a fault or a note. A corrupt file is always a fault. An unfinished file is only a
+  /// note if other files, perhaps another writer's, hold its revisions, or if it was still being written when it was
+  /// read or copied.
   private func judgeUnusableFiles(of series: Series, among all: [Series], _ verdict: inout Verdict) {
     let hasGaps = !series.gaps.isEmpty
     let reach = hasGaps ? series.reach : all.map(\.reach).max() ?? .zero
@@ -73,7 +75,7 @@ extension Repository {
       }
     }
 
-    // Full storage leaves such a file at every attempt.
+    // Summarise these files in one note, because full storage leaves an unfinished file at every attempt.
     guard let first = repeated.first else { return }
     let more = repeated.count > 1 ? ". The same holds for \(repeated.count - 1) more of this series" : ""
     verdict.notes.append("\(first); other files have its revisions\(more)")
@@ -141,8 +143,8 @@ extension Repository {
     }
   }
 
-  /// Records that a trial has restored these keyspaces to their ends, and that all their files
-  /// were whole.
+  /// Records that a trial restore reached the last revision of these keyspaces, and that all their files were intact.
+  /// Pruning requires such a record.
   package func recordProof(of reports: [Restoring.Report], at now: WallTime) throws {
     let entries = reports.flatMap { report in
       let named = (series[report.keyspace] ?? []).filter { $0.name == report.series }

@@ -28,8 +28,8 @@ package struct Repository {
     self.directory = directory
     self.files = files
 
-    // A writer may be at work. The marks are read first, so that they name no file that is written
-    // after the listing.
+    // Read the marks (progress files) before listing the series. Otherwise a running writer could add a mark for a file
+    // that the listing missed, and that file would look lost.
     var walk = FolderWalk(files)
     let marks = SeriesMarks(in: marksDirectory, &walk)
     lastMarkWritten = marks.lastWritten
@@ -48,8 +48,8 @@ package struct Repository {
     for one in series.values.joined() { one.markedAsOf = provenTime(of: one.mark) }
   }
 
-  /// Includes a series that only a mark names, if its writer has nothing that goes as far. So the
-  /// loss of its directory shows.
+  /// Reads all series of a keyspace. To reveal a lost directory, it includes a series that only a mark mentions, unless
+  /// another series of the same writer goes at least as far.
   private func readSeries(of keyspace: String, _ marks: SeriesMarks, _ walk: inout FolderWalk) -> [Series] {
     func read(_ name: SeriesName, _ walk: inout FolderWalk) -> [Series] {
       Series.all(named: name, of: keyspace, in: self, mark: marks[keyspace, name], &walk)
@@ -66,9 +66,10 @@ package struct Repository {
     return found.sorted { ($0.name, $0.end) < ($1.name, $1.end) }
   }
 
-  /// Returns a time before which the marked series has everything, even if its writer's clock was
-  /// fast. A mark is written after the rows that it counts, and those have the cluster's time. Of
-  /// the writer's clock only the lag is used.
+  /// Returns a time before which the marked series holds every write, even if its writer's clock was fast.
+  ///
+  /// A mark is written after the rows that it covers, and those carry the cluster's time. So if the mark is dated later
+  /// than its last row, the result is that row's time minus the backup lag that the writer measured.
   private func provenTime(of marked: SeriesMarks.Marked?) -> WallTime? {
     guard let marked, marked.entry.asOf != .zero else { return nil }
 
@@ -76,7 +77,7 @@ package struct Repository {
       let named = (series[entry.keyspace] ?? []).filter { $0.name == entry.series }
       return named.compactMap { $0.lastRowTime(through: entry.revision) }
     }
-    // Below feature level 2 the writers' clocks are all that there is.
+    // Below feature level 2 rows have no timestamps, so fall back to the writer's clock.
     guard let lastRowTime = rowTimes.latest else { return marked.entry.asOf }
 
     let unproven = max(0, marked.mark.written.milliseconds - lastRowTime.milliseconds)
@@ -89,14 +90,14 @@ package struct Repository {
     return ([lastMarkWritten] + fileTimes).latest ?? .zero
   }
 
-  /// The nations come first, as in other commands.
+  /// The keyspaces that have backups, with the nations first, as in other commands.
   package var keyspaces: [String] {
     let usual = Restoring.keyspaces.filter { series[$0] != nil }
     let others = series.keys.filter { !Restoring.keyspaces.contains($0) }
     return usual + others.sorted()
   }
 
-  /// Names what lies in the repository and was not read.
+  /// Warnings about unreadable folders and nested repositories, whose contents were not read.
   package var unreadWarnings: [String] { unreadable.map(\.error.description) + nestedWarnings }
 
   var nestedWarnings: [String] {

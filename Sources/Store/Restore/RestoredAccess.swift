@@ -5,9 +5,9 @@ import QuartetNetwork
 import QuartetRights
 import QuartetTopology
 
-/// Tells who gets into a restored cluster, and who does not any more.
+/// A report of who has access to a restored cluster, and who has lost it.
 package struct RestoredAccess {
-  /// Roles that a name or token had at the point or later, and does not have in the new cluster.
+  /// Roles that a principal or token had at or after the recovery point, but lacks in the new cluster.
   package struct Dropped {
     package enum Cause: String {
       case withdrawnLater = "withdrawn after the point"
@@ -18,37 +18,38 @@ package struct RestoredAccess {
     package let name: String
     package let roles: [String]
     package let cause: Cause
-    /// The last to change the row after the point. It is empty if that is not known.
+    /// The last principal to change the grant or token after the recovery point, or empty if unknown.
     package let by: String
   }
 
-  /// A supplier, name or key that stays shut out.
+  /// A supplier that stays isolated, or a name or key that stays revoked.
   package struct ShutOut {
     package let name: String
     package let by: String
     package let isAfterPoint: Bool
   }
 
-  /// Somebody who has changed control rows after the point.
+  /// A principal that changed the cluster metadata after the recovery point.
   package struct Changer {
     package let name: String
-    /// These are words such as "grants" and "revocations".
+    /// The kinds of metadata that were changed, such as "grants" and "revocations".
     package let subjects: [String]
     package let isIgnored: Bool
   }
 
-  /// There is no grant, so every certificate may do everything.
+  /// True if there are no grants, in which case every certificate has full access.
   package let isOpen: Bool
   package let administrators: [String]
   package private(set) var droppedGrants: [Dropped] = []
   package private(set) var droppedTokens: [Dropped] = []
   package private(set) var isolated: [ShutOut] = []
-  /// Only those that were revoked after the point are listed.
+  /// The names and keys that were revoked after the recovery point.
   package private(set) var revoked: [ShutOut] = []
   package private(set) var changers: [Changer] = []
-  /// The rights from before the point that a distrusted name has given, the latest first.
+  /// The restored grants, tokens and roles that a distrusted principal wrote before the recovery point, the latest
+  /// first.
   package private(set) var suspect: [String] = []
-  /// The nodes of the suppliers that stay isolated, by their stores.
+  /// The names of the isolated suppliers' nodes, keyed by data directory id.
   private(set) var isolatedNodes: [Identifier: String] = [:]
 
   init(_ history: ControlHistory, kept keptRows: RestoredControl.Rows) {
@@ -115,7 +116,7 @@ package struct RestoredAccess {
     revoked.sort { $0.name < $1.name }
   }
 
-  /// A revocation names people by the URI of their certificate.
+  /// Shortens a certificate URI, as stored in a revocation, to the principal's name. Other text is returned unchanged.
   static func shortName(_ text: String) -> String { TLSName(uri: text)?.principal.description ?? text }
 
   private mutating func listChangers(_ history: ControlHistory) {
@@ -158,7 +159,7 @@ package struct RestoredAccess {
 }
 
 extension ControlRows {
-  /// The names and prefixes that have the role, and are not shut out.
+  /// The names and prefixes that have the administrator role, and are neither revoked nor isolated.
   var administrators: [String] {
     let holders = grants.filter { $0.value.contains(Role.administrator.name) }.keys
     return holders.filter { !shutsOut($0) }.sorted()

@@ -4,15 +4,15 @@ import QuartetBase
 import QuartetModel
 import QuartetRights
 
-/// Decides which control rows a restored cluster begins with, from the rows at the point and the
-/// newest ones. A revocation or a withdrawn grant holds even if it came after the point.
+/// Decides the initial metadata of a restored cluster, by merging the metadata at the recovery point with the newest in
+/// the sources. Revocations and withdrawn grants stay in force even if they came after the recovery point.
 struct RestoredControl {
   typealias Rows = [ControlKey: Value]
 
   private(set) var rows: Rows = [:]
   /// Warnings for the restore's report.
   private(set) var notes: [String] = []
-  /// It is set if the administrators that were asked for could not get in.
+  /// The error to throw if a requested administrator would be locked out, or if none would remain.
   private(set) var refusal: ArchiveError?
 
   private let history: ControlHistory
@@ -21,12 +21,12 @@ struct RestoredControl {
   private let parsedAtPoint: ControlRows
   private let parsedNewest: ControlRows
 
-  /// Without any grant, every certificate may do everything. If that was so at the point, the
-  /// rights that began later are taken as they are.
+  /// True if there were no grants at the recovery point, which gives every certificate full access. In that case the
+  /// newest grants and roles are restored.
   private var wasOpenAtPoint: Bool { parsedAtPoint.grants.isEmpty }
   private var isOpenAtEnd: Bool { parsedNewest.grants.isEmpty }
 
-  /// - Parameter administrators: if there are any, they alone get that role.
+  /// - Parameter administrators: if not empty, only these principals get the administrator role.
   init(_ history: ControlHistory, administrators: [Principal] = []) {
     self.history = history
     parsedAtPoint = Self.parsed(history.atPoint)
@@ -86,10 +86,11 @@ struct RestoredControl {
     }
   }
 
-  /// Returns the newest value, or the point's if the row was deleted later.
+  /// Returns the row's newest value, or its value at the recovery point if it was deleted later.
   private func lastKnown(_ key: ControlKey) -> Value? { newest[key] ?? atPoint[key] }
 
-  /// A name that was revoked at both times keeps only the exceptions that it had at both.
+  /// Returns the revocation row for a name. If the name is revoked both at the recovery point and in the newest data,
+  /// only keys that both exempt stay accepted.
   private func revocation(of name: Principal, _ key: ControlKey) -> Value? {
     let earlier = parsedAtPoint.revokedNames[name]
     guard var row = parsedNewest.revokedNames[name] ?? earlier else { return nil }
@@ -112,8 +113,8 @@ struct RestoredControl {
     }
   }
 
-  /// Returns the roles that `grantee` had both at the point and at the end. If there were no
-  /// grants at one of the two times, the other alone counts.
+  /// Returns the roles that `grantee` has both at the recovery point and in the newest data. If either has no grants at
+  /// all, only the other counts.
   private func keptRoles(of grantee: String) -> [String] {
     let rolesAtPoint = parsedAtPoint.grants[grantee] ?? []
     let newestRoles = parsedNewest.grants[grantee] ?? []
@@ -144,7 +145,8 @@ struct RestoredControl {
     }
   }
 
-  /// A revocation names one key, so nobody can tell from here whether its holder has another.
+  /// Warns if an administrator's key was revoked after the recovery point. The metadata does not show whether that
+  /// person has another key.
   private mutating func warnOfRevokedKeys() {
     let kept = Self.parsed(rows)
     let later = kept.revoked.filter { parsedAtPoint.revoked[$0.key] == nil }.values
@@ -155,7 +157,7 @@ struct RestoredControl {
     }
   }
 
-  /// Gives the role to the newest administrators if the kept rows have none.
+  /// If no administrator would remain, grants that role to the administrators in the newest data.
   private mutating func ensureAdministrator() {
     let kept = Self.parsed(rows)
     let lost = parsedAtPoint.administrators.filter { !kept.administrators.contains($0) }
@@ -180,7 +182,7 @@ struct RestoredControl {
     }
   }
 
-  /// Gives the role to `names`, and takes it from every other name and token.
+  /// Grants the administrator role to `names` only, and deletes the tokens that have it.
   private mutating func appoint(_ names: [Principal]) {
     let kept = Self.parsed(rows)
     let role = Role.administrator.name
@@ -202,7 +204,8 @@ struct RestoredControl {
           "\(name) was no administrator at the point. It needs a certificate of exactly that name, from an "
             + "authority that was made with --administrators. Otherwise nobody can administer the new cluster")
       }
-      // The revocation may be a thief's work, or that of somebody who has shut a thief out.
+      // Refuse instead of lifting the revocation: an attacker may have made it, but it may also be what keeps an
+      // attacker out.
       guard kept.shutsOut(name) else { continue }
       refusal = ArchiveError(
         .refused,
@@ -214,7 +217,7 @@ struct RestoredControl {
 
   // MARK: Parsing
 
-  /// A row that cannot be read is left out, because it would hide all others.
+  /// Parses the metadata. Invalid rows are skipped, because a single one would make `ControlRows` reject them all.
   static func parsed(_ rows: Rows) -> ControlRows {
     let items = rows.map { key, value in
       KeyValue(key: key.key, value: value, createRevision: .zero, modRevision: .zero, version: 1)

@@ -25,7 +25,7 @@ package final class RestoredStates {
     try states[keyspace]?.row(key)?.value
   }
 
-  /// Returns one live row for each data key that encrypts any. It reads the whole keyspace.
+  /// Returns one sample row for each data encryption key that live rows use. It scans the whole keyspace.
   package func rowsByDataKey(in keyspace: String) throws -> [(key: Key, value: Value)] {
     var found: [UInt32: (key: Key, value: Value)] = [:]
     var range = KeyRange.all

@@ -1,18 +1,19 @@
 import QuartetBackup
 import QuartetBase
 
-/// Names the sources that a restore has left out, and those that it should not have needed.
+/// Warnings about sources that a restore did not use, and about doubtful sources that it did use.
 extension Restoring {
   func warningsOfUnusedFiles(in series: [Series], known: Revision) -> [String] {
     series.flatMap(\.faults).compactMap { fault in
-      // An interrupted write is harmless unless it names revisions that no source knows.
+      // An unfinished file is harmless unless its name shows revisions beyond the last known one.
       let isHarmless =
         fault.error.code == .unfinished && Series.lastRevision(inName: fault.path) <= known
       return isHarmless ? nil : "\(fault.error); it was not used"
     }
   }
 
-  /// Names the series of `--without`, and those that `--writer` leaves out although they go further.
+  /// Warns about each series that `--without` excludes, and each that `--writer` excludes although it has later
+  /// revisions.
   func warnOfSeriesLeftOut(_ report: inout Report, in cluster: Identifier) {
     guard points[report.keyspace] != nil else { return }
     let all = allSeries(of: report.keyspace, in: cluster)
@@ -42,7 +43,7 @@ extension Restoring {
     ]
   }
 
-  /// An attacker at an isolated supplier may have forged its files.
+  /// Warns if the restore used an isolated supplier's backups or data directories, which an attacker may have forged.
   func warningsOfIsolated(_ reports: [Report], _ survivors: [Survivor]) -> [String] {
     let isolated = reports.lazy.compactMap(\.access).first?.isolatedNodes ?? [:]
     var warnings: [String] = []

@@ -7,7 +7,7 @@ import QuartetStorage
 import QuartetSystem
 import QuartetWire
 
-/// Makes the states that a new cluster is founded on, from backup repositories and from the data
+/// Builds the state files from which a new cluster is bootstrapped. Its inputs are backup repositories and the data
 /// directories of stopped nodes (the survivors).
 ///
 /// ``run(in:)`` restores each keyspace by itself, in three steps:
@@ -18,7 +18,7 @@ import QuartetWire
 /// 3. ``KeyspaceRestore`` writes that source's rows through that revision. It reads on in all
 ///    sources, to learn which requests are undone and who was shut out later.
 package struct Restoring {
-  /// The place in a keyspace's history that the operator has asked for.
+  /// The recovery point that the operator has requested for a keyspace.
   package enum Point: Hashable {
     /// The default: the last revision that any source knows of.
     case end
@@ -35,14 +35,15 @@ package struct Restoring {
     package var source = ""
     var series: SeriesName?
     var writersUsed: Set<String> = []
-    /// The point, and the time of the last change at or before it.
+    /// The revision that was restored, and the time of the last change at or before it.
     package var revision = Revision.zero
     package var time: WallTime?
     /// No acknowledged write through this revision is lost or replaced.
     package var certain = Revision.zero
     /// The last revision that the sources know.
     package var known = Revision.zero
-    /// The old cluster had reached this revision. No whole file has those after `known`.
+    /// The highest revision that the old cluster is known to have reached. No intact file holds the revisions after
+    /// `known`.
     package var seen = Revision.zero
     /// The sources have every write from before this time.
     package var completeUntil: WallTime?
@@ -56,14 +57,14 @@ package struct Restoring {
     /// For each writer, the last revision at which its digest matched the restored rows.
     package var confirmed: [String: Revision] = [:]
     package var warnings: [String] = []
-    /// Only `system` has this.
+    /// Who has access to the new cluster. It is set only in the report for `system`.
     package var access: RestoredAccess?
   }
 
   package struct Outcome {
     package let cluster: Identifier
     package let reports: [Report]
-    /// These name the backups that were not read.
+    /// Warnings that are not specific to one keyspace, such as backups that were not read.
     package let warnings: [String]
   }
 
@@ -77,22 +78,22 @@ package struct Restoring {
   package var points: [String: Point] = [:]
   /// If this is set, only the backups of that node are used.
   package var writer: String?
-  /// The series that are not used, by the names that a refusal gives.
+  /// The series or nodes to exclude (`--without`), named as in the error about divergent histories.
   package var leftOut: [String] = []
-  /// If there are any, they alone administer the new cluster.
+  /// If not empty, only these principals are administrators of the new cluster.
   package var administrators: [Principal] = []
-  /// These names are revoked, and their changes to control rows after the point do not count.
+  /// Principals to revoke in the new cluster. Their metadata changes after the recovery point are ignored.
   package var distrusted: [Principal] = []
-  /// A plan writes no states. Its reports lack the counts of rows and keys, and the witnesses.
+  /// True for a dry run, which writes no state files. Its reports lack row counts, key counts and digest checks.
   package var isPlan = false
   package var now = Clock.wall()
   package var files: any Files = PosixFiles()
   /// Receives the keyspace, the number of rows read so far, and their total if that is known.
   package var progress: (String, Int, Int?) -> Void = { _, _, _ in }
-  /// Receives the rows of each revision after the point. It may return a row that keeps their
+  /// Called with the rows of each revision after the recovery point. It may return a marker row that stops the undone
   /// request from running again.
   package var undoRows: (String, [StateRow]) throws -> (key: Key, value: Value)? = { _, _ in nil }
-  /// Receives each remembered request that was applied after the point.
+  /// Called with the keyspace, idempotency key and revision of each request that was applied after the recovery point.
   package var undoRequest: (String, Identifier, Revision) throws -> Void = { _, _, _ in }
 
   package init() {}
@@ -100,7 +101,7 @@ package struct Restoring {
   package static func isNodeDirectory(_ path: String) -> Bool { Survivor.isDataDirectory(path) }
   package static func fileName(_ keyspace: String) -> String { RestoredStateFile.name(keyspace) }
 
-  /// Gives a blank node the states that a restore has made.
+  /// Copies the restored state files into a blank node's data directory.
   package static func copyStates(from directory: String, to data: String) throws {
     let files = PosixFiles()
     try files.createDirectory(data)
@@ -130,7 +131,7 @@ package struct Restoring {
   }
 
   private func restoreAll(of cluster: Identifier, _ survivors: [Survivor], in directory: String) throws -> [Report] {
-    // `system` is small and comes first, so that a refusal of the administrators comes at once.
+    // Restore `system` first. It is small, so a problem with the new cluster's administrators is reported early.
     var reports: [Report] = []
     for keyspace in Self.keyspaces.reversed() {
       var report = try restore(keyspace, selectedSeries(of: keyspace, in: cluster), survivors, in: directory)
@@ -138,7 +139,7 @@ package struct Restoring {
       reports.insert(report, at: 0)
     }
 
-    // A node's clock may have been fast, so no source counts as later than the cluster's last write.
+    // Cap `completeUntil` at the time of the cluster's last write, because a node's clock may have been fast.
     guard let lastChange = reports.map(\.lastKnownChange).latest, lastChange != .zero else { return reports }
     for index in reports.indices {
       guard let claimed = reports[index].completeUntil else { continue }
@@ -188,7 +189,8 @@ package struct Restoring {
   }
 
   private func sources(of keyspace: String, _ series: [Series], survivors: (any RowSource)?) -> KeyspaceSources {
-    // The control rows need the whole history of `system`, and the writes of a thief are counted everywhere.
+    // Even a dry run reads all rows of `system`, to rebuild the cluster metadata. With `--distrust` it reads all rows
+    // of every keyspace, to count the distrusted writes.
     let readsAllRows = !isPlan || keyspace == ControlKey.keyspace || !distrusted.isEmpty
     return KeyspaceSources(keyspace, series: series, survivors: survivors, keys: keys, readsAllRows: readsAllRows)
   }
@@ -213,8 +215,8 @@ package struct Restoring {
     }
   }
 
-  /// Refuses a point that the backups lack, a wrong key, or sources that disagree, before hours are
-  /// spent on the first keyspace.
+  /// Fails early on an unavailable recovery point, a wrong key or divergent sources, before hours are spent on the
+  /// first keyspace.
   private func checkSources(in cluster: Identifier) throws {
     var disagreements: [Disagreement] = []
     for (keyspace, point) in points.sorted(by: { $0.key < $1.key }) {
@@ -249,7 +251,8 @@ package struct Restoring {
       let isInUncertainTail = disagreement.revision > history.outline.certain
       guard isInUncertainTail else { throw disagreement }
 
-      // A backup holds only committed entries, so it wins against the uncertain end of a log.
+      // A backup holds only committed entries, so it overrides the possibly uncommitted tail of the survivors' logs.
+      // Retry without that tail.
       history.keepOnlyCertain()
       report = try attempt()
       warnings.append(

@@ -42,9 +42,10 @@ struct SourceOutline {
   var certain = Revision.zero
   /// The source claims to hold all writes from before this time.
   var asOf: WallTime?
-  /// The same by a writer's own clock. It is later if the whole cluster was idle.
+  /// Like `asOf`, but by the backup writer's own clock. It is later than `asOf` if the whole cluster was idle.
   var claimedAsOf = WallTime.zero
-  /// Only the survivors have these. A series has its digests and last rows in its labels.
+  /// The state digests and last committed row of the surviving nodes. A backup series leaves these empty, because its
+  /// file labels hold them.
   var digests: [StateDigest] = []
   var lastCertainRow: StateRow?
 

@@ -27,7 +27,8 @@ extension Series {
 
     walk.visitLabels(below: directory, suffix: fileSuffix) { file in
       do throws(ArchiveError) {
-        // Anybody who can add a file can add an index, so one must neither condemn a file nor hide its revisions.
+        // Indexes are untrusted, because anybody who can add a file can add one. If the indexed label is invalid or
+        // does not match the file's name, read the file's own label instead.
         let trusted = (try? read(file)).flatMap { $0.fitsName ? $0 : nil }
         let rowFile = if let trusted { trusted } else { try read(file.withoutIndex) }
         filesByBeginning[rowFile.label.began.milliseconds, default: []].append(rowFile)
@@ -42,7 +43,8 @@ extension Series {
     if all.isEmpty { all = [Series(name, of: keyspace, began: 0, in: directory, files: [])] }
     all.sort { ($0.end, $0.began) < ($1.end, $1.began) }
 
-    // Neither a mark nor a file without a label says which of two series it belongs to.
+    // Marks and unreadable files do not show which of two same-named series they belong to, so assign them to the one
+    // that goes furthest.
     all.last?.take(mark, faults.reversed())
     if all.count > 1 {
       let everyFile = all.flatMap(\.files)
@@ -51,8 +53,8 @@ extension Series {
     return all
   }
 
-  /// A copy replaces a file that has the same name in both series. Returns the files that stand in
-  /// this series' gaps, if they hold the same rows as those that they have replaced.
+  /// Returns the files among `others` that fill this series' gaps with the same rows. Such gaps arise when two series
+  /// are copied into one directory, and files with the same name overwrite each other.
   private func replacements(among others: [RowFile]) -> [RowFile] {
     let gaps = gaps
     let ownThinning = files.first?.label.swept

@@ -4,12 +4,13 @@ import QuartetModel
 import QuartetReplica
 import QuartetStorage
 
-/// One full copy of a keyspace by one writer, and the files that go on from it.
+/// A backup series: one writer's full copy of a keyspace, and the incremental files that follow it.
 package final class Series {
   static let fileSuffix = ".rows"
   /// No checksum covers a file's name, so the revision in it is capped.
   private static let revisionInNameMax: UInt64 = 1 << 47
-  /// Files overlap only where a write was repeated, so a search looks back over this many.
+  /// How many files `file(after:)` searches backwards. A few are enough, because files overlap only where a write was
+  /// retried.
   private static let overlappingFilesMax = 16
   /// Rows have times from this feature level on.
   private static let featureLevelWithTimes: UInt16 = 2
@@ -17,22 +18,23 @@ package final class Series {
   package let name: SeriesName
   package let keyspace: String
   package let directory: String
-  /// It tells two series of one name apart, and says nothing of their order.
+  /// The start time by the writer's clock. It only distinguishes series with the same name, and is not reliable for
+  /// ordering.
   let began: Int64
   private(set) var mark: SeriesMarks.Marked?
-  /// By its mark, the series has everything from before this time.
+  /// According to the writer's mark (progress file), the series holds every write from before this time.
   var markedAsOf: WallTime?
   /// The files, ascending by their first revision.
   package private(set) var files: [RowFile] = []
   /// The files that cannot be used.
   package private(set) var faults: [FileFault] = []
-  /// The files that are intact, but whose index has another label.
+  /// The paths of intact files whose label differs from the copy in their index.
   private(set) var misindexed: [String] = []
   private var checkedPaths: Set<String> = []
-  /// The last revision that the series once had, by its labels, its mark and the names of its
-  /// damaged files.
+  /// The last revision that the series ever held, according to its file labels, its mark and the names of its corrupt
+  /// files.
   package private(set) var end = Revision.zero
-  /// The full copy was complete once.
+  /// True if the initial full copy was completed, even if files have been lost since.
   package private(set) var hasCaughtUp = false
 
   init(_ name: SeriesName, of keyspace: String, began: Int64, in directory: String, files: [RowFile]) {
@@ -50,12 +52,12 @@ package final class Series {
     if files.contains(where: \.label.hasCaughtUp) { hasCaughtUp = true }
   }
 
-  /// Takes what shows how far the series once went, besides its files.
+  /// Records the series' mark and unusable files, and raises `end` to the last revision that they show.
   func take(_ mark: SeriesMarks.Marked?, _ faults: [FileFault]) {
     self.mark = mark
     self.faults = faults
 
-    // A damaged file was whole once. An unfinished one may never have been.
+    // Count corrupt files, which were once complete, but not unfinished ones, which may never have been.
     for fault in faults where fault.error.code == .damaged {
       end = max(end, Self.lastRevision(inName: fault.path))
     }
@@ -73,8 +75,7 @@ package final class Series {
     return Revision(min(number, revisionInNameMax))
   }
 
-  /// Reads a file whole, unless it was checked before. A damaged file moves to `faults`, and counts
-  /// as missing from then on.
+  /// Verifies a file's checksum, at most once. A corrupt file moves to `faults`, and counts as missing from then on.
   func discardIfDamaged(_ file: RowFile) {
     guard !checkedPaths.contains(file.path) else { return }
     checkedPaths.insert(file.path)
@@ -92,7 +93,7 @@ package final class Series {
     }
   }
 
-  /// It is nil if no index was found to be wrong.
+  /// A warning if an index disagrees with a file's own label, otherwise nil.
   var indexWarning: String? {
     guard let first = misindexed.first else { return nil }
     let others = misindexed.count > 1 ? " and \(misindexed.count - 1) more" : ""
@@ -102,7 +103,7 @@ package final class Series {
 
   /// Returns the last file that has the revision after `position`.
   func file(after position: Revision) -> RowFile? {
-    // This binary search counts the files that begin early enough.
+    // Binary search for the number of files that start at or before `position`.
     var low = 0
     var high = files.count
     while low < high {
@@ -121,7 +122,7 @@ package final class Series {
 
   // MARK: Revisions
 
-  /// Compaction had thinned the rows through this revision, so no earlier state can be restored.
+  /// The oldest restorable revision. Compaction had removed earlier history before the series began.
   package var floor: Revision { files.first?.label.swept.revision ?? .zero }
 
   /// The revisions through `end` that no file has.
@@ -145,7 +146,7 @@ package final class Series {
 
   // MARK: Times
 
-  /// The earliest time that the series can surely be restored to. It is nil if any time will do.
+  /// The earliest time to which the series can certainly be restored. Nil if there is no known lower limit.
   package var earliest: WallTime? {
     guard let first = files.first?.label else { return nil }
 
@@ -174,7 +175,7 @@ package final class Series {
 
   // MARK: Among other series
 
-  /// Two repositories may each hold files of one series.
+  /// Whether `other` is the same series, found in another repository.
   func isCopy(of other: Series) -> Bool { name == other.name && began == other.began }
 
   private var plainTitle: String { "\(keyspace)/\(name)" }

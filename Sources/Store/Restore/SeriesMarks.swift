@@ -1,14 +1,15 @@
 import QuartetBackup
 import QuartetBase
 
-/// For each series, the mark that shows it furthest. Marks are named by their writer's clock, so
-/// the last name need not be the last mark.
+/// Finds, for each backup series, the mark (progress file) with its highest revision. All marks are read, because their
+/// names come from the writer's clock and may be out of order.
 struct SeriesMarks {
   struct Marked {
     let entry: BackupMark.Entry
     let mark: BackupMark
 
-    /// If this series has not moved between two marks, the other keyspaces tell which is later.
+    /// A sort key for finding the latest mark. If this series has the same revision in two marks, the progress of the
+    /// other keyspaces decides.
     fileprivate var order: (Revision, UInt64, Int64) {
       (entry.revision, mark.entries.reduce(0) { $0 + $1.revision.rawValue }, mark.written.milliseconds)
     }

@@ -6,7 +6,8 @@ import QuartetReplica
 import QuartetStorage
 import QuartetWire
 
-/// The best history of one keyspace that the survivors have, as a source of rows.
+/// The most complete history of one keyspace in the surviving nodes' data directories, as a source of rows for a
+/// restore.
 ///
 /// It begins with the furthest state, which is known to be committed (`outline.certain`). Of the
 /// logs that agree with that state, the one with the highest last term wins, then the longest. All
@@ -62,23 +63,24 @@ final class SurvivingHistory: RowSource {
     owner.discard(state)
   }
 
-  /// Gives up the entries that nobody knows to be committed.
+  /// Drops the log entries that are not known to be committed.
   func keepOnlyCertain() {
     outline.reach = outline.certain
     outline.end = outline.certain
   }
 
-  // MARK: The certain state
+  // MARK: The committed state
 
-  /// Returns the latest time at which the certain state is known to have been up to date. Each node
-  /// dates its confirmation by its own clock, so the earliest counts.
+  /// Returns the latest time at which the committed state is known to have been up to date. Each node dates its
+  /// confirmation by its own clock, so the earliest confirmation is used.
   private func timeOfCertainty(_ certain: StateHeader, _ replicas: [Replica]) -> WallTime? {
     let confirmations = replicas.compactMap(\.group.confirmation)
     let confirmed = confirmations.filter { $0.index.rawValue <= certain.applied }.map(\.date).earliest
     return [confirmed ?? .zero, outline.time].filter { $0 != .zero }.latest
   }
 
-  /// Searches the log backwards, because only commands have a time. Returns zero if it finds none.
+  /// Returns the time of the last command at or before `last`, or zero. It searches backwards, because other log
+  /// entries have no timestamp.
   private func timeOfLastCommand(through last: LogIndex) throws -> WallTime {
     var index = last
     while let entry = try owner.entry(at: index) {
@@ -88,7 +90,7 @@ final class SurvivingHistory: RowSource {
     return .zero
   }
 
-  // MARK: The logs after the certain state
+  // MARK: The logs after the committed state
 
   /// Applies the best log, and then looks again, because another log may go on from its end.
   /// Returns the logs that were applied, the last first.
@@ -143,7 +145,8 @@ final class SurvivingHistory: RowSource {
   func revision(at time: WallTime) throws -> Revision? {
     var point: Revision?
     var previousRowHasTime = true
-    // Compaction removes deletions, so a time below the floor would seem to lie after them.
+    // Track whether the oldest restorable revision (the floor) existed by `time`. Compaction removes deletion records,
+    // so an earlier time could wrongly map to a revision after those deletions.
     var isAboveFloor = outline.floor == .zero
 
     try read(after: .zero) { batch, _ in
@@ -162,7 +165,8 @@ final class SurvivingHistory: RowSource {
     return point ?? outline.reach
   }
 
-  /// A compaction has a revision and a time too, so it can show that the floor had been passed.
+  /// Whether a compaction record in `batch` shows, by its revision and timestamp, that the keyspace had passed the
+  /// oldest restorable revision by `time`.
   private func hasCompactionAboveFloor(_ batch: RowBatch, by time: WallTime) -> Bool {
     batch.compactions.contains { compaction in
       let isAboveFloor = compaction.revision > outline.floor

@@ -6,8 +6,8 @@ import QuartetReplica
 import QuartetStorage
 import QuartetWire
 
-/// Finds the furthest of the survivors' states of one keyspace. A node applies only committed
-/// entries, so all of that state is certain.
+/// Finds the most advanced state of one keyspace among the surviving nodes. A node applies only committed entries, so
+/// everything in that state is committed.
 struct SurvivingStates {
   struct OpenState {
     let replica: Survivor.Replica
@@ -95,7 +95,8 @@ struct SurvivingStates {
       let entryDiffers = hash != nil && hash != header.entryHash
       let stateDiffers =
         header.applied == furthestHeader.applied && header.chainHead != furthestHeader.chainHead
-      // Terms never fall along one history, so this shows an old copy even where its log is compacted.
+      // Terms never decrease within one history. So a later term in a less advanced state reveals a divergence, such as
+      // an old disk copy, even if the log entry has been compacted.
       let hasLaterTerm = header.appliedTerm > furthestHeader.appliedTerm
 
       if entryDiffers || stateDiffers || hasLaterTerm {

@@ -17,11 +17,12 @@ final class Survivor {
 
   struct EntrySummary {
     let hash: Digest
-    /// It is zero if the entry has no time, or a snapshot has replaced the entry.
+    /// The entry's timestamp. Zero if it has none, or if a snapshot has replaced the entry.
     let time: WallTime
   }
 
-  /// Small files beside a state record that it was confirmed, disputed or condemned.
+  /// The suffixes of the marker files that record whether a state file was confirmed, disputed by other nodes, or found
+  /// unusable.
   private static let markerSuffixes = [".confirmed", ".disputed", ".condemned"]
   private static let batchBytesMax = 4 << 20
 
@@ -48,7 +49,7 @@ final class Survivor {
     do throws(StorageError) {
       lock = try files.lockDirectory(path)
     } catch {
-      // Other errors are ignored, because no node can be at work in a read-only directory.
+      // Ignore other errors: a read-only directory cannot be locked, but no node can be running in it either.
       if case .locked = error {
         throw ArchiveError(.refused, "'\(path)' is \(error): stop its node first")
       }

@@ -7,7 +7,7 @@ extension [WallTime] {
 }
 
 extension StateRow {
-  /// Returns false for a row without a time, as all rows are below feature level 2.
+  /// Whether the row was written after `time`. False if it has no timestamp, as is the case below feature level 2.
   func isStamped(after time: WallTime) -> Bool {
     guard let written = stamp?.time else { return false }
     return written.milliseconds > time.milliseconds

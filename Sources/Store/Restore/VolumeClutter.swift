@@ -1,7 +1,7 @@
-/// What file systems, file servers and desktops leave on a volume that people call empty.
+/// Recognises the files and folders that file systems, file servers and desktops create on an otherwise empty volume.
 package enum VolumeClutter {
   private static let names: Set<String> = ["lost+found", "System Volume Information", "Thumbs.db", "desktop.ini"]
-  /// Such names are `.snapshot`, `@eaDir`, `#recycle` and `$RECYCLE.BIN`.
+  /// These prefixes match names such as `.snapshot`, `@eaDir`, `#recycle` and `$RECYCLE.BIN`.
   private static let prefixes: [String] = [".", "@", "#", "$"]
 
   package static func includes(_ name: String) -> Bool {

@@ -4,8 +4,8 @@ import QuartetBase
 import QuartetStorage
 import QuartetSystem
 
-/// The directory in which a restore works until all of it has succeeded. Files that were not
-/// published are removed with it.
+/// A temporary directory for a restore's output. ``publish(_:)`` moves the results to the target after a success, and
+/// all other files are removed with the directory.
 package final class WorkDirectory {
   private static let name = ".unfinished"
   private static let lockFileName = "lock"
@@ -17,7 +17,7 @@ package final class WorkDirectory {
   private let files = PosixFiles()
   private var lock: (any DirectoryLock)?
 
-  /// - Parameter target: a directory that is missing, or empty but for ``VolumeClutter``. It gets the results.
+  /// - Parameter target: the directory for the results. It must be missing, or empty apart from ``VolumeClutter``.
   package init(for target: String) throws {
     self.target = try LocalFiles.absolute(target)
     path = "\(self.target)/\(Self.name)"
@@ -45,8 +45,8 @@ package final class WorkDirectory {
     lock.release()
   }
 
-  /// Moves the named files to the target, one by one. An interruption is safe, because no cluster
-  /// can be founded on only some of them.
+  /// Moves the named files to the target, one by one. An interruption is safe, because a cluster cannot be bootstrapped
+  /// from an incomplete set.
   package func publish(_ names: [String]) throws {
     for name in names { try files.rename("\(path)/\(name)", to: "\(target)/\(name)") }
     lock?.release()

@@ -1,9 +1,10 @@
 public import QuartetBase
 
-/// The wish that a nation has a majority of its keyspace's voters, so that it goes on writing when it is cut off.
+/// A local quorum rule: a majority of a keyspace's voters should be inside its nation, so that the nation can keep
+/// writing during a network partition.
 public struct HomeRule: Hashable, Sendable {
   public var nation: Nation
-  /// Whether the nation must also bear the loss of one of its nodes during a cut.
+  /// Whether the nation must also tolerate the failure of one of its nodes during a partition.
   public var sparesNode: Bool
 
   public init(_ nation: Nation, sparesNode: Bool = false) {
@@ -11,7 +12,7 @@ public struct HomeRule: Hashable, Sendable {
     self.sparesNode = sparesNode
   }
 
-  /// Reads a nation, with `+node` for one spare node.
+  /// Parses a nation's name, optionally followed by `+node`, which sets `sparesNode`.
   public init?(word: String) {
     let parts = word.lowercased().split(separator: "+", omittingEmptySubsequences: false).map {
       $0.split(whereSeparator: \.isWhitespace).joined(separator: "-")
@@ -21,11 +22,11 @@ public struct HomeRule: Hashable, Sendable {
     self.init(nation, sparesNode: parts.count == 2)
   }
 
-  /// As ``init(word:)`` reads it.
+  /// The rule in the text form that ``init(word:)`` parses.
   public var word: String { "\(nation)" + (sparesNode ? "+node" : "") }
 
-  /// Whether these voters fulfil the wish, and bear the loss of any supplier and of all else that `goals` name.
-  /// The loss of the nation itself is excepted.
+  /// Whether `voters` form a local quorum, and tolerate the loss of any supplier and the failures that `goals` name.
+  /// They need not tolerate the loss of the nation itself.
   public func isMet(by voters: [NodeDescription], goals: [SurvivalGoal]) -> Bool {
     guard voters.count(where: { $0.nation == nation }) >= fewestAtHome(of: voters.count) else { return false }
     let electorate = Electorate(voters: voters.map { Voter($0) })
@@ -34,13 +35,14 @@ public struct HomeRule: Hashable, Sendable {
     }
   }
 
-  /// Chooses the voters, in order of their names. Returns nil if no three or five of the candidates meet the wish.
+  /// Chooses the voters, sorted by name. Returns nil if no three or five of the candidates satisfy the rule.
   ///
-  /// Five are better than three. Then the fewest changes count, then the fewest votes elsewhere, and then the names.
+  /// It prefers five voters to three, then the fewest changes, then the fewest votes in other keyspaces. Names break
+  /// ties.
   ///
   /// - Parameters:
-  ///   - present: who votes now.
-  ///   - otherVotes: in how many other ruled keyspaces each node votes.
+  /// - present: the current voters.
+  /// - otherVotes: the number of other local quorums in which each node votes.
   ///   - silent: the nodes that do not answer. They get a new vote only if nothing else meets the wish. They lose
   ///     theirs only if the voters must change anyway.
   public func voters(
@@ -50,7 +52,7 @@ public struct HomeRule: Hashable, Sendable {
     let fit = candidates.filter { present.contains($0.id) || !silent.contains($0.id) }
     func seats(_ nodes: [NodeDescription], avoiding avoided: Set<NodeID>) -> [Seat] {
       nodes.sorted { $0.id < $1.id }.map { node in
-        // One silent voter is worse than a change of all five.
+        // An unreachable voter costs 6, so that it is worse than replacing all five voters.
         let changes = (present.contains(node.id) ? 0 : 1) + (avoided.contains(node.id) ? 6 : 0)
         return Seat(node: node, changes: changes, otherVotes: otherVotes[node.id] ?? 0)
       }
@@ -75,13 +77,15 @@ public struct HomeRule: Hashable, Sendable {
 
   private func fewestAtHome(of count: Int) -> Int { Electorate.quorum(of: count) + (sparesNode ? 1 : 0) }
 
+  /// A candidate voter, with the costs of choosing it.
   private struct Seat {
     let node: NodeDescription
     let changes: Int
     let otherVotes: Int
   }
 
-  /// Goes through the sets of one size in order of their names, and keeps the first of the cheapest.
+  /// A branch-and-bound search for the cheapest valid set of `count` voters. In a tie, the first set in name order
+  /// wins.
   private struct Search {
     let rule: HomeRule
     let goals: [SurvivalGoal]
