@@ -27,8 +27,8 @@ public struct Roster: Sendable {
   }
 
   /// - Parameters:
-  /// - founded: each keyspace's configuration at bootstrap, used where the metadata has no row.
-  /// - addresses: returns the current addresses of an initial member.
+  ///   - founded: each keyspace's configuration at bootstrap, used where the metadata has no row.
+  ///   - addresses: returns the current addresses of an initial member.
   public init(
     _ rows: ControlRows, founded: [String: Configuration],
     addresses: (NodeID) -> (client: String, peer: String, http: String)

@@ -41,9 +41,9 @@ public struct HomeRule: Hashable, Sendable {
   /// ties.
   ///
   /// - Parameters:
-  /// - present: the current voters.
-  /// - otherVotes: the number of other local quorums in which each node votes.
-  ///   - silent: the nodes that do not answer. They get a new vote only if nothing else meets the wish. They lose
+  ///   - present: the current voters.
+  ///   - otherVotes: the number of other local quorums in which each node votes.
+  ///   - silent: the nodes that do not answer. They get a new vote only if nothing else meets the rule. They lose
   ///     theirs only if the voters must change anyway.
   public func voters(
     among candidates: [NodeDescription], goals: [SurvivalGoal], present: Set<NodeID>, otherVotes: [NodeID: Int] = [:],

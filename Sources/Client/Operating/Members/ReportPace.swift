@@ -12,7 +12,7 @@ struct ReportPace {
 
   /// - Parameters:
   ///   - waits: what the keyspaces wait for.
-  /// - causes: warnings that may explain the wait. Each is printed once.
+  ///   - causes: warnings that may explain the wait. Each is printed once.
   mutating func report(waits: [String], causes: [String], at now: Moment) -> [String] {
     guard now >= due, let first = waits.first else { return [] }
     let line = first + (waits.count > 1 ? " (other keyspaces wait too)" : "")

@@ -26,7 +26,7 @@ package struct VerifyReport: Sendable {
   /// Compares the replicas of all members.
   /// - Parameters:
   ///   - keyspace: nil for all.
-  /// - say: receives progress messages.
+  ///   - say: receives progress messages.
   package static func verify(
     _ keyspace: String?, _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval,
     say: @escaping @Sendable (String) -> Void
