@@ -1,4 +1,4 @@
-/// Reads the body of a request with the tolerance that files get.
+/// Decodes an HTTP request body, accepting the same compression and encodings as imported files.
 package enum BodyText {
   private final class Bytes: ImportInput, ImportStream {
     let name: String = "the body"

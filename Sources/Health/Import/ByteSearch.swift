@@ -1,6 +1,6 @@
 import Glibc
 
-/// Searches that may cover megabytes. They stay quick in builds without optimisation.
+/// Searches over buffers that may hold megabytes. They use raw pointers, so that they are fast in debug builds too.
 extension [UInt8] {
   /// The position of the next line feed.
   func lineEnd(from start: Int) -> Int? {
@@ -12,9 +12,9 @@ extension [UInt8] {
     }
   }
 
-  /// Passes over bytes that are no greater than `highest`: by default blanks and control characters.
-  ///
-  /// - Returns: where they end, how many line feeds are among them, and where the line after the last of these starts.
+  /// Skips bytes up to the value `highest`, which by default means whitespace and control characters.
+  /// - Returns: the index after the skipped bytes, the number of line feeds skipped, and the index after the last line
+  ///   feed.
   func endOfRun(from start: Int, upTo highest: UInt8 = 0x20) -> (end: Int, lines: Int, lineStart: Int) {
     withUnsafeBufferPointer { buffer in
       var (end, lines, lineStart) = (start, 0, start)

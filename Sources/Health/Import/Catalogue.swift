@@ -3,82 +3,91 @@ import QuartetEncounters
 import QuartetIdentifiers
 import QuartetJSON
 
-/// The resources of one import, their names and their references. It is complete before the first resource is stored,
-/// so the order of files and lines does not matter.
+/// The reference graph of one import. It is complete before the first resource is stored, so the order of files and
+/// lines does not matter.
 ///
-/// It does not hold the resources themselves: some hundred bytes for each, and for patients what identifies the
-/// person.
+/// A *node* is a resource in the input. A *name* is a type and id within one source system. An *alias* is a text, such
+/// as a `fullUrl`, by which bundle entries refer to each other. A *record* is the resource in the cluster that a node
+/// creates or updates.
+///
+/// The catalogue does not hold resource bodies. It keeps a few hundred bytes for each, plus the identifying details of
+/// patients.
 struct Catalogue {
   /// A resource of the import.
   struct Node {
     var type: String
-    /// The id that it has, or that follows from its entry or its content.
+    /// The resource's own id, or one derived from its bundle entry or its content.
     var id: String
-    /// The name that other resources refer to; nil for a placeholder.
+    /// The index in ``names`` of the name by which other resources refer to this one. Nil for a placeholder.
     @CompactPlace var name: Int?
-    /// The source whose ids it and its references use: an index into ``sources``.
+    /// The source system in which this resource's id and references are valid, as an index into ``sources``.
     @Compact var source: Int
     @Compact var input: Int
     @Compact var line: Int
-    /// Of a bundle's entry.
+    /// The resource's position in its bundle, if it is in one.
     @CompactPlace var entry: Int?
     @Compact var order: Int
     @CompactPlace var bundle: Int?
-    /// The bundle asks the server to create it (POST), so its id is valid within the bundle only.
+    /// True if the bundle asks the server to create the resource (POST), so that its id is only valid within the
+    /// bundle.
     var isPlaceholder: Bool
     var isConditional: Bool
-    /// Its references, in ``references``: the first, and how many.
+    /// The start and length of this resource's range in ``references``.
     @Compact var firstReference = 0
     @Compact var referenceCount = 0
-    /// Hashes of its content, without and with its references.
+    /// Hashes of the resource: `content` ignores its references, and `whole` includes them.
     var content: Int
     var whole: Int
     /// For a patient: an index into ``people``.
     @CompactPlace var person: Int? = nil
-    /// The nation according to its id, tag or patient number, and according to a number beside a reference.
+    /// `statedHome` is the nation given by the resource's own id, tag or patient number. `impliedHome` is the nation
+    /// given by a patient number in one of its references.
     var statedHome: Nation?
     var impliedHome: Nation?
-    /// The first resource of the same name, if this is not the first.
+    /// The first node that has the same name, or nil if this is the first.
     @CompactPlace var first: Int? = nil
-    /// Higher than the levels of all resources that it refers to.
+    /// The pass in which this resource is stored, so that it follows the resources it refers to. See ``setLevels()``.
     @Compact var level = 0
 
-    /// The record that it updates or creates; nil until ``RecordFinder`` has decided.
+    /// The id of the stored resource that this one updates or creates. Nil until ``RecordFinder`` has decided.
     var record: ResourceID?
-    /// The record came from another source and is not changed by this resource.
+    /// True if this patient was matched to an existing record, such as another source's, and does not replace it.
     var isLinked = false
-    /// The patient or the EPS item of this import whose record it shares.
+    /// The node of another patient or electronic prescription (EPS) item in this import, whose record this one shares.
     @CompactPlace var holder: Int? = nil
-    /// The record that its id means, if that was merged into ``record`` since.
+    /// The patient record that this resource's id maps to, if that record has since been merged into ``record``.
     var mergedRecord: ResourceID?
-    /// The store has all that it says, so nothing is written.
+    /// True if the cluster already has this resource's content, so that it need not be written.
     var isSettled = false
-    /// Its id means another record than its item number does.
+    /// True if this prescription item was matched by its item number, and its id maps to a different record.
     var isIDTaken = false
     /// The record exists already.
     var isThere = false
-    /// The stored resource is the same except for references that an earlier import did not resolve.
+    /// True if the stored resource is the same except for references that an earlier import left unresolved. It is then
+    /// replaced even without `--replace`.
     var isMended = false
-    /// Why it is refused, as an index into ``refusals``, and whether the report has it.
+    /// The reason for rejecting the resource, as an index into ``refusals``. `isTold` is true if it is already
+    /// reported.
     @CompactPlace var refusal: Int? = nil
     var isTold = false
-    /// The stored record that has the same id without a source and belongs to another patient. The id is ambiguous
-    /// from now on.
+    /// Set if this resource has no source, and a record of a different patient has the same id. Holds that record's id.
+    /// The import then stores a marker that the id is ambiguous.
     var disputed: ResourceID?
   }
 
-  /// An id that resources of the import use, for a resource of the import or another one.
+  /// A type and id within one source, as used by a resource or a reference. The import need not contain that resource.
+  /// An id that starts with `?` is a search condition.
   struct Name {
     var type: String
     var id: String
     @Compact var source: Int
-    /// The first resource of the name.
+    /// The first node that has this name, or nil if the import has none.
     @CompactPlace var node: Int? = nil
-    /// Different resources of the import have this name. Then a reference means the one in its own input.
+    /// True if different resources in the import have this name. A reference then resolves to the one in its own file.
     var isDisputed = false
-    /// For a name without a resource in the import: what the store has.
+    /// The result of looking the name up in the cluster, if no resource in the import has it.
     var found = Finding.unknown
-    /// The resource that created the record of this id, by nation.
+    /// For each nation, the node that creates the record with this id.
     var holders: [Nation: Int] = [:]
   }
 
@@ -87,28 +96,30 @@ struct Catalogue {
     case record(ResourceID)
     /// Several nations have a resource of this id.
     case namesakes([Nation])
-    /// The id may belong to another supplier; the reason.
+    /// The match cannot be trusted, for example because another supplier may use the same id. Carries the reason.
     case unsafe(String)
   }
 
   struct Reference {
     enum Role {
       case patient, encounter, other
-      /// A patient who is named by an identifier or is contained. The resource is stored even if nobody is found.
+      /// A patient given by an identifier or as a contained resource. The referring resource is stored even without a
+      /// match.
       case described
       /// The links `replaced-by` and `replaces` of a patient.
       case successor, replaced
     }
     var role: Role
-    /// Indexes into ``aliases``: for entries of the same bundle, and of any bundle.
+    /// Indexes into ``aliases``: `alias` finds an entry of the same bundle, and `urn` an entry of any bundle.
     @CompactPlace var alias: Int? = nil
     @CompactPlace var urn: Int? = nil
     @CompactPlace var name: Int? = nil
-    /// The patient number beside the reference, as a condition. It decides where the reference is ambiguous.
+    /// The patient number in the reference's `identifier`, as an index into ``names``. It is the fallback if the
+    /// reference itself is ambiguous or unknown.
     @CompactPlace var beside: Int? = nil
   }
 
-  /// What a reference means.
+  /// The result of resolving a reference.
   enum Target: Hashable {
     case node(Int)
     /// A name that no resource of the import has.
@@ -121,7 +132,7 @@ struct Catalogue {
   struct Bundle {
     /// SHA-256 over the entries in order; identifies the bundle.
     var digest = Digest.zero
-    /// Nations according to its resources.
+    /// The home nations that the bundle's resources state or imply.
     var homes: Set<Nation> = []
     var home: Nation? { homes.count == 1 ? homes.first : nil }
   }
@@ -134,25 +145,25 @@ struct Catalogue {
   private(set) var references: [Reference] = []
   private(set) var people: [PersonIdentity] = []
   var bundles: [Bundle] = []
-  /// By node, for those that name EPS items.
+  /// The electronic prescription (EPS) item numbers in each node that has any.
   var mentions: [Int: ItemMention] = [:]
   /// Why resources are refused.
   private(set) var refusals: [ImportRefusal] = []
-  /// Maps the name of each number that resources ask for to the patient on record with it.
+  /// For each patient number that is referred to, the stored patients who have it. Keyed by index into ``names``.
   var peopleOnRecord: [Int: [PersonOnRecord]] = [:]
 
   private var sourcePlaces = ["": 0]
-  /// By input, the base URL of the source that it was given.
+  /// For each input with an explicit source, the base URL that stands for that source.
   private var bases: [Int: String] = [:]
   private var namePlaces: [Identifier: Int] = [:]
   private var aliasPlaces: [Identifier: Int] = [:]
-  /// The node that each alias means; -1: none yet, -2: several.
+  /// The node that each alias resolves to: -1 if there is none yet, and -2 if there are several.
   private var aliases: [Int] = []
-  /// What a disputed name means in one input; -2: several resources.
+  /// The node that an ambiguous name resolves to within one input, or -2 if that input has several.
   private var disputes: [Dispute: Int] = [:]
   private var types: [String: String] = [:]
 
-  /// Resources whose name occurs more than once.
+  /// The nodes whose name occurs more than once, keyed so that exact duplicates within an input can be detected.
   private var versions: [Version: Int] = [:]
 
   private struct Version: Hashable {
@@ -176,8 +187,10 @@ struct Catalogue {
     return sources.count - 1
   }
 
-  /// The source of resources with this base URL. If an input was given a source, that is the one of the first base of its
-  /// entries: many suppliers use the same base, such as `http://localhost:8080/fhir`.
+  /// Returns the source of resources with this base URL.
+  ///
+  /// If the user gave a source for the input, the first base URL among its entries maps to that source. The URL alone
+  /// is not enough, because many suppliers use the same one, such as `http://localhost:8080/fhir`.
   mutating func source(ofBase base: String, in input: Int, given: Int, isOfEntry: Bool) -> Int {
     if given != 0 {
       if isOfEntry, bases[input] == nil { bases[input] = base }
@@ -186,7 +199,8 @@ struct Catalogue {
     return source(named: base)
   }
 
-  /// Prefix for references to resources that are not in the store, if the source has no URL.
+  /// The base URL for sources that have a plain name. It makes references absolute when their target is not in the
+  /// cluster.
   private static let sourceBase = "https://quartet.example/source/"
 
   /// The base URL of a source's resources.
@@ -223,7 +237,7 @@ struct Catalogue {
     return names.count - 1
   }
 
-  /// The condition that finds a resource by an identifier. A patient's number has one spelling in it.
+  /// Returns the search condition `identifier=SYSTEM|VALUE` for an identifier. Patient numbers are normalised first.
   static func condition(_ identifier: JSONValue?) -> String? {
     if let number = PatientNumber(identifier: identifier) { return condition(number) }
     guard let system = identifier?["system"]?.string, let value = identifier?["value"]?.string else { return nil }
@@ -244,7 +258,8 @@ struct Catalogue {
 
   // MARK: Aliases
 
-  /// The alias for a text within a bundle, or within all bundles (nil).
+  /// Returns the index of the alias for `text`, adding it if it is new. Its scope is `bundle`, or all bundles if that
+  /// is nil.
   mutating func alias(_ text: some StringProtocol, in bundle: Int?) -> Int {
     let key = Self.aliasKey(text, bundle)
     if let place = aliasPlaces[key] { return place }
@@ -306,7 +321,7 @@ struct Catalogue {
     disputes[key] = disputes[key] == nil ? other : -2
   }
 
-  /// Marks names as disputed whose resources are about different patients.
+  /// Marks a name as ambiguous if the resources that share it belong to different patients.
   mutating func settleNames() {
     for (place, node) in nodes.enumerated() where node.person == nil {
       guard let name = node.name, let first = node.first, let patient = patient(of: place),
@@ -324,7 +339,7 @@ struct Catalogue {
       return
     }
     if first == node || nodes[first].name != nil && nodes[first].name == nodes[node].name { return }
-    // Patients with the same number are the same person.
+    // Two patients with the same number and no conflicting details are one person, so the condition is not ambiguous.
     if let one = nodes[first].person, let other = nodes[node].person,
       people[one].agreesInNumber(with: people[other]) == true,
       people[other].contradictions(with: people[one]).isEmpty
@@ -372,7 +387,7 @@ struct Catalogue {
     }
   }
 
-  /// What an absolute reference of a stored resource means, if the import knows it.
+  /// Resolves an absolute reference found in a stored resource. Returns nil if the import does not use that name.
   func knownTarget(_ type: String, _ id: String, at base: String, from input: Int) -> Target? {
     guard let source = sourcePlaces[base], let name = knownName(type, id, of: source) else { return nil }
     return target(of: Reference(role: .other, name: name), from: input)
@@ -381,14 +396,14 @@ struct Catalogue {
   /// The patient of a resource.
   func patient(of node: Int) -> Target? { targets(of: node).first { $0.role == .patient }?.target }
 
-  /// The condition by which a resource names its patient, if it has no reference to a record.
+  /// The search condition for a resource's patient, if the patient is given by identifier or as a contained resource.
   func condition(describingPatientOf node: Int) -> String? {
     let first = nodes[node].firstReference
     let reference = references[first..<(first + nodes[node].referenceCount)].first { $0.role == .described }
     return reference?.name.map { String(names[$0].id.dropFirst()) }
   }
 
-  /// The record that a reference means, stored or new.
+  /// The id of the record, existing or new, that a target resolves to.
   func record(of target: Target) -> ResourceID? {
     switch target {
     case .node(let node): return nodes[node].record
@@ -447,12 +462,12 @@ struct Catalogue {
 
   // MARK: Order
 
-  /// Each level costs one more reading of the inputs. Longer chains of references share the last level.
+  /// The highest level. Each level costs another pass over the inputs, so longer reference chains share the last one.
   static let levelMax = 8
 
-  /// Sets levels so that targets of references come first. In a cycle one of the resources comes first.
-  ///
-  /// - Returns: all indexes, targets of references first.
+  /// Sorts the nodes topologically, giving each a higher level than the nodes it refers to, up to `levelMax`. Cycles
+  /// are broken at an arbitrary node.
+  /// - Returns: all node indexes, with referenced nodes before those that refer to them.
   mutating func setLevels() -> [Int] {
     var order: [Int] = []
     order.reserveCapacity(nodes.count)
@@ -483,7 +498,8 @@ struct Catalogue {
   private func before(_ node: Int) -> [Int] {
     var found: [Int] = []
     for case (let role, .node(var other)) in targets(of: node) where role != .replaced {
-      // Patients may refer to each other, and the one who makes a record must come first.
+      // Patients may refer to each other. If the target shares a record, depend on the patient that creates that
+      // record.
       if nodes[node].person != nil { other = nodes[other].holder ?? other }
       if other != node { found.append(other) }
     }

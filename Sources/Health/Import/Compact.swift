@@ -1,4 +1,4 @@
-/// An `Int` in four bytes, for values that an import has by the million.
+/// Stores an `Int` in four bytes. This saves memory, because an import holds millions of these values.
 @propertyWrapper
 struct Compact: Sendable {
   private var stored: Int32

@@ -3,11 +3,12 @@ import QuartetEncounters
 import QuartetIdentifiers
 package import QuartetJSON
 
-/// The home nation according to a resource's own content.
+/// Determines from a resource's own content which nation should store it.
 ///
-/// In this order: an id that Quartet made, a tag with the nation's name, a patient's number.
+/// It tries, in order: an id that Quartet generated, a tag with the nation's name, and a patient's NHS, CHI or H&C
+/// number.
 package struct ContentHome {
-  /// For NHS numbers, which England and Wales share.
+  /// The nation to assume for an NHS number, since both England and Wales use those.
   let nhs: Nation
 
   package init(nhs: Nation) { self.nhs = nhs }
@@ -23,7 +24,7 @@ package struct ContentHome {
     return tag?["code"]?.string.flatMap { Nation($0) }
   }
 
-  /// According to the number beside the reference to the patient, or in a contained patient.
+  /// The nation implied by a patient number in a reference's `identifier`, or in a contained patient.
   func impliedHome(of resource: JSONValue) -> Nation? {
     for name in References.patientMembers + References.encounterMembers {
       guard let reference = resource[name] else { continue }
@@ -40,7 +41,7 @@ package struct ContentHome {
 
   private func home(ofPatient patient: JSONValue) -> Nation? { home(ofIdentifiers: patient["identifier"]?.array ?? []) }
 
-  /// Prefers a number that only one nation issues.
+  /// The nation that issued one of these patient numbers. Prefers a kind of number that only one nation issues.
   private func home(ofIdentifiers identifiers: [JSONValue]) -> Nation? {
     let schemes = identifiers.compactMap { identifier -> PatientNumber.Scheme? in
       guard let system = identifier["system"]?.string, let scheme = PatientNumber.Scheme(system: system),

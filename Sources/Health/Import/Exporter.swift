@@ -4,18 +4,19 @@ import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 
-/// Writes the resources of keyspaces, one a line, as they are stored: each keyspace as of one revision.
+/// Exports stored resources as NDJSON. Each keyspace is read at a single revision.
 ///
-/// A resource that still names a patient from whom its call was linked away is written with the call's patient, because
-/// the history that tells this is not exported.
+/// Resources are written as stored, with one exception. If a call was relinked to another patient and one of its
+/// resources still refers to the old patient, the export substitutes the new one. A reader could not derive that,
+/// because the call's history is not exported.
 public struct Exporter<Store: KeyValueStore> {
-  /// Which resources.
+  /// The filter that chooses which resources to export.
   public struct Selection: Sendable {
-    /// Nil: every type.
+    /// The resource types to export, or nil for all.
     public var types: [String]?
     /// The resources of one person, as `Type/id`, by keyspace.
     public var record: [String: Set<String>]?
-    /// An encounter, as `Encounter/id`: with the resources that refer to it.
+    /// An encounter to export, as `Encounter/id`, together with the resources that refer to it.
     public var encounter: String?
 
     public init() {}
@@ -49,11 +50,13 @@ public struct Exporter<Store: KeyValueStore> {
   private let timeout: Interval
   private let write: ([UInt8]) throws -> Void
   private let onProgress: (Int) -> Void
-  /// Is told the key of each row that is left out, because it does not hold the resource that the key names.
+  /// Called with the key of each corrupt row, which is skipped. A row is corrupt if it does not hold the resource that
+  /// its key names.
   public var onDamage: (Key) -> Void = { _ in }
-  /// Returns another nation's keyspace, in which the call of a booking, task or finding may be.
+  /// Returns another nation's keyspace. A booking, task or finding may belong to a call that is stored there.
   public var otherKeyspace: (Nation) -> Store? = { _ in nil }
-  /// Is told each resource whose call could not be read, as `Type/id`. It is written as it is stored.
+  /// Called with `Type/id` of each resource whose call could not be read to check its patient. The resource is exported
+  /// unchanged.
   public var onUnchecked: (String) -> Void = { _ in }
 
   /// - Parameters:
@@ -69,10 +72,10 @@ public struct Exporter<Store: KeyValueStore> {
     self.onProgress = onProgress
   }
 
-  /// Keys of one page: some hundred KB.
+  /// The page size in keys, which amounts to a few hundred KB.
   private static var pageKeys: Int { 200 }
 
-  /// - Parameter revision: zero: as it is now.
+  /// Exports one keyspace at `revision`, or at the current revision if that is zero.
   public func export(_ store: Store, asOf revision: Revision) async throws -> Exported {
     var exported = Exported(keyspace: store.name, revision: revision)
     var silent: Set<Nation> = []
@@ -80,7 +83,7 @@ public struct Exporter<Store: KeyValueStore> {
       let wanted = (record[store.name] ?? []).filter { one in
         selection.types?.contains { one.hasPrefix("\($0)/") } ?? true
       }
-      // A read of no keys would tell no revision.
+      // Read a dummy key if nothing is wanted, because an empty read would not return the revision.
       let keys = wanted.isEmpty ? [Key("r/")] : wanted.sorted().map { Key("r/\($0)") }
       let rows = try await store.get(keys, asOf: revision, options: ReadOptions(timeout: timeout))
       if revision == .zero { exported.revision = rows.revision }
@@ -89,7 +92,7 @@ public struct Exporter<Store: KeyValueStore> {
     }
     let prefixes = selection.types.map { $0.sorted().map { "r/\($0)/" } } ?? ["r/"]
     for prefix in prefixes {
-      // The first page of the first type says as of which revision all others are.
+      // Unless a revision was given, the very first page fixes the revision at which all later pages are read.
       let query = RangeQuery(range: KeyRange(prefix: Key(prefix)), revision: exported.revision, limit: Self.pageKeys)
       for try await page in store.pages(query, size: Self.pageKeys, options: ReadOptions(timeout: timeout)) {
         if exported.revision == .zero { exported.revision = page.revision }
@@ -118,7 +121,8 @@ public struct Exporter<Store: KeyValueStore> {
     silent = links.silent.subtracting([home])
     for (resource, standing) in zip(selected, standings) {
       if standing == .unknown { onUnchecked(resource.reference) }
-      // Line ends within a row would pass for other resources when the file is imported.
+      // Re-serialise a resource that contains line feeds, because an import would take its lines for separate
+      // resources.
       var line = resource.bytes.contains(0x0A) ? resource.json.serialized() : resource.bytes
       if standing.isMisleading, let subject = standing.subject {
         line = resource.json.naming(patient: subject).serialized()

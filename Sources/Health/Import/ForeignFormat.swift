@@ -2,7 +2,7 @@
 /// each line.
 enum ForeignFormat {
   /// - Parameter lines: the first lines that are not blank.
-  /// - Returns: nil if the text can be read. A single wrong line among others is refused by itself.
+  /// - Returns: why the file is rejected, or nil if it can be read. A single bad line does not reject the whole file.
   static func reason(_ lines: [[UInt8]]) -> String? {
     guard let first = lines.first, let start = first.first(where: { $0 > 0x20 }) else { return nil }
     for (mark, name, advice) in packed where first.starts(with: mark) {
@@ -14,7 +14,7 @@ enum ForeignFormat {
     case UInt8(ascii: "<"):
       return "this is XML: only FHIR as JSON is taken; ask for application/fhir+json, or convert it"
     case UInt8(ascii: "["):
-      // An array on a line of its own, with other lines behind it, is a single wrong line.
+      // A complete array on the first line, followed by more lines, is just one bad NDJSON line. Keep reading the file.
       guard lines.count == 1 || first.last(where: { $0 > 0x20 }) != UInt8(ascii: "]") else { return nil }
       return
         "this is a JSON array: put one resource on each line, or make it the entries of a Bundle of type collection"

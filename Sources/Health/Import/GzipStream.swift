@@ -34,7 +34,7 @@ final class GzipStream: ImportStream {
     var count = 0
     while count < part.count, try hasInput() {
       if !isInMember {
-        // Tapes and some tools pad with zeros. Whatever else follows a member must be a member.
+        // Skip zero padding, which tapes and some tools add. Anything else must be the start of another gzip member.
         position = input.endOfRun(from: position, upTo: 0).end
         guard position < input.count else { continue }
         inflateReset(state)
@@ -42,7 +42,8 @@ final class GzipStream: ImportStream {
       }
       count += try unpack(into: &part, from: count)
     }
-    // A member's trailer is read only after all of its data was given out, so nothing waits within zlib here.
+    // If the input ends inside a gzip member, the file is truncated. zlib reads a member's trailer only after it has
+    // output all the data, so no output can still be buffered here.
     guard count == part.count || !isInMember else { throw damage("it ends too early") }
     return count == 0 ? nil : Array(part[..<count])
   }

@@ -3,7 +3,7 @@ public import QuartetEncounters
 
 /// Why an import or an export stopped. For a fault of a single resource see ``ImportRefusal``.
 public enum ImportError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// An input cannot be read; the message for the user.
+  /// An input cannot be read. Carries the message for the user.
   case unreadable(String)
   case store(QuartetError)
   case encounters(EncounterError)
@@ -18,7 +18,7 @@ public enum ImportError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension ImportError {
-  /// Converts errors of the store.
+  /// Runs a request to the cluster, and wraps its error in an `ImportError`.
   static func asking<Value>(
     _ question: () async throws(QuartetError) -> Value
   ) async throws(ImportError) -> Value {

@@ -1,16 +1,16 @@
-/// Something to import, such as a file or the body of a request. The caller of ``Importer`` reads its bytes.
+/// An input to an import, such as a file or a request body. The caller of ``Importer`` implements the I/O.
 public protocol ImportInput {
-  /// The name in reports.
+  /// The input's name, as shown in reports.
   var name: String { get }
-  /// Whether the name says that there is one JSON text a line. Otherwise the beginning of the text decides.
+  /// True if the file name marks the input as NDJSON. Otherwise the format is detected from the content.
   var isOfLines: Bool { get }
-  /// Opens it at its beginning. An import does so several times and needs the same bytes each time.
+  /// Opens a stream at the start of the input. An import calls this several times, and needs the same bytes each time.
   func open() throws(ImportError) -> any ImportStream
 }
 
 /// The bytes of an input.
 public protocol ImportStream: AnyObject {
-  /// Nil at the end.
+  /// Returns the next chunk, or nil at the end.
   func next() throws(ImportError) -> [UInt8]?
 }
 
@@ -20,8 +20,8 @@ public enum ImportLimits {
   public static let textBytesMax = 16 << 20
   /// Beyond ``textBytesMax``, a gzip file may unpack to this many times its size. Real data reaches a tenth of that.
   public static let unpackingFactorMax = 200
-  /// An input is read no further when more of its lines and entries than this were of no use, unless the import has found
-  /// one usable resource for every ``uselessPerUsable`` of them. Refused and repeated ones are of no use.
+  /// The import stops reading an input once its rejected or duplicate lines and entries exceed both this number and
+  /// ``uselessPerUsable`` times the number of usable resources so far.
   public static let uselessMax = 5_000
   public static let uselessPerUsable = 10
 }

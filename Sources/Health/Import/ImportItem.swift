@@ -7,43 +7,44 @@ import QuartetJSON
 public struct ImportPlace: Hashable, Sendable, CustomStringConvertible {
   /// The input's name.
   public var source: String
-  /// From 1.
+  /// The line number, starting at 1.
   public var line: Int
-  /// Of a resource in a bundle: `entry[3]`; else empty.
+  /// The bundle entry, such as `entry[3]`. Empty outside a bundle.
   public var entry: String
 
   public var description: String { "\(source):\(line): \(entry.isEmpty ? "" : "\(entry): ")" }
 
-  /// For use within a sentence.
+  /// The position without the trailing colon, for use within a sentence.
   var short: String { "\(source):\(line)\(entry.isEmpty ? "" : " \(entry)")" }
 }
 
-/// A resource on its way into the store.
+/// A resource that is ready to be written to the cluster.
 struct ImportItem: Sendable {
   var place: ImportPlace
   var order: Int
-  /// Its number in the order in which resources are stored.
+  /// The item's sequence number in the order of writing.
   var position: Int
-  /// Its index in the ``Catalogue``.
+  /// The item's index in the ``Catalogue``.
   var node: Int
   var type: String
-  /// The record to write, with its home.
+  /// The id to store the resource under, including its home nation.
   var record: ResourceID
   /// The resource as it will be stored; nil if only ``link`` is written.
   var json: JSONValue?
-  /// Bytes of ``json``, compact, and their digest.
+  /// The size and digest of the resource as compact JSON.
   var bytes: Int
   var digest: Digest
-  /// The id that the source uses for the record.
+  /// The mapping to store from the source's id to ``record``, if one is needed.
   var link: SourceLink?
-  /// Create it only if it does not exist (`ifNoneExist`): an existing one is no fault.
+  /// True for a conditional create (`ifNoneExist`), for which an existing resource is not an error.
   var isConditional: Bool
-  /// What it says of a patient whose record came from another source.
+  /// For a patient who was matched to another source's record: the details to add to that record.
   var addition: PatientAddition?
 
   var reference: String { "\(type)/\(record)" }
 
-  /// Rows that storing it reads or writes, about: a transaction takes ``QuartetBase/Limits/transactionOperationsMax``.
+  /// An estimate of the rows that storing this item reads or writes. It keeps a batch within
+  /// ``QuartetBase/Limits/transactionOperationsMax``.
   var cost: Int {
     let linking = link == nil ? 0 : 2
     guard json != nil else { return linking + (addition == nil ? 0 : 2) }
@@ -55,17 +56,18 @@ struct ImportItem: Sendable {
   }
 }
 
-/// Why something was not taken.
+/// The reasons for rejecting a resource or a file, with its position. Warnings use this type too.
 public struct ImportRefusal: Hashable, Sendable {
   public var place: ImportPlace
-  /// Counts what is read of a source, as ``ImportReport`` lists it.
+  /// The sequence number of the line or bundle entry within its input, for ordering the report.
   public var order: Int
   public var issues: [Issue]
 
   public struct Issue: Hashable, Sendable {
-    /// A name for programs.
+    /// A machine-readable error code.
     public var code: String
-    /// As `Appointment.participant[0].status`; empty when it is about the whole.
+    /// The element at fault, such as `Appointment.participant[0].status`. Empty if the issue concerns the whole
+    /// resource.
     public var path: String
     public var reason: String
   }
@@ -95,7 +97,7 @@ public struct ImportRefusal: Hashable, Sendable {
   /// Whether the resource belongs to another version of FHIR.
   var isOfAnotherVersion: Bool { ["stu3", "r5"].contains(issues.first?.code) }
 
-  /// For people, one for each issue.
+  /// One human-readable line for each issue.
   public var lines: [String] {
     issues.map { "\(place)\($0.path.isEmpty ? "" : "\($0.path): ")\($0.reason)" }
   }

@@ -2,33 +2,34 @@ public import QuartetBase
 import QuartetEncounters
 import QuartetFHIR
 
-/// How resources are put into the store.
+/// The settings of an import.
 public struct ImportOptions: Sendable {
   public init() {}
 
-  /// The sources whose ids the inputs use: one for all inputs, or one for each. Empty: bundles name their server, and
-  /// other inputs have no source.
+  /// The source systems in which the inputs' ids are valid: one for all inputs, or one for each. If empty, a bundle's
+  /// source is the server in its `fullUrl`s, and other inputs have none.
   public var sources: [String] = []
-  /// Where resources go that nothing in them tells a home of.
+  /// The nation for resources whose content does not determine one.
   public var nation: Nation?
   /// Whether a resource that differs from the stored one replaces it, or is refused.
   public var replaces = false
-  /// Whether identifiers that break the rules of their system are refused, or told as warnings.
+  /// Whether an invalid identifier, such as one with a wrong check digit, rejects its resource or only causes a
+  /// warning.
   public var isStrict = false
   public var takesUnknownTypes = false
-  /// Whether to begin at the beginning, whatever an earlier run has done.
+  /// Whether to ignore the checkpoint of an interrupted run, and start from the beginning.
   public var isFromStart = false
-  /// Transactions under way at once.
+  /// The maximum number of concurrent transactions.
   public var inFlightMax = 48
   /// How long one transaction may take before it is tried again.
   public var timeout = Interval.seconds(20)
-  /// How long it is tried again.
+  /// How long to keep retrying while the cluster is unavailable.
   public var patience = Interval.seconds(300)
 
-  /// How often it is kept how far everything is done.
+  /// The minimum interval between saved checkpoints.
   public var markInterval = Interval.seconds(2)
 
-  /// What must be the same for a run to go on where another ended.
+  /// The options that must be unchanged for a run to resume from an earlier run's checkpoint.
   var fingerprint: String {
     "\(nation.map(\.description) ?? "-") \(replaces) \(isStrict) \(takesUnknownTypes) \(sources.joined(separator: ","))"
   }

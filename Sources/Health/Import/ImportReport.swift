@@ -5,13 +5,13 @@ public struct ImportReport: Sendable {
   public internal(set) var stored = 0
   public internal(set) var refused = 0
   public internal(set) var warnings = 0
-  /// Patients whose record came from another source. Resources that refer to them belong to that record.
+  /// The number of patients who were matched to another source's record. References to them resolve to that record.
   public internal(set) var linked = 0
   /// Lines and entries that were read.
   public internal(set) var read = 0
-  /// OperationOutcomes of a search, which say something about the search.
+  /// The number of skipped OperationOutcome entries in search bundles. They describe the search, and are not data.
   public internal(set) var skipped = 0
-  /// Of an earlier run that was broken off and went on here.
+  /// The counts carried over from an interrupted run that this one resumed.
   public internal(set) var storedBefore = 0
   public internal(set) var refusedBefore = 0
   public private(set) var byType: [String: Int] = [:]
@@ -19,7 +19,7 @@ public struct ImportReport: Sendable {
   public private(set) var refusals: [ImportRefusal] = []
   public private(set) var warned: [ImportRefusal] = []
 
-  /// Of each kind no more are kept to be listed; all are counted.
+  /// The maximum number of listed refusals, and of listed warnings. Further ones are only counted.
   public static let listedMax = 1_000
 
   public var isAllIn: Bool { refused + refusedBefore == 0 }
@@ -30,7 +30,8 @@ public struct ImportReport: Sendable {
     if let nation { byNation[nation, default: 0] += 1 }
   }
 
-  /// - Parameter isAlwaysListed: for a refusal that says that more was left out than is counted.
+  /// - Parameter isAlwaysListed: lists the refusal even if the list is full. Use it when the rest of a file is skipped,
+  ///   which the counts do not show.
   mutating func refuse(_ refusal: ImportRefusal, isAlwaysListed: Bool = false) {
     refused += 1
     if isAlwaysListed, refusals.count == Self.listedMax { refusals.removeLast() }

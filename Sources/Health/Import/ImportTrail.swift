@@ -2,36 +2,38 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// How far an import has come: everything up to some place is done with, whatever is still under way behind it. A run
-/// that is broken off goes on from there.
+/// Tracks an import's progress, so that an interrupted run can resume from a checkpoint.
 ///
-/// A position is a resource's number in the order in which resources are stored. The inputs alone decide that order.
+/// Batches finish out of order. A checkpoint is only released once every resource up to its position has been stored or
+/// rejected. A position is a resource's sequence number in the order of writing, which depends only on the inputs.
 struct ImportTrail {
-  /// A place where the import can go on.
+  /// A checkpoint from which an import can resume.
   struct Mark: Hashable {
-    /// Resources up to here.
+    /// The number of resources processed up to this checkpoint.
     var order = 0
-    /// Of those before: handed to the store, and refused before they were.
+    /// How many of those resources were sent to the cluster, and how many were rejected.
     var accepted = 0
     var refused = 0
-    /// The last record of each nation: while these are in the store, it was not set back to an earlier time.
+    /// The last resource written in each nation. If one is missing on resuming, the cluster was rolled back, and the
+    /// checkpoint is ignored.
     var witnesses: [Nation: String] = [:]
   }
 
   private(set) var now = Mark()
   private var marks: [Mark] = []
-  /// The first order of each batch that is under way, and of each that is being filled.
+  /// Maps each batch that is being filled or is in flight to the position of its first item.
   private var open: [Int: Int] = [:]
   private var refusedByStore: [(order: Int, reference: String)] = []
-  /// Of these, those that a mark has taken in.
+  /// The number of rejections by the cluster that checkpoints have accounted for so far.
   private var settledRefusals = 0
   private static let spacing = 512
 
   init(from mark: Mark = Mark()) { now = mark }
 
-  /// Whether a run may go on here after it was broken off. Batches are to end here: then those of the next run are
-  /// the same as this one's, under the same request ids, so that what this one has stored is not stored again, over
-  /// what others have made of it since.
+  /// True if the current position is a possible checkpoint.
+  ///
+  /// Batches must end here, so that a resumed run builds the same batches with the same request ids. The cluster then
+  /// deduplicates them, instead of overwriting changes that others have made since.
   var isAtMark: Bool { now.order > 0 && now.order % Self.spacing == 0 }
 
   mutating func step() {
@@ -52,7 +54,7 @@ struct ImportTrail {
     refusedByStore += refused
   }
 
-  /// The last place before which nothing is under way; nil when there is none since the last.
+  /// Returns the latest checkpoint before which all batches have finished, or nil if there is no new one.
   mutating func settled() -> Mark? {
     let first = open.values.min() ?? .max
     guard let place = marks.lastIndex(where: { $0.order < first }) else { return nil }
@@ -70,7 +72,8 @@ struct ImportTrail {
 }
 
 extension ImportTrail.Mark {
-  /// - Parameter run: names the run in requests that replace what is there.
+  /// Serialises the checkpoint.
+  /// - Parameter run: the run's id, from which request ids are derived under `--replace`.
   func bytes(run: Identifier) -> [UInt8] {
     let seen = Nation.allCases.compactMap { nation in
       witnesses[nation].map { JSONMember(nation.description, .string($0)) }
@@ -82,7 +85,7 @@ extension ImportTrail.Mark {
     return json.serialized()
   }
 
-  /// The import counts on from a mark, so its numbers must leave room for that.
+  /// The valid range of a stored counter. A resumed import keeps adding to it, so it must be far from overflow.
   private static let counts: Range<Int64> = 0..<1 << 48
 
   static func read(_ bytes: [UInt8]) -> (mark: ImportTrail.Mark, run: Identifier)? {

@@ -18,7 +18,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     var items: [ImportItem] = []
     var cost = 0
     var bytes = 0
-    /// Makes the requests of this source, and of this run where it matters, its own.
+    /// Mixed into request ids to make them unique to this import's inputs and, under `--replace`, to this run.
     var salt: Identifier
 
     static var costMax: Int { 100 }
@@ -31,7 +31,8 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     }
 
     func hasRoom(for item: ImportItem) -> Bool {
-      // A warning names a record, so a batch must not say two things about one.
+      // Warnings are matched to items by record id, so an addition to a patient must not share a batch with a different
+      // item for that record.
       if item.addition != nil, items.contains(where: { $0.record == item.record && $0.digest != item.digest }) {
         return false
       }
@@ -41,12 +42,12 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
 
   struct Done: Sendable {
     var batch: Batch
-    /// By the item's place in the batch.
+    /// The rejected items, keyed by their index in the batch.
     var refusals: [Int: ImportRefusal] = [:]
-    /// Refused items whose record exists, in another version.
+    /// The indexes of rejected items whose record exists in another version, so that references to them still resolve.
     var kept: Set<Int> = []
     var warnings: [EncounterWarning] = []
-    /// Why the import cannot go on.
+    /// An error that stops the whole import.
     var failure: EncounterError?
   }
 
@@ -60,7 +61,8 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     return done
   }
 
-  /// One transaction; what it refuses is divided until the one is found that is at fault.
+  /// Stores a range of the batch in one transaction. If that is rejected, bisects the range to isolate the items at
+  /// fault.
   private func store(_ range: Range<Int>, of batch: Batch, into done: inout Done) async throws(EncounterError) {
     do throws(EncounterError) {
       done.warnings += try await perform(range, of: batch)
@@ -69,7 +71,8 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
       guard range.count > 1 else {
         let item = batch.items[range.lowerBound]
         let isKept = error.code == .duplicate && error.rule == nil
-        // The stub is still there for what refers to it, such as a new allergy.
+        // An archived encounter leaves a stub, so resources that refer to it, such as a new allergy, can still be
+        // imported.
         if error.code == .archived, item.type == R4.Encounter.type { done.kept.insert(range.lowerBound) }
         if item.isConditional, isKept { return }
         if isKept { done.kept.insert(range.lowerBound) }
@@ -100,7 +103,8 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     }
   }
 
-  /// Returns what a person must know about a merge that a patient's link asks for.
+  /// Merges two patient records, as a `Patient.link` asks. Returns the warnings for the user, or why the merge was
+  /// rejected.
   func merge(_ duplicate: ResourceID, into survivor: ResourceID) async throws(EncounterError) -> [ImportRefusal.Issue] {
     let request = Request(by: agent, at: clock(), deadline: options.timeout)
     do throws(EncounterError) {
@@ -114,7 +118,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     }
   }
 
-  /// Records that a dispense has given an item out. Returns why not, if the store refuses.
+  /// Marks a prescription item as dispensed. Returns the reason if the cluster rejects that.
   func mark(_ item: ResourceID, dispensedBy dispense: ResourceID) async throws(EncounterError) -> ImportRefusal.Issue? {
     guard let home = item.home else { preconditionFailure("a stored item has no home") }
     var operation = StoreResources(at: home, [])
@@ -128,7 +132,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     }
   }
 
-  /// The same for the same resources at the same place of the same source.
+  /// Derives the idempotency key from the items' content and positions, so that a repeated import uses the same key.
   private func requestID(_ range: Range<Int>, of batch: Batch) -> Identifier {
     var hasher = SHA256()
     hasher.update(Array("import \(batch.nation) \(batch.salt) \(batch.replaces)".utf8))
@@ -142,7 +146,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
 }
 
 extension ImportOptions {
-  /// Repeats a question while the store is unavailable, for at most ``patience``.
+  /// Retries a request with exponential backoff while the cluster is unavailable, for at most ``patience``.
   func patiently<Value>(
     _ question: () async throws(EncounterError) -> Value
   ) async throws(EncounterError) -> Value {

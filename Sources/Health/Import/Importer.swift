@@ -19,7 +19,7 @@ public struct Importer<Store: KeyValueStore> {
   typealias Group = TaskGroup<Writer.Done>
 
   private let writer: Writer
-  /// Keeps how far an import has come.
+  /// The `system` keyspace, which stores the import's checkpoint.
   private let system: Store
   private let options: ImportOptions
   private let onRefusal: (ImportRefusal) -> Void
@@ -37,7 +37,8 @@ public struct Importer<Store: KeyValueStore> {
   private var run = Identifier.zero
   private var lastMark = ContinuousClock.now
   private var failure: ImportError?
-  /// Patients whose record stays in another version. Their links count for nothing.
+  /// The patients whose imported version was not stored, because another version was kept. Their merge links are
+  /// ignored.
   private var unchanged: Set<Int> = []
 
   private struct Filling: Hashable {
@@ -60,7 +61,8 @@ public struct Importer<Store: KeyValueStore> {
     self.onProgress = onProgress
   }
 
-  /// - Throws: if the import stops. Stored resources stay, and the same import resumes there.
+  /// Imports the inputs.
+  /// - Throws: if the import has to stop. Stored resources remain, and running the same import again resumes it.
   public mutating func run(_ inputs: [any ImportInput]) async throws(ImportError) {
     precondition([0, 1, inputs.count].contains(options.sources.count), "one source for all inputs, or one for each")
     var survey = Survey(options, at: writer.clock(), report: report, onRefusal: onRefusal)
@@ -77,7 +79,7 @@ public struct Importer<Store: KeyValueStore> {
     catalogue = Catalogue()
     try await finder.find(in: order)
     links.catalogue = finder.end()
-    // Resources that share a record come after the one that makes it.
+    // Sort again, so that resources that share a record are stored after the one that creates it.
     if links.catalogue.nodes.contains(where: { $0.holder != nil }) { _ = links.catalogue.setLevels() }
     tell(of: finder.homeless)
     for (node, other) in finder.sharing {
@@ -107,7 +109,7 @@ public struct Importer<Store: KeyValueStore> {
     onProgress(report)
   }
 
-  // MARK: What was found out
+  // MARK: Reporting
 
   /// Reports the resources that are refused before anything is stored.
   private mutating func tell(of homeless: [Int]) {
@@ -151,7 +153,7 @@ public struct Importer<Store: KeyValueStore> {
       for (place, map) in zip(survey.places, survey.maps) {
         try await store(inputs[place], map, at: level, from: start, &group)
       }
-      // The next level may refer to any of these.
+      // Wait until this level is stored, because resources of the next level may refer to any of it.
       try await flush(&group)
       await drain(&group)
       if let failure { throw failure }
@@ -186,7 +188,7 @@ public struct Importer<Store: KeyValueStore> {
     }
   }
 
-  /// The resources of a text, in the order of the survey.
+  /// Parses a line, bundle entry or file into its resources, in the same order as the first pass did.
   private static func entries(
     of text: InputReader.Text, _ map: Survey.InputMap, _ input: any ImportInput
   ) throws(ImportError) -> [ImportEntry?] {
@@ -211,7 +213,7 @@ public struct Importer<Store: KeyValueStore> {
       throw .unreadable("'\(links.catalogue.inputs[node.input])' has changed while it was read: import it again")
     }
     if trail.now.order <= start.order {
-      // An earlier run has sent it. If it is missing now, the store refused it.
+      // This resource is before the checkpoint, so an earlier run sent it. If it is missing, the cluster rejected it.
       if !node.isThere { links.catalogue.refuse(place, "refusedBefore", "it was refused by an earlier run") }
       return
     }
@@ -253,7 +255,8 @@ public struct Importer<Store: KeyValueStore> {
     try await enqueue(item, Filling(nation: nation, replaces: options.replaces || node.isMended), &group)
   }
 
-  /// Why a slot, or those of a schedule, will be in no list. ``Survey`` looks at other types; here references are resolved.
+  /// Returns why a Slot, or a Schedule's slots, will not appear in any list of slots, or nil if they will. This check
+  /// needs resolved references. ``Survey`` checks the other types in the first pass.
   private func unlisted(_ node: Int, _ json: JSONValue) -> String? {
     switch links.catalogue.nodes[node].type {
     case R4.Schedule.type: return ListingGap(ofStored: json)?.reason
@@ -264,12 +267,13 @@ public struct Importer<Store: KeyValueStore> {
     }
   }
 
-  /// The row by which the next import finds the record; nil if the id is enough.
+  /// Returns the mapping from the source's id to the record, by which later imports find it. Nil if none should be
+  /// stored.
   private func link(of node: Catalogue.Node, _ record: ResourceID) -> SourceLink? {
     if ResourceID(node.id)?.isMadeHere ?? true { return nil }
-    // The next bundle finds the patient by number.
+    // A bundle-local id needs no mapping: later bundles find this patient by their NHS, CHI or H&C number.
     if node.isPlaceholder, node.isLinked { return nil }
-    // The id leads to the merged record, and that leads on.
+    // The id already maps to a merged record, which in turn points to the surviving one.
     if node.mergedRecord != nil { return nil }
     if node.isIDTaken { return nil }
     guard node.source != 0 || node.id != record.text else { return nil }
@@ -296,7 +300,8 @@ public struct Importer<Store: KeyValueStore> {
     if let failure { throw failure }
   }
 
-  /// Makes the merges that patients' links tell of. An export of Quartet has both sides of each already.
+  /// Merges patients as their `replaces` and `replaced-by` links ask. Skips patients exported from Quartet, because an
+  /// export already contains both sides of each merge.
   private mutating func completeMerges() async throws(ImportError) {
     for place in links.catalogue.nodes.indices {
       let node = links.catalogue.nodes[place]
@@ -328,9 +333,10 @@ public struct Importer<Store: KeyValueStore> {
     onRefusal(refusal)
   }
 
-  // MARK: Marks
+  // MARK: Checkpoints
 
-  /// Finds out where an earlier run of the same import has ended.
+  /// Returns the checkpoint of an interrupted run with the same inputs and options, or an empty one to start from
+  /// scratch.
   private mutating func begin(_ digest: Digest) async throws(ImportError) -> ImportTrail.Mark {
     let name = Digest(of: Array("import \(options.fingerprint)\n\(digest)".utf8))
     let key = Key("import/\(name)")
@@ -349,8 +355,8 @@ public struct Importer<Store: KeyValueStore> {
     }
     report.storedBefore += mark.accepted
     report.refusedBefore += mark.refused
-    // A run that replaces what is there does so once, and goes on doing so after it was broken off; the next run does
-    // it again.
+    // Under `--replace`, request ids include the run's id, which is saved at once. So a resumed run does not replace a
+    // resource twice, but a new run of the same files replaces it again.
     if options.replaces {
       salt = Identifier(high: salt.high ^ run.high, low: salt.low ^ run.low)
       try await keep(mark)
@@ -358,7 +364,7 @@ public struct Importer<Store: KeyValueStore> {
     return mark
   }
 
-  /// Whether what an earlier run has stored last is there: of a store that was set back to an earlier time it is not.
+  /// Checks that the last resources of an earlier run still exist. They do not if the cluster was rolled back since.
   private func areThere(_ witnesses: [Nation: String]) async throws(ImportError) -> Bool {
     for (nation, reference) in witnesses {
       let parts = reference.split(separator: "/")
@@ -374,7 +380,7 @@ public struct Importer<Store: KeyValueStore> {
     return true
   }
 
-  /// Now and then keeps how far everything is done.
+  /// Saves a checkpoint, at most once per `markInterval`.
   private mutating func mark() async throws(ImportError) {
     if let failure { throw failure }
     guard lastMark.duration(to: .now) >= .milliseconds(options.markInterval.milliseconds), let mark = trail.settled()
@@ -427,7 +433,7 @@ public struct Importer<Store: KeyValueStore> {
   private mutating func absorb(_ done: Writer.Done) {
     underWay -= 1
     if let error = done.failure {
-      // Its place stays open, so that the next run comes back to it.
+      // Leave the failed batch open, so that no checkpoint passes it and the next run retries it.
       if failure == nil { failure = .encounters(error) }
       return
     }
@@ -441,7 +447,7 @@ public struct Importer<Store: KeyValueStore> {
       }
       if item.type == R4.Patient.type, isSkipped || done.kept.contains(place) { unchanged.insert(item.node) }
       if let refusal = done.refusals[place] {
-        // What refers to a record that stays as it is still finds it.
+        // If another version of the record exists, references to it still resolve, so do not reject its dependants.
         if !done.kept.contains(place) { links.catalogue.refuse(item.node, refusal) }
         report.refuse(refusal)
         onRefusal(refusal)

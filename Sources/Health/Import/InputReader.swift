@@ -1,18 +1,18 @@
 import QuartetFHIR
 import QuartetJSON
 
-/// Reads an input in texts: its lines, the entries of its bundle, or the whole.
+/// Splits an input into JSON texts: the lines of NDJSON, the entries of a bundle, or the whole file.
 struct InputReader {
   enum Form: Hashable {
     case lines
     /// One Bundle, read entry by entry, so that it may be larger than memory.
     case bundle
-    /// One other resource.
+    /// A single resource that is not a Bundle.
     case whole
   }
 
   struct Text {
-    /// From 1.
+    /// The line on which the text starts, counted from 1.
     var line: Int
     /// The index of a bundle's entry.
     var entry: Int?
@@ -36,19 +36,19 @@ struct InputReader {
     lines = LineReader(stream)
   }
 
-  /// What an input is.
+  /// The result of detecting an input's format.
   enum Look {
     case readable(Form, bundleType: String? = nil)
-    /// Nothing of it is read.
+    /// The whole input is rejected.
     case refused(code: String, reason: String)
   }
 
   var isUTF16: Bool { stream.isUTF16 }
 
-  /// No entry with a resource is shorter.
+  /// A lower bound on the size of a bundle entry that contains a resource.
   private static let entryBytesMin = 32
 
-  /// Finds out the form of an input. `resourceType` may stand at the end of a text, so this may read all of it.
+  /// Detects an input's format. This may read the whole input, because `resourceType` can be its last field.
   static func look(at input: any ImportInput) throws(ImportError) -> Look {
     guard try !TextStream.unpacksTooFar(input) else {
       return .refused(
@@ -80,7 +80,7 @@ struct InputReader {
     return .readable(scanner.header["resourceType"] == "Bundle" ? .bundle : .whole, bundleType: scanner.header["type"])
   }
 
-  /// The next text; nil at the end, or behind a ``fault``.
+  /// Returns the next JSON text, or nil at the end of the input or after a ``fault``.
   mutating func next() throws(ImportError) -> Text? {
     switch form {
     case .lines: return try lines.next().map { Text(line: $0.number, entry: nil, bytes: $0.bytes) }
@@ -122,11 +122,11 @@ struct InputReader {
   }
 }
 
-/// A resource of an input, with the members of its bundle's entry.
+/// A resource from an input, with the fields of its bundle entry, if it has one.
 struct ImportEntry {
   var resource: JSONValue
   var place: ImportPlace
-  /// The number of its text, from 1.
+  /// The sequence number of the line or bundle entry that contains the resource, from 1.
   var order: Int
   /// The index of a bundle's entry.
   var number: Int?
@@ -134,7 +134,7 @@ struct ImportEntry {
   var method: String?
   /// `ifNoneExist` of a conditional create.
   var condition: String?
-  /// Its id in the source that was given, whatever the resource and its `fullUrl` say.
+  /// An id that the caller assigns in the given source. It overrides the resource's own id and `fullUrl`.
   var assignedID: String?
 
   init(_ resource: JSONValue, _ place: ImportPlace, _ order: Int, entry: JSONValue? = nil, number: Int? = nil) {
@@ -149,7 +149,7 @@ struct ImportEntry {
 
   var type: String { resource["resourceType"]?.string ?? "" }
 
-  /// Whether its id is a placeholder that is valid within its bundle only. A server gives a new id to what is created
-  /// with POST.
+  /// True if the resource's id is only valid within its bundle. In FHIR, the server assigns a new id to a resource that
+  /// is created with POST.
   var isPlaceholder: Bool { assignedID == nil && (method == "POST" || fullURL != nil && resource["id"] == nil) }
 }

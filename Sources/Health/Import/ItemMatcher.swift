@@ -4,12 +4,12 @@ import QuartetEncounters
 import QuartetIdentifiers
 import QuartetJSON
 
-/// What an item or a dispense of the import says of EPS items.
+/// The Electronic Prescription Service (EPS) item numbers in an imported MedicationRequest or MedicationDispense.
 struct ItemMention: Sendable {
   let numbers: [ItemNumber]
-  /// Nil for a dispense.
+  /// The prescription item's stage in its life cycle. Nil for a dispense.
   let stage: ItemStage?
-  /// The subject, if it has a patient's number and no record.
+  /// The reference to the patient, if it gives an NHS, CHI or H&C number rather than a record's id.
   let subject: PatientReference?
   let hasID: Bool
 
@@ -23,9 +23,10 @@ struct ItemMention: Sendable {
   }
 }
 
-/// Matches EPS messages to items. It looks in the patient's own record only, so it cannot find another patient's item.
+/// Matches Electronic Prescription Service (EPS) messages to stored prescription items. It searches only the patient's
+/// own record, so it cannot match another patient's item.
 struct ItemMatcher<Store: KeyValueStore>: Sendable {
-  /// A patient, with the resources of the import that mention the patient's items.
+  /// A patient, with the imported resources that mention that patient's prescription items.
   struct Owner: Sendable {
     var record: ResourceID?
     var numbers: [PatientNumber]
@@ -36,7 +37,7 @@ struct ItemMatcher<Store: KeyValueStore>: Sendable {
     var record: ResourceID
     var number: ItemNumber
     var stage: ItemStage
-    /// As ``Catalogue/Node/content``.
+    /// A hash of the item without its references, comparable to ``Catalogue/Node/content``.
     var content: Int
   }
 
@@ -49,7 +50,7 @@ struct ItemMatcher<Store: KeyValueStore>: Sendable {
   private let store: EncounterStore<AnsweringKeyspace<Store>>
   private let timeout: Interval
 
-  /// A nation without a majority answers with what one of its nodes knows, as it does for ids.
+  /// Finds the nations that have no quorum. The matcher uses stale reads for those, as the lookup of ids does.
   init(_ encounters: EncounterStore<Store>, _ options: ImportOptions) async throws(ImportError) {
     let silent: [Nation]
     do throws(EncounterError) {
@@ -77,8 +78,8 @@ struct ItemMatcher<Store: KeyValueStore>: Sendable {
     try await store.filed(type, of: owner.record, numbers: owner.numbers, timeout: timeout)
   }
 
-  /// Marks the items that dispenses name, and returns what a person must know. It runs when all is stored, because
-  /// either of the two may have come first.
+  /// Marks a patient's open prescription items as dispensed where a dispense refers to them, and returns warnings for
+  /// the user. Call it after everything is stored, because an item and its dispense can arrive in either order.
   func complete(_ owner: Owner, _ writer: ImportWriter<Store>) async throws(EncounterError) -> [Note] {
     let items: [Item] = try await items(of: owner)
     var given: [(number: ItemNumber, dispense: ResourceID)] = []
@@ -110,7 +111,8 @@ struct ItemMatcher<Store: KeyValueStore>: Sendable {
     return notes
   }
 
-  /// EPS tells by the type whether an item was given out in full (0001) or in part (0003), whatever the status is.
+  /// True if the medicine was handed out. In EPS the type code decides, not the status: 0001 means dispensed in full,
+  /// and 0003 in part. A dispense that was entered in error does not count.
   private static func givesOut(_ dispense: JSONValue) -> Bool {
     let status: String? = dispense["status"]?.string
     let type: JSONValue? = dispense["type"]?["coding"]?.array?.first {

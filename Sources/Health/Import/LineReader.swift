@@ -1,7 +1,7 @@
-/// The lines of a stream, without their ends.
+/// Splits a stream into lines, without their line feeds.
 struct LineReader {
   struct Line {
-    /// From 1.
+    /// The line number, starting at 1.
     var number: Int
     /// Nil when it is longer than ``ImportLimits/textBytesMax``.
     var bytes: [UInt8]?

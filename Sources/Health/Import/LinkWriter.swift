@@ -3,19 +3,20 @@ import QuartetEncounters
 import QuartetFHIR
 import QuartetJSON
 
-/// Gives a resource the id of its record, and resolves its references to records. Nothing else is changed.
+/// Rewrites a resource's id and references to the ids that are used in the cluster. Nothing else is changed.
 struct LinkWriter {
   var catalogue: Catalogue
   /// Warnings about references of the last resource that were not resolved.
   private(set) var notes: [ImportRefusal.Issue] = []
 
-  /// References of the current resource that name a patient by an identifier, and what they become.
+  /// Maps the current resource's identifier-only patient references to their resolved replacements.
   private var linked: [JSONValue: JSONValue] = [:]
 
-  /// A patient's link to a merged record means that record, and not the one that stayed.
+  /// True while a Patient is rewritten. Its links to a merged record keep pointing to that record, not to the survivor.
   private var isOfPatient = false
 
-  /// Whether the version behind a stored id is one of this store. In an export it is not, as versions begin anew.
+  /// Whether to keep `/_history/N` on references that already use this cluster's ids. False for files, even exports,
+  /// because an import numbers versions afresh.
   var keepsVersions = false
 
   init(_ catalogue: Catalogue) { self.catalogue = catalogue }
@@ -53,7 +54,8 @@ struct LinkWriter {
     notes.append(ImportRefusal.Issue(code: code, path: "", reason: reason))
   }
 
-  /// Returns the one record that a condition finds and that does not contradict a contained patient.
+  /// Returns the single patient record that matches a search condition, or nil. If the reference is to a contained
+  /// patient, the record's details must not contradict that patient's.
   func patient(with condition: String, _ reference: PatientReference?, from input: Int) -> ResourceID? {
     guard let name = catalogue.knownName(R4.Patient.type, "?\(condition)", of: 0) else { return nil }
     let target = catalogue.target(of: Catalogue.Reference(role: .described, name: name), from: input)
@@ -68,7 +70,8 @@ struct LinkWriter {
     return fitting.count == 1 ? fitting[0].record : nil
   }
 
-  /// Warns if a subject leads to no record, or if the number beside it is another record's.
+  /// Warns if a resource's subject identifies no patient, or if its `reference` and `identifier` point to different
+  /// patients.
   private mutating func judge(_ subject: PatientReference, of resource: JSONValue, _ context: ReferenceContext) {
     guard let reference = catalogue.reference(subject.json, .patient, context) else {
       guard subject.number == nil, References.encounterMembers.allSatisfy({ resource[$0]?["reference"] == nil }) else {
@@ -110,7 +113,8 @@ struct LinkWriter {
     }
   }
 
-  /// Warns, once for each resource, if a stored reference says less than the sender meant.
+  /// Warns if a `urn:` reference stays unresolved, or a reference loses its version. Each warning appears once per
+  /// resource.
   private mutating func noteLosses(from given: String, to stored: String) {
     func noteOnce(_ code: String, _ reason: String) {
       if !notes.contains(where: { $0.code == code }) { note(code, reason) }
@@ -118,7 +122,7 @@ struct LinkWriter {
     if stored.hasPrefix("urn:") {
       noteOnce("danglingReference", "a 'urn:' reference names no single imported entry: it is kept, but leads nowhere")
     } else if stored != given, ReferenceText.withoutVersion(given) != given {
-      // The store numbers versions itself, so the source's number would name the wrong one.
+      // The version is dropped because the cluster numbers versions itself, so the source's number would be wrong.
       noteOnce("versionDropped", "a reference names a version at its source: it is stored without the version")
     }
   }
@@ -149,7 +153,7 @@ struct LinkWriter {
     if let found = self.reference(to: target) {
       return keepsVersions && ReferenceText.withoutVersion(text) == found ? text : found
     }
-    // As a relative reference it could later match a record of another source.
+    // Make an unresolved reference absolute. If it stayed relative, it could later match another source's record.
     guard case .relative(let type, let id) = ReferenceText(text), context.source != 0 else { return text }
     return "\(catalogue.base(of: context.source))/\(type)/\(id)"
   }

@@ -3,11 +3,12 @@ import QuartetEncounters
 import QuartetIdentifiers
 import QuartetJSON
 
-/// Decides which record an EPS item of the import belongs to.
+/// Matches imported Electronic Prescription Service (EPS) items to stored items by their item number.
 extension RecordFinder {
   typealias Matcher = ItemMatcher<Store>
 
-  /// Groups the mentions of items by patient. The patients must have their records.
+  /// Groups the resources that mention prescription items by patient. Patients must already have been assigned their
+  /// records.
   private func owners(in order: [Int]) -> [Matcher.Owner] {
     var owners: [Matcher.Owner] = []
     var places: [String: Int] = [:]
@@ -37,7 +38,8 @@ extension RecordFinder {
     return Matcher.Owner(record: record, numbers: number.map { [$0] } ?? [])
   }
 
-  /// Finds for each item the stored ones with its number, and the one before it in the import.
+  /// For each imported prescription item, finds the stored items and the preceding imported item that have the same
+  /// number.
   mutating func findItems(in order: [Int]) async throws(ImportError) {
     guard !catalogue.mentions.isEmpty else { return }
     itemOwners = owners(in: order)
@@ -49,7 +51,7 @@ extension RecordFinder {
     for (owner, items) in zip(itemOwners, stored) {
       for (node, mention) in owner.mentions where mention.stage != nil {
         let one: Catalogue.Node = catalogue.nodes[node]
-        // An export imports whole, even if it has an item twice.
+        // Match exported items by id alone, so that an export imports completely even if two items share a number.
         if ResourceID(one.id)?.isMadeHere == true || mention.hasID && one.bundle == nil && one.source == 0 { continue }
         let number: ItemNumber = mention.numbers[0]
         let copies: [Matcher.Item] = items.filter { $0.number.matches(number) }
@@ -65,14 +67,15 @@ extension RecordFinder {
     }
   }
 
-  /// Gives an item the record that its number means. Returns false if that leaves the decision to its id.
-  ///
-  /// - Parameter own: the record that its id means, if there is one.
+  /// Assigns a prescription item to the record with the same item number. Returns false if the caller should match it
+  /// by id instead.
+  /// - Parameter own: the record that the item's id maps to, if any.
   mutating func takeItem(_ node: Int, own: ResourceID?) -> Bool {
     guard let stage = catalogue.mentions[node]?.stage else { return false }
     let one: Catalogue.Node = catalogue.nodes[node]
     var copies: [Matcher.Item] = storedItems[node] ?? []
-    // Earlier releases stored a cancellation beside its item. It is the open one that must be stopped.
+    // Earlier releases stored a cancellation as a second item with the same number. Pick the item that is still open,
+    // since that is the one to stop.
     if stage != .open, copies.contains(where: { $0.stage == .open }) { copies.removeAll { $0.stage != .open } }
     let stored: Matcher.Item? =
       copies.first { $0.record == own } ?? copies.first { $0.content == one.content } ?? copies.first
@@ -84,7 +87,7 @@ extension RecordFinder {
     catalogue.nodes[node].record = record
     catalogue.nodes[node].isThere = stored != nil
     catalogue.nodes[node].isIDTaken = own != nil || one.first.map { catalogue.nodes[$0].record != record } == true
-    // A message that is sent again differs in its references alone.
+    // Skip the write for a resent message, which differs from the first only in its references.
     catalogue.nodes[node].isSettled =
       one.isPlaceholder && one.content == (earlier.map { catalogue.nodes[$0].content } ?? stored?.content)
     return true

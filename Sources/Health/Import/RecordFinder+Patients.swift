@@ -3,7 +3,7 @@ import QuartetEncounters
 import QuartetIdentifiers
 import QuartetJSON
 
-/// Decides which record a patient of the import belongs to. `PersonIdentity` says who is the same person.
+/// Matches imported patients to patient records. `PersonIdentity` decides whether two patients are the same person.
 extension RecordFinder {
   func identity(_ node: Int) -> PersonIdentity? { catalogue.nodes[node].person.map { catalogue.people[$0] } }
 
@@ -16,7 +16,7 @@ extension RecordFinder {
   ) async throws(ImportError) {
     guard let person = identity(node) else { return }
     if let same = same(node, known) { return try await take(node, same) }
-    // Without a source, each nation may have a record with the same id.
+    // An id without a source may exist in several nations, so only a record in the patient's own nation conflicts.
     let home = home(of: node) ?? Self.lastResort
     if let other = known.first(where: { isMapped || !mayBeRenamed(node) && $0.record.home == home }) {
       let earlier = PersonIdentity(patient: other.stored.body, at: now)
@@ -30,7 +30,8 @@ extension RecordFinder {
         return refuse(node, "anothersRecord", reason)
       }
     }
-    // A record that its source has replaced stays a record of its own, so that its link is kept.
+    // A patient with a `replaced-by` link gets a separate record instead of being matched by number, so the link is
+    // kept.
     guard successor(of: node) == nil else { return takeNew(node, isFree: known.isEmpty) }
     var others = people.map { Other(record: $0.record, identity: $0.identity) }
     for holder in person.numbers.compactMap({ holders[$0] }) {
@@ -55,17 +56,18 @@ extension RecordFinder {
     takeNew(node, isFree: known.isEmpty)
   }
 
-  /// Somebody who has one of a patient's numbers.
+  /// A stored or imported patient who shares an NHS, CHI or H&C number with the patient being matched.
   private struct Other {
     var record: ResourceID
     var identity: PersonIdentity
-    /// Nil if the person is on record.
+    /// The candidate's index in the catalogue, or nil for a patient who is already stored.
     var node: Int?
   }
 
   private func isExported(_ node: Int) -> Bool { ResourceID(catalogue.nodes[node].id)?.isMadeHere ?? false }
 
-  /// Whether both are in an export of Quartet. That store had them as two records, and an export imports whole.
+  /// True if two patients with the same number must stay separate, because both come from a Quartet export. The
+  /// exporting cluster had them as two records, and an export must import completely.
   private func areKeptApart(_ node: Int, _ person: PersonIdentity, _ other: Other) -> Bool {
     guard catalogue.nodes[node].source == 0,
       let listed = catalogue.knownName(R4.Patient.type, other.record.text, of: 0).flatMap({ catalogue.names[$0].node }),
@@ -74,18 +76,18 @@ extension RecordFinder {
     return !person.isActive || person.verified.isDisjoint(with: other.identity.verified)
   }
 
-  /// Among the records under a patient's id, the one of the same person.
+  /// Returns the record of the same person among the stored records that the patient's id may refer to.
   func same(_ node: Int, _ known: [Known]) -> Known? {
     guard let person = identity(node) else { return nil }
     return known.first { one in
       let other = PersonIdentity(patient: one.stored.body, at: now)
-      // The id proves nothing if only one of the two came with a source.
+      // Equal ids may be a coincidence if only one of the two has a source, so require a certain match of the details.
       guard one.isMeant || !mayBeRenamed(node) else { return person.isCertainly(other) }
       return person.obstacle(toReplacing: other) == nil
     }
   }
 
-  /// Uses the record that an id means, or the one that it was merged into.
+  /// Assigns a patient to the record found by id or, if that record was merged, to the surviving record.
   private mutating func take(_ node: Int, _ known: Known) async throws(ImportError) {
     var record = known.record
     if let patient = R4.Patient(json: known.stored.body), patient.replacedBy != nil {
@@ -102,7 +104,7 @@ extension RecordFinder {
       catalogue.nodes[node].mergedRecord = known.record
       catalogue.nodes[node].isSettled = marks.contains(content)
     }
-    // A message contains a copy of the patient. The copy is not a new version of the record.
+    // A patient with a bundle-local id is just a message's copy of the details, and must not replace the stored record.
     let isCopy = catalogue.nodes[node].isPlaceholder && marks[0] != content
     catalogue.nodes[node].isLinked = record != known.record || !isOwn(node, record) || isCopy
     catalogue.nodes[node].isThere = true
@@ -118,7 +120,8 @@ extension RecordFinder {
   }
 
   mutating func hold(_ node: Int) {
-    // The facts of a merged record do not speak for the one that stayed.
+    // Do not match later patients against a replaced or merged one, whose details may differ from the surviving
+    // record's.
     guard let person = identity(node), successor(of: node) == nil, catalogue.nodes[node].mergedRecord == nil else {
       return
     }
@@ -127,7 +130,7 @@ extension RecordFinder {
 
   // MARK: Merges
 
-  /// Refuses patients who are replaced by each other, because none of them would be active.
+  /// Rejects patients whose `replaced-by` links form a cycle, because none of them would stay active.
   mutating func refuseCircles(among patients: [Int]) {
     var walks: [Int: Int] = [:]
     for first in patients {
@@ -142,7 +145,8 @@ extension RecordFinder {
     }
   }
 
-  /// A source may replace a record by one that is the same record here. That record must stay active.
+  /// Skips a patient who is `replaced-by` another that maps to the same record in this cluster. That record must stay
+  /// active.
   mutating func settleMergesIntoThemselves(among patients: [Int]) {
     for node in patients where catalogue.nodes[node].isThere {
       guard let target = successor(of: node), catalogue.record(of: target) == catalogue.nodes[node].record else {

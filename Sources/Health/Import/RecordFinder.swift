@@ -13,7 +13,7 @@ import QuartetJSON
 /// 3. An id without a source means the record with that id, unless the two differ too much.
 /// 4. Everything else is new.
 ///
-/// The number of an EPS item counts before its id.
+/// An electronic prescription (EPS) item is matched by its item number first, and only then by its id.
 ///
 /// A resource that could end up in another patient's record is refused, with all resources that refer to it.
 struct RecordFinder<Store: KeyValueStore> {
@@ -21,22 +21,25 @@ struct RecordFinder<Store: KeyValueStore> {
   let options: ImportOptions
   let now: Instant
   var catalogue: Catalogue
-  /// By node, the record that a request names. If it is set, all ids have been looked up, and new ones are provisional.
+  /// Set for a FHIR transaction, whose ids the caller has already looked up: the matching record for each node. The ids
+  /// given to new records are then provisional.
   var namedRecords: [ResourceID?]?
-  /// The first patient of the import with each number.
+  /// Maps each patient number to the node of the first imported patient who has it.
   var holders: [PatientNumber: Int] = [:]
-  /// Numbers for which a patient was refused, as conditions. What names a patient by one of them may be that one's.
+  /// The numbers of patients who were rejected as a different person, as search conditions. A reference by such a
+  /// number is ambiguous, because it may mean the rejected patient.
   var contested: Set<String> = []
-  /// Patients who are stored beside another record with their number.
+  /// The patients who get a separate record although another record has the same number. They cause a warning.
   var sharing: [(node: Int, other: ResourceID)] = []
   var itemOwners: [Matcher.Owner] = []
-  /// By node, the stored items of its patient that have its number.
+  /// For each imported prescription item, the same patient's stored items that have the same item number.
   var storedItems: [Int: [Matcher.Item]] = [:]
-  /// Messages that end an item which is not known.
+  /// The nodes from EPS messages, such as cancellations, that end a prescription item which was not found.
   var unmatched: [Int] = []
   /// Resources whose nation is unknown.
   private(set) var homeless: [Int] = []
-  /// Keys are not encrypted, so the ids in an encrypted store must give away no patient's number.
+  /// True in an encrypted cluster. Ids become part of keys, which are not encrypted, so they must not reveal patient
+  /// numbers.
   private var hidesNumbers = false
 
   private static var partSize: Int { 100 }
@@ -67,7 +70,7 @@ struct RecordFinder<Store: KeyValueStore> {
     try await findNumbers()
     let patients = catalogue.nodes.indices.filter { catalogue.nodes[$0].type == R4.Patient.type }
     refuseCircles(among: patients)
-    // An active patient makes the record that inactive ones of the same person share.
+    // Match active patients first, so that they create the record which inactive copies of the same person then share.
     try await find(
       patients.filter { identity($0)?.isActive != false } + patients.filter { identity($0)?.isActive == false })
     settleMergesIntoThemselves(among: patients)
@@ -76,9 +79,10 @@ struct RecordFinder<Store: KeyValueStore> {
     catalogue.spreadRefusals(in: order)
   }
 
-  // MARK: Asking the store
+  // MARK: Querying the cluster
 
-  /// Splits a question into parts and asks several at the same time.
+  /// Runs a query over `inputs` in chunks of `size`, several at a time and with retries. Returns the results in input
+  /// order.
   func ask<Input: Sendable, Output: Sendable>(
     _ inputs: [Input], size: Int = partSize,
     _ question: @escaping @Sendable ([Input]) async throws(EncounterError) -> [Output]
@@ -144,7 +148,7 @@ struct RecordFinder<Store: KeyValueStore> {
     return found
   }
 
-  // MARK: What is referred to and not in the import
+  // MARK: References to resources outside the import
 
   private mutating func findNames() async throws(ImportError) {
     let places = catalogue.names.indices.filter { catalogue.names[$0].node == nil }
@@ -248,10 +252,11 @@ struct RecordFinder<Store: KeyValueStore> {
     }
   }
 
+  /// A stored resource that an imported resource's id may refer to.
   struct Known {
     var record: ResourceID
     var stored: EncounterStore<Store>.Stored
-    /// Whether the map of source ids leads to it.
+    /// True if the record was found through the stored mapping of source ids, rather than by merely having the same id.
     var isMeant: Bool
   }
 
@@ -271,7 +276,7 @@ struct RecordFinder<Store: KeyValueStore> {
     return people
   }
 
-  // MARK: Others
+  // MARK: Resources other than patients
 
   private mutating func decide(_ node: Int, _ known: [Known], isMapped: Bool) {
     for case (_, .node(let other)) in catalogue.targets(of: node) where catalogue.nodes[other].refusal != nil {
@@ -281,17 +286,19 @@ struct RecordFinder<Store: KeyValueStore> {
     func isWordForWord(_ one: Known) -> Bool {
       [one.stored.body, one.stored.first].contains { References.mark(of: $0, isLinked: false) == content }
     }
-    // If the id proves nothing, the content must be identical.
+    // Find the stored version of this resource. Where equal ids may be a coincidence, the content must be identical
+    // too.
     let same = known.first {
       isAboutSame(node, $0.stored.body) && (isMapped || !mayBeRenamed(node) || isWordForWord($0))
         || catalogue.patient(of: node) == nil && $0.stored.body.patientReferred?.hasPrefix("#") == true
           && isWordForWord($0)
     }
-    // An identical resource was checked when it was first imported.
+    // Skip the reference checks if an identical resource is stored, because it passed them when it was first imported.
     if !(same.map(isWordForWord) ?? false) { judgeReferences(of: node) }
     guard catalogue.nodes[node].refusal == nil else { return }
     if takeItem(node, own: (same ?? (isMapped || !mayBeRenamed(node) ? known.first : nil))?.record) { return }
-    // A source may correct the patient of its own resource.
+    // If the source's id is mapped to a record, use it even if the patient differs: a source may correct its own
+    // resource.
     if let known = same ?? (isMapped ? known.first : nil) {
       catalogue.nodes[node].record = known.record
       catalogue.nodes[node].isThere = true
@@ -315,13 +322,13 @@ struct RecordFinder<Store: KeyValueStore> {
     return true
   }
 
-  /// Whether a stored resource names its patient by an identifier alone, and the record is known now.
+  /// True if a stored resource gives its patient only by identifier, and this import can resolve that to a record.
   private func isFoundNow(_ node: Int, _ stored: JSONValue) -> Bool {
     PatientReference(in: stored).map { $0.json["reference"] == nil } == true
       && catalogue.targets(of: node).contains { $0.role == .described && catalogue.record(of: $0.target) != nil }
   }
 
-  /// Whether a stored resource names a patient of the import by the record that has been merged since.
+  /// True if a stored resource refers to an imported patient's old record, which has since been merged into another.
   private func namesMergedRecord(_ node: Int, _ stored: JSONValue) -> Bool {
     guard let record = PatientReference(in: stored)?.record else { return false }
     return catalogue.targets(of: node).contains {
@@ -334,7 +341,8 @@ struct RecordFinder<Store: KeyValueStore> {
     if namesMergedRecord(node, stored) { return true }
     guard let patient = catalogue.patient(of: node) else {
       guard stored.patientReferred != nil else { return true }
-      // The import has added the reference beside the identifier.
+      // The input has only an identifier, to which an earlier import may have added a `reference`. Compare the
+      // identifiers.
       let condition = Catalogue.condition(PatientReference(in: stored)?.json["identifier"])
       return condition != nil && catalogue.condition(describingPatientOf: node) == condition
     }
@@ -344,19 +352,20 @@ struct RecordFinder<Store: KeyValueStore> {
     case (.absolute(let base, let type, let id), _):
       return catalogue.knownTarget(type, id, at: base, from: catalogue.nodes[node].input) == patient
     case (.relative(let type, let id), .name(let name)):
-      // The patient is still not in the store.
+      // The patient is still not in the cluster, so compare the unresolved references.
       let named = catalogue.names[name]
       return named.source == 0 && named.type == type && named.id == id
     default: return false
     }
   }
 
-  /// The record that a reference of a resource means, stored or new.
+  /// Resolves a reference from `node` to a record, existing or new. If several nations have the id, tries to choose
+  /// one.
   func record(of target: Catalogue.Target, for node: Int) -> ResourceID? {
     guard case .name(let name) = target, case .namesakes(let homes) = catalogue.names[name].found else {
       return catalogue.record(of: target)
     }
-    // A number beside the reference is more specific than the option for the whole import.
+    // Prefer the nation implied by the patient number in the reference, which is more specific than `--nation`.
     let meant = catalogue.nodes[node].impliedHome ?? options.nation
     return meant.flatMap { homes.contains($0) ? ResourceID(catalogue.names[name].id, at: $0) : nil }
   }
@@ -408,7 +417,7 @@ struct RecordFinder<Store: KeyValueStore> {
 
   // MARK: New records
 
-  /// Whether the record may get another id than the resource has.
+  /// True if the resource may be stored under a generated id, because its own id is local to a bundle or a source.
   func mayBeRenamed(_ node: Int) -> Bool {
     let one = catalogue.nodes[node]
     return one.isPlaceholder || one.source != 0
@@ -422,7 +431,8 @@ struct RecordFinder<Store: KeyValueStore> {
     return record == ResourceID(home: home, source) || record == encounters.secrets.recordID(for: source, home: home)
   }
 
-  /// - Parameter isFree: whether the store has nothing under the resource's own id.
+  /// Assigns a new record to a resource.
+  /// - Parameter isFree: true if the cluster has nothing under the resource's own id.
   mutating func takeNew(_ node: Int, isFree: Bool) {
     let home = home(of: node) ?? Self.lastResort
     if self.home(of: node) == nil { homeless.append(node) }
@@ -435,7 +445,7 @@ struct RecordFinder<Store: KeyValueStore> {
       }
       if !mayBeRenamed(node) || !isTaken { own = name }
     }
-    // Resources of the same name share one record.
+    // Resources with the same source, type and id share one record.
     let name = own ?? one.name
     if let name, let first = catalogue.names[name].holders[home] {
       guard isSameInImport(first, node) else {
@@ -452,7 +462,8 @@ struct RecordFinder<Store: KeyValueStore> {
     guard var id = own == nil ? ResourceID(home: home, source) : ResourceID(one.id, at: home) else {
       preconditionFailure("an id that was judged is none")
     }
-    // The id of a conditional entry is a hash of its condition, which may be the number.
+    // Use a keyed hash where the id could reveal a patient number. That includes conditional creates, whose id is a
+    // plain hash of a condition that may contain the number.
     if hidesNumbers, own == nil || one.isConditional || id.holdsPatientNumber {
       id = encounters.secrets.recordID(for: source, home: home)
     }

@@ -1,13 +1,13 @@
 import QuartetIdentifiers
 
 extension String {
-  /// Whether it is a plain number, as suppliers use who number their patients from 1. Other suppliers use the same
-  /// ones. A valid patient number of a national scheme is unique and does not count.
+  /// True if this id is all digits. Many suppliers number their patients from 1, so such ids collide between suppliers.
+  /// A valid NHS, CHI or H&C number is unique, and gives false.
   var isBareNumber: Bool {
     utf8.allSatisfy { (0x30...0x39).contains($0) } && (try? PatientNumber(self)) == nil
   }
 
-  /// Whether it is a UUID.
+  /// True if this id is a UUID, and so cannot collide between suppliers.
   var isUnique: Bool {
     let groups = split(separator: "-", omittingEmptySubsequences: false)
     return groups.map(\.utf8.count) == [8, 4, 4, 4, 12]

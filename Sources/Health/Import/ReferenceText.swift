@@ -1,13 +1,13 @@
 import QuartetEncounters
 import QuartetFHIR
 
-/// The text of a FHIR R4 reference, by its form (hl7.org/fhir/R4/references.html).
+/// A parsed FHIR R4 reference (hl7.org/fhir/R4/references.html).
 package enum ReferenceText: Hashable {
   /// `#id`: a contained resource.
   case contained
   /// `Patient/1`, also with `/_history/2`.
   case relative(type: String, id: String)
-  /// The same with the base URL of a server: `https://example.org/fhir/Patient/1`.
+  /// A reference with a server's base URL: `https://example.org/fhir/Patient/1`.
   case absolute(base: String, type: String, id: String)
   /// `Patient?identifier=…`
   case conditional(type: String, query: String)
@@ -41,7 +41,7 @@ package enum ReferenceText: Hashable {
     }
   }
 
-  /// Drops `/_history/N`. The store keeps versions itself.
+  /// Removes `/_history/N` from a reference, because the cluster numbers versions itself.
   static func withoutVersion(_ text: String) -> Substring {
     guard let version = text.firstRange(of: "/_history/") else { return text[...] }
     return text[..<version.lowerBound]
@@ -50,7 +50,7 @@ package enum ReferenceText: Hashable {
   private static func isType(_ text: Substring) -> Bool { types.contains(String(text)) }
   private static let types = Set(ResourceValidator.resourceTypes)
 
-  /// The identifier in a condition; nil if the condition has anything else.
+  /// Parses a query of the form `identifier=SYSTEM|VALUE`. Returns nil for any other query.
   package static func identifier(of query: String) -> (system: String, value: String)? {
     guard query.hasPrefix("identifier="), !query.contains("&") else { return nil }
     let parts = plain(query.dropFirst(11)).split(separator: "|", maxSplits: 1, omittingEmptySubsequences: false)

@@ -3,10 +3,10 @@ import QuartetJSON
 
 /// The references of a resource, and hashes of its content.
 enum References {
-  /// Members that name the patient.
+  /// The fields that refer to a resource's patient.
   static let patientMembers = PatientReference.members
   static let encounterMembers = ["encounter", "context"]
-  /// Members of type `uri` that may name an entry of the same bundle (http://hl7.org/fhir/R4/http.html#trules).
+  /// The fields of type `uri` that may refer to an entry of the same bundle (http://hl7.org/fhir/R4/http.html#trules).
   static let uriMembers: Set<String> = ["url", "valueUri", "valueUrl", "valueCanonical"]
 
   /// All references; those to the patient and the encounter come first.
@@ -17,7 +17,8 @@ enum References {
         if let value = resource[name], value["reference"]?.string != nil { found.append((role, value)) }
       }
     }
-    // An Account has a list of subjects, and a document's context holds its references further down.
+    // Search the remaining fields, including a `subject` or `context` that is not itself a reference. An Account has a
+    // list of subjects, and a DocumentReference nests references inside its context.
     for member in resource.members ?? []
     where !(patientMembers + encounterMembers).contains(member.name) || member.value["reference"]?.string == nil {
       gather(member.value, into: &found)
@@ -28,12 +29,12 @@ enum References {
     return found
   }
 
-  /// The texts of all ``uriMembers``, such as the address of an attachment.
+  /// Collects the values of all ``uriMembers`` at any depth, such as attachment URLs.
   static func uris(in value: JSONValue) -> [String] {
     uriMembers.compactMap { value[$0]?.string } + (value.array ?? value.members?.map(\.value) ?? []).flatMap(uris)
   }
 
-  /// The links by which a patient says that records were merged.
+  /// A Patient's `replaces` and `replaced-by` links, which state that records were merged.
   private static func merges(in resource: JSONValue) -> [(role: Catalogue.Reference.Role, value: JSONValue)] {
     guard resource["resourceType"]?.string == R4.Patient.type else { return [] }
     let roles: [String: Catalogue.Reference.Role] = ["replaced-by": .successor, "replaces": .replaced]
@@ -43,8 +44,9 @@ enum References {
     }
   }
 
-  /// References that name a patient by an identifier alone, or by a contained resource, each with the condition that
-  /// finds the record. Resources that Quartet has exported stay as they are.
+  /// Returns the references that give a patient only by identifier or as a contained resource, each with the search
+  /// condition that finds the record. Returns none for a resource with a Quartet-generated id, so that exports import
+  /// unchanged.
   static func described(in resource: JSONValue) -> [(
     role: Catalogue.Reference.Role, value: JSONValue, condition: String
   )] {

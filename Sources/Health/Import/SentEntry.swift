@@ -1,19 +1,20 @@
 package import QuartetEncounters
 package import QuartetJSON
 
-/// One POST or PUT of a sender's transaction.
+/// One POST or PUT entry of a FHIR transaction.
 package struct SentEntry: Sendable {
   package var resource: JSONValue
   package var fullURL: String?
-  /// The id in a PUT's URL, or the identifier of a condition. A patient's national number needs none.
+  /// The sender's name for the resource: the id in a PUT's URL, or the identifier in a condition. Nil for a condition
+  /// on an NHS, CHI or H&C number.
   package var name: SourceID?
-  /// What the store has under that name.
+  /// The stored resource that ``name`` resolves to, if any.
   package var match: SenderLookup.Match?
-  /// See ``SenderLookup/seen``.
+  /// All records found when ``name`` was looked up, for detecting a concurrent write. See ``SenderLookup/seen``.
   package var seen: Set<ResourceID> = []
-  /// Whether it is a PUT.
+  /// True for a PUT.
   package var replaces: Bool = false
-  /// Whether the caller expects that it may exist and stay as it is.
+  /// True for a conditional create, which leaves an existing resource unchanged.
   package var isConditionalCreate: Bool = false
   package var expectedVersion: UInt64?
 

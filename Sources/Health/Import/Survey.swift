@@ -4,17 +4,18 @@ import QuartetFHIR
 import QuartetIdentifiers
 import QuartetJSON
 
-/// The first reading of the inputs. It validates each resource and fills the ``Catalogue``.
+/// The first pass of an import. It validates each resource and builds the ``Catalogue``, without contacting the
+/// cluster.
 struct Survey {
-  /// Which resource of the catalogue each resource of an input is, for the second reading.
+  /// Maps the resources of one input, by position, to their catalogue nodes. The later passes use it to store them.
   struct InputMap {
     var form: InputReader.Form
     /// The index of the input.
     var number: Int
     var bundle: Int?
-    /// The source whose ids it uses.
+    /// The index of the source system in which the input's ids are valid.
     var source: Int
-    /// For each text, the index in ``nodes`` of its first resource.
+    /// For each line or bundle entry that was read, the index in ``nodes`` of its first resource.
     var texts: [Int] = []
     /// For each resource, its index in the catalogue; -1 if it has none.
     var nodes: [Int] = []
@@ -23,7 +24,7 @@ struct Survey {
   }
 
   private(set) var catalogue = Catalogue()
-  /// The inputs that can be read, and their indexes.
+  /// A map for each readable input. `places` has the indexes of those inputs.
   private(set) var maps: [InputMap] = []
   private(set) var places: [Int] = []
   private(set) var repeats: [(node: Int, place: ImportPlace, order: Int)] = []
@@ -45,10 +46,11 @@ struct Survey {
   private var foreign: (first: ImportRefusal, count: Int)?
   /// The size of the catalogue before the current resource.
   private var newest = 0
-  /// Resources of all inputs that are valid and new, and lines or entries of the current input that gave none.
+  /// `usable` counts the valid, non-duplicate resources of all inputs. `useless` counts the lines and entries of the
+  /// current input that yielded no such resource.
   private var usable = 0
   private var useless = 0
-  /// Says where the reading of the current input was given up.
+  /// Where and why reading of the current input stopped early, if it did.
   private var stop: ImportRefusal?
   private var isUTF16 = false
   private var emptyInputs: [ImportRefusal] = []
@@ -118,9 +120,9 @@ struct Survey {
     places.append(map.number)
   }
 
-  /// Takes the entries of one request as its only input. Their ids must differ, so that each becomes a node.
-  ///
-  /// - Parameter base: the address behind which references mean the same as relative ones.
+  /// Adds the entries of a FHIR transaction as the only input. Their ids must be distinct, so that each gets its own
+  /// node.
+  /// - Parameter base: the server's base URL. Absolute references under it are treated as relative ones.
   mutating func take(_ entries: [ImportEntry], from sourceName: String, base: String) -> [ReferenceContext] {
     catalogue.inputs = ["the request"]
     catalogue.bundles = [Catalogue.Bundle()]
@@ -130,7 +132,8 @@ struct Survey {
     return entries.map { catalogue.context(of: $0, map.source, 0, 0) }
   }
 
-  /// A bulk export may have an empty file for an unused type. If all inputs are empty, the export has probably failed.
+  /// Reports empty files. One is only a warning, because a bulk export may have an empty file for an unused type. If
+  /// all are empty, the export has probably failed, so they are rejected.
   mutating func reportEmptyInputs() {
     let areAllEmpty = emptyInputs.count == catalogue.inputs.count
     for input in emptyInputs {
@@ -138,7 +141,7 @@ struct Survey {
     }
   }
 
-  /// Whether so much of the input was of no use that it is not read from `place` on.
+  /// Returns true, and records why, if so many items were rejected or duplicated that reading should stop at `place`.
   private mutating func stops(at place: ImportPlace, _ order: Int) -> Bool {
     guard useless > max(ImportLimits.uselessMax, usable * ImportLimits.uselessPerUsable) else { return false }
     let reason =
@@ -283,7 +286,8 @@ struct Survey {
     return take(ImportEntry(resource, place, order, entry: entry, number: number), map, bundle)
   }
 
-  /// A condition may hold a patient's data, and some servers use the number as the id. Neither is repeated.
+  /// The message that rejects a DELETE entry. It quotes neither a search condition nor an id that is a patient number,
+  /// because those can identify a patient.
   private static func reason(deleting url: String) -> String {
     let what =
       switch ReferenceText(url) {
@@ -297,7 +301,7 @@ struct Survey {
 
   private mutating func take(_ entry: ImportEntry, _ map: InputMap, _ bundle: Int?) -> Int {
     let resource = entry.resource
-    // Where nearly everything is refused, the first hints are enough.
+    // Stop computing "did you mean" hints once most of the input is being rejected. The first ones are enough.
     validator.suggestsNames = useless < 50 + usable
     let verdict = validator.validate(resource)
     var refusal: ImportRefusal?
@@ -353,7 +357,8 @@ struct Survey {
     var references: [Catalogue.Reference] = []
     for (role, value) in References.all(in: resource) {
       guard var reference = catalogue.reference(value, role, context) else { continue }
-      // The copy of an item in a dispense keeps the URNs of its order, which a cancellation may use too.
+      // Do not resolve these URNs across bundles. A dispense embeds a copy of the prescription item with the original
+      // order's URNs, and a cancellation may use the same URNs.
       if mention != nil, type == R4.MedicationDispense.type, role == .other { reference.urn = nil }
       references.append(reference)
     }
@@ -374,7 +379,7 @@ struct Survey {
     return BundleLinks.id(of: resource, type: entry.type, fullURL: entry.fullURL, condition: entry.condition)
   }
 
-  /// Registers the texts by which other resources refer to this one.
+  /// Registers the URLs, ids and search conditions by which other resources can refer to this one.
   private mutating func call(_ node: Int, _ entry: ImportEntry, _ bundle: Int?) {
     if let bundle {
       if let url = entry.fullURL {
@@ -401,11 +406,11 @@ struct Survey {
   ]
 }
 
-/// What the meaning of a reference depends on.
+/// The source, input and bundle against which a resource's references are resolved.
 struct ReferenceContext {
   /// The source whose ids are used.
   var source: Int
-  /// The source that was given for the input.
+  /// The source that the user specified for the input, or 0 for none.
   var given: Int
   var input: Int
   var bundle: Int?
@@ -414,7 +419,8 @@ struct ReferenceContext {
 }
 
 extension Catalogue {
-  /// An entry uses the ids of the source that was given for its input, or of the server in its `fullUrl`.
+  /// Returns the context for an entry's references. Its source is the one given for the input, or the server in its
+  /// `fullUrl`.
   mutating func context(of entry: ImportEntry, _ source: Int, _ input: Int, _ bundle: Int?) -> ReferenceContext {
     var context = ReferenceContext(source: source, given: source, input: input, bundle: bundle)
     guard let url = entry.fullURL, case .absolute(let base, let type, let id) = ReferenceText(url),
@@ -425,7 +431,8 @@ extension Catalogue {
     return context
   }
 
-  /// The names and aliases that a reference may mean; nil for contained resources and other URLs.
+  /// Registers and returns the names and aliases that a reference may resolve to. Nil for contained resources and
+  /// unknown URLs.
   mutating func reference(_ value: JSONValue, _ role: Reference.Role, _ context: ReferenceContext) -> Reference? {
     guard let text = value["reference"]?.string else { return nil }
     var reference = Reference(role: role)

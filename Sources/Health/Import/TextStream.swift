@@ -3,16 +3,16 @@ import QuartetJSON
 /// The text of an input in UTF-8. Decompresses gzip, converts UTF-16 and drops a byte order mark.
 final class TextStream {
   enum Form: Hashable {
-    /// One resource or bundle a line.
+    /// NDJSON: one resource or bundle per line.
     case lines
     /// One JSON text.
     case document
   }
 
   private let stream: any ImportStream
-  /// Bytes that were looked at and not consumed.
+  /// The look-ahead buffer.
   private var ahead: [UInt8] = []
-  /// How many of them ``next()`` has given out.
+  /// The number of bytes of `ahead` that ``next()`` has already returned.
   private var given = 0
 
   var isUTF16: Bool { stream is UTF16Stream }
@@ -30,8 +30,8 @@ final class TextStream {
     ahead = first.starts(with: mark) ? Array(first.dropFirst(mark.count)) : first
   }
 
-  /// Whether the input is a gzip file that unpacks to far more than real data does. zlib is much quicker than
-  /// everything that follows it, so this is asked first.
+  /// Detects a gzip bomb: a file that expands far more than real data does. This check runs first, because
+  /// decompressing is much cheaper than parsing and validating.
   static func unpacksTooFar(_ input: any ImportInput) throws(ImportError) -> Bool {
     let packed = ReplayStream(try input.open())
     guard GzipStream.begins(try packed.peek(2)) else { return false }
@@ -50,13 +50,13 @@ final class TextStream {
     return try stream.peek(8)
   }
 
-  /// Nil at the end.
+  /// Returns the next chunk, or nil at the end.
   func next() throws(ImportError) -> [UInt8]? {
     guard given < ahead.count else {
       (ahead, given) = ([], 0)
       return try stream.next()
     }
-    // Small parts let a reader stop early.
+    // Return the buffer in small chunks, so that the caller can stop early.
     let part = ahead[given...].prefix(64 << 10)
     given += part.count
     return Array(part)
@@ -85,8 +85,10 @@ final class TextStream {
     return lines
   }
 
-  /// Decides by the first two lines. If the first is a complete JSON text, there is one text a line. The same holds
-  /// if the second is a complete resource in a place where none can stand: then only the first line is broken.
+  /// Detects from the first two lines whether the input is NDJSON or a single JSON document.
+  ///
+  /// It is NDJSON if the first line is a complete object. It also is if the second line is a complete resource that
+  /// could not continue the first line, which means that only the first line is broken.
   func form() throws(ImportError) -> Form {
     let lines = try peek(lines: 2, limit: ImportLimits.textBytesMax)
     guard lines.count == 2 else { return .document }
@@ -100,13 +102,14 @@ final class TextStream {
     return .lines
   }
 
-  /// Where the first line of a text ends.
+  /// The JSON parsing state at the end of a line: the open brackets, and whether a string is still open.
   private struct LineEnd {
     private var open: [UInt8] = []
     private var isInText = false
     private var last: UInt8 = 0
 
-    /// The line may have megabytes, so the loop uses a pointer and numbers: they are quick without optimisation too.
+    /// Scans a line. It may hold megabytes, so the loop uses raw pointers and byte values, which are fast in debug
+    /// builds too.
     init(_ line: [UInt8]) {
       var (position, depth, isEscaped, isInText, last) = (0, 0, false, false, UInt8(0))
       let count = line.count

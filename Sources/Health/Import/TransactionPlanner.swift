@@ -4,7 +4,8 @@ package import QuartetEncounters
 import QuartetIdentifiers
 package import QuartetJSON
 
-/// Decides by the import's rules what a sender's transaction writes. It writes nothing itself.
+/// Plans the writes of a FHIR transaction, matching resources to records by the same rules as a bulk import. It stores
+/// no resources itself. The planned writes must all be in one nation, so that they are atomic.
 package struct TransactionPlanner<Store: KeyValueStore> {
   private let entries: [SentEntry]
   private let uris: [Set<String>]
@@ -59,12 +60,12 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     var entry: ImportEntry = ImportEntry(sent.resource, ImportPlace(source: "", line: 1, entry: ""), 1, number: place)
     entry.fullURL = sent.fullURL
     entry.assignedID = sent.name.flatMap { $0.isIdentifier ? nil : $0.id } ?? "\(request.id)-\(place)"
-    // The import would take a resource with such an id for an export, and trust it.
+    // Drop an id in Quartet's own format, because the import rules would trust the resource as part of an export.
     if ResourceID(sent.resource["id"]?.string ?? "")?.isMadeHere == true { entry.resource.setMember("id", to: nil) }
     return entry
   }
 
-  /// Resolves references beyond the transaction. Whatever their URL says, they never reach another source's ids.
+  /// Resolves references to resources outside the transaction. No URL lets a sender look up another source's ids.
   private func findReferenced(in catalogue: inout Catalogue, _ directory: EncounterStore<Store>, timeout: Interval)
     async throws(EncounterError)
   {
@@ -83,8 +84,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     let names: [SourceID] = asked.map { sender.name(catalogue.names[$0].type, id: catalogue.names[$0].id) }
     let found: [SenderLookup] = try await directory.lookUp(names, of: sender, needsAllNations: true, timeout: timeout)
     for (place, lookup) in zip(asked, found) {
-      // Behind the address of the sender's own server, an id cannot be one of this store. Nor does a bare number name
-      // an imported resource, because every supplier counts from 1.
+      // Ignore a match by this cluster's own id in two cases. An id under the sender's base URL is the sender's, not
+      // the cluster's. And a sole match on an all-digit id may be a coincidence, because every supplier counts from 1.
       let matches: [SenderLookup.Match] = lookup.matches.filter {
         !$0.isByStoreID
           || catalogue.names[place].source == given
@@ -103,7 +104,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
       guard let issue = links.catalogue.refusal(of: node)?.issues.first, issue.code != Catalogue.referredCode else {
         continue
       }
-      // The import's own advice names its flags.
+      // Reword the import's messages, because they recommend command-line flags that a FHIR client does not have.
       let (code, reason): (EncounterError.Code, String) =
         switch issue.code {
         case "unknownRecord": (.notFound, "the \(unknownType(referredToBy: node)) is unknown")
@@ -125,7 +126,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     unknownTypes(referredToBy: node).first ?? R4.Patient.type
   }
 
-  /// The types of the sender's own resources that an entry refers to, and that it has not sent.
+  /// The types of an entry's unresolved references to the sender's own resources.
   private func unknownTypes(referredToBy node: Int) -> [String] {
     links.catalogue.targets(of: node).compactMap { role, target in
       guard role != .described, case .name(let place) = target, case let name = links.catalogue.names[place],
@@ -135,14 +136,16 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     }
   }
 
-  /// Another caller would read a relative address with its own ids, so it is resolved like a reference.
+  /// Returns an entry's relative attachment URLs. They must be resolved like references, because another caller would
+  /// interpret them against its own ids.
   private func attachments(of node: Int) -> [String] {
     uris[node].filter { if case .relative = ReferenceText($0) { true } else { false } }
   }
 
   // MARK: The operation
 
-  /// - Parameter sent: what tells a repeat from another use of the request's id.
+  /// Builds the operation that stores the transaction.
+  /// - Parameter sent: the request's content, which distinguishes a retry from a different request with the same id.
   package mutating func operation(for sent: [JSONValue], secrets: IndexKeys) throws(EncounterError) -> ReceiveResources
   {
     let nation: Nation = try home()
@@ -159,13 +162,14 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     for (node, given) in entries.enumerated() {
       var entry: ReceiveResources.Entry = ReceiveResources.Entry(action(of: node), record(of: node), body(of: node))
       if entry.action == .keep, !given.isConditionalCreate { operation.warnings.append(.patientKept(entry.record)) }
-      // It is unchanged, or its nation would be the home.
+      // Do not write a record in another nation. It must be unchanged, or `home()` would have chosen that nation or
+      // thrown.
       if entry.record.home != nation { entry.action = .keep }
       if entry.action != .keep {
         guard !operation.entries.contains(where: { $0.action != .keep && $0.reference == entry.reference }) else {
           throw EncounterError(.invalid, "entry \(node) writes the same resource as an earlier one: send one of them")
         }
-        // Every operation warns of dangling references itself.
+        // Leave out the warning about dangling references, because the operation adds its own.
         operation.warnings += Set(links.notes.filter { $0.code != "danglingReference" }.map(\.reason)).sorted().map {
           EncounterWarning(.unresolved, $0, about: [entry.reference])
         }
@@ -220,14 +224,16 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     guard links.catalogue.nodes[node].isThere else { return .create }
     guard !entry.isConditionalCreate else { return .keep }
     guard entry.type == R4.Patient.type, entry.expectedVersion == nil else { return .replace }
-    // A PUT by national number has no name. The operation finds out whose record that is.
+    // A conditional PUT by NHS, CHI or H&C number has no `name` or `match`. The operation itself checks who owns that
+    // record.
     guard let match = entry.match else {
       return entry.replaces && entry.name == nil && links.catalogue.nodes[node].holder == nil ? .replace : .keep
     }
     return match.isOwn && match.record == record(of: node) ? .replace : .keep
   }
 
-  /// Returns the one nation that is written. Staff and organisations that are sent unchanged may be in another.
+  /// Returns the nation that the transaction writes to, and throws if there are several. Unchanged resources, such as
+  /// resent staff and organisations, may be in another nation.
   private mutating func home() throws(EncounterError) -> Nation {
     let new: [Int] = entries.indices.filter { action(of: $0) == .create }
     var homes: Set<Nation> = Set(new.compactMap { ContentHome.taggedHome(of: entries[$0].resource) })
@@ -247,7 +253,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     return homes.first ?? record(of: 0).home ?? .england
   }
 
-  /// Returns nil if the resource can go wherever the other entries go.
+  /// The nation that a new resource must be stored in, or nil if it can go wherever the other entries go.
   private func home(ofNew node: Int) -> Nation? {
     let catalogue: Catalogue = links.catalogue
     if let home = catalogue.nodes[node].statedHome { return home }

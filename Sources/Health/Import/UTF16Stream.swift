@@ -1,5 +1,5 @@
-/// Converts UTF-16, which PowerShell and Windows' editor write, to UTF-8. Half a unit or half a surrogate pair
-/// becomes a byte that UTF-8 does not have, so that the parser refuses the text.
+/// Converts UTF-16, which PowerShell and Notepad write, to UTF-8. A truncated code unit or an unpaired surrogate
+/// becomes an invalid UTF-8 byte, so that the JSON parser rejects the text.
 final class UTF16Stream: ImportStream {
   enum Order: Hashable {
     case littleEndian
@@ -8,7 +8,7 @@ final class UTF16Stream: ImportStream {
 
   private let stream: any ImportStream
   private let order: Order
-  /// Half a unit and half a surrogate pair from the end of the last part.
+  /// The pending first byte of a code unit, and the pending lead surrogate. Either may carry over to the next chunk.
   private var half: UInt8?
   private var surrogate: UInt16?
 
@@ -19,8 +19,8 @@ final class UTF16Stream: ImportStream {
     self.order = order
   }
 
-  /// Decides by the byte order mark, or by a zero beside the first character, which is ASCII in JSON. Nil for other
-  /// encodings.
+  /// Detects the byte order from the byte order mark, or from the zero byte of the first character, which is ASCII in
+  /// JSON. Returns nil if the text is not UTF-16.
   static func order(of start: [UInt8]) -> Order? {
     guard start.count >= 2 else { return nil }
     switch (start[0], start[1]) {
@@ -51,7 +51,8 @@ final class UTF16Stream: ImportStream {
     return text
   }
 
-  /// Converts a run of ASCII at once, and returns where it ends. Byte by byte this is slow without optimisation.
+  /// Converts a run of ASCII characters in bulk, and returns where it ends. The byte-by-byte path is slow in debug
+  /// builds.
   private func takeASCII(_ part: [UInt8], from start: Int, _ text: inout [UInt8]) -> Int {
     let (low, high, last) = order == .littleEndian ? (0, 1, part.count - 1) : (1, 0, part.count - 1)
     var position = start
