@@ -60,8 +60,8 @@ public struct Exporter<Store: KeyValueStore> {
   public var onUnchecked: (String) -> Void = { _ in }
 
   /// - Parameters:
-  ///   - write: given each resource with the end of its line.
-  ///   - onProgress: told how many are written, after each page.
+  ///   - write: called with each resource, followed by a line feed.
+  ///   - onProgress: called after each page with the number of resources written so far.
   public init(
     selection: Selection, timeout: Interval, write: @escaping ([UInt8]) throws -> Void,
     onProgress: @escaping (Int) -> Void = { _ in }

@@ -7,10 +7,10 @@ import QuartetJSON
 
 /// Decides which record each resource of an import updates or creates, and in which nation.
 ///
-/// 1. An id that Quartet made, or that the same source used before, means the same record as before.
+/// 1. An id that Quartet generated, or that the same source used before, maps to the same record as before.
 /// 2. A patient with the same number as a record, or as another patient of the import, is that person, unless
-///    `PersonIdentity` has a doubt.
-/// 3. An id without a source means the record with that id, unless the two differ too much.
+///    `PersonIdentity` finds that their other details do not support the match.
+/// 3. An id without a source maps to the record with that id, unless the two differ too much.
 /// 4. Everything else is new.
 ///
 /// An electronic prescription (EPS) item is matched by its item number first, and only then by its id.

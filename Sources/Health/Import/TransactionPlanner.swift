@@ -16,8 +16,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
 
   /// - Parameters:
   ///   - base: the server's own address.
-  ///   - store: it has the caller's rights.
-  ///   - directory: the same with the server's rights, to translate the sender's ids.
+  ///   - store: accesses the cluster with the caller's permissions.
+  ///   - directory: accesses the cluster with the server's permissions, to translate the sender's ids.
   package init(
     _ entries: [SentEntry], of request: Request, base: String, store: EncounterStore<Store>,
     directory: EncounterStore<Store>
