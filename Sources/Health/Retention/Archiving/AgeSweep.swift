@@ -2,11 +2,12 @@ import QuartetBase
 import QuartetEncounters
 import QuartetModel
 
-/// Archives what belongs to no call in one nation: past slots that nobody holds, and reads of lists.
+/// Archives one nation's old data that belongs to no call: past unbooked slots, and access log entries for reads of
+/// lists.
 ///
-/// Each leaves in a single transaction, so an interruption leaves nothing to finish.
+/// Each item is deleted in a single transaction, so an interrupted run leaves nothing half archived.
 final class AgeSweep<Store: ChangeSource> {
-  /// So many take about as much work as a call.
+  /// The number of items that count as one call for rate limiting, because they take about as much work.
   private static var itemsPerTurn: Int { 10 }
 
   private let owner: ArchiveRun<Store>
@@ -81,7 +82,7 @@ final class AgeSweep<Store: ChangeSource> {
     for start in stride(from: 0, to: items.count, by: Self.itemsPerTurn) {
       let groups: [[RowEdit]] = Array(items[start...].prefix(Self.itemsPerTurn))
       try await owner.pace.wait()
-      // The next run looks at them again.
+      // Skip these items if one has changed meanwhile. The next run examines them again.
       do { try await owner.job?.apply(groups) } catch is ConcurrentChange { continue }
       owner.report[keyPath: counter] += groups.count
     }

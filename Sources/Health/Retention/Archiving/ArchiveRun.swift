@@ -4,7 +4,7 @@ package import QuartetEncounters
 import QuartetModel
 import QuartetWire
 
-/// What a run has archived so far, or what a plan would archive.
+/// The counts of what a run has archived so far, or of what a dry run (`--plan`) would archive.
 package struct ArchiveReport: Sendable {
   package struct Kept: Sendable {
     package var count: Int = 0
@@ -17,9 +17,10 @@ package struct ArchiveReport: Sendable {
   package var listReads: Int = 0
   package var files: Int = 0
   package var kept: [KeptReason: Kept] = [:]
-  /// The nations whose history is longer than the age that was asked for, with its beginning. Later calls wait.
+  /// The nations whose uncompacted history starts over a day before the age cutoff, each with that start time. Calls
+  /// that changed after it cannot be archived until it is compacted.
   package var longHistories: [Nation: Instant] = [:]
-  /// The paths of files that one directory lacked.
+  /// The paths of files that were missing in one archive directory, and were copied from the other.
   package var restoredCopies: [String] = []
   package var problems: [String] = []
 
@@ -31,7 +32,7 @@ package struct ArchiveReport: Sendable {
 }
 
 package struct ArchiveOptions: Sendable {
-  /// The checks for repeat callers and for the same medicine look back so far.
+  /// The minimum age for archiving. The checks for repeat callers and duplicate prescriptions look back this far.
   package static let ageMin: Interval = .seconds(7 * 86_400)
 
   package var age: Interval
@@ -51,7 +52,7 @@ extension Cluster {
     if let name = try await text(JobRows.lastFile) { try storage.requireEverywhere(name) }
   }
 
-  /// Moves old calls, past slots and old reads of lists into the archive.
+  /// Moves old calls, past slots and old access log entries for reads of lists into the archive.
   package func archive(
     into storage: ArchiveStorage, _ options: ArchiveOptions, progress: @escaping (ArchiveReport) -> Void = { _ in }
   )
@@ -68,14 +69,17 @@ extension Cluster {
   }
 }
 
-/// One pass over all nations. It holds the rows of one file at a time.
+/// One run of the archive job over all nations.
+///
+/// Rows are deleted from the cluster only after their file has been written to both directories and read back. The run
+/// holds the rows of one file in memory at a time.
 final class ArchiveRun<Store: ChangeSource> {
   static var fileBytes: Int { 24 << 20 }
 
   let cluster: Cluster<Store>
   let options: ArchiveOptions
   let limit: AgeLimit
-  /// It is nil for a plan.
+  /// The job through which the run writes to the cluster. Nil in a dry run.
   let job: Job<Store>?
   var pace: Pace
   var report: ArchiveReport = ArchiveReport() { didSet { progress(report) } }
@@ -93,7 +97,7 @@ final class ArchiveRun<Store: ChangeSource> {
     for nation in Nation.allCases {
       let history: (compacted: Revision, start: Instant?) = try await cluster.history(of: nation)
       compacted[nation] = history.compacted
-      // Compaction runs hourly, and waits for backups.
+      // Allow a day of slack, because compaction runs hourly and waits for backups.
       if let start = history.start, cutoff.seconds(since: start) > 86_400 { longHistories[nation] = start }
     }
     self.cluster = cluster
@@ -102,14 +106,15 @@ final class ArchiveRun<Store: ChangeSource> {
     self.progress = progress
     limit = AgeLimit(now: now, cutoff: cutoff, compacted: compacted)
     self.job = job
-    // Each call is first read, and then removed.
+    // Double the rate, because each call passes the limiter twice: once to be read, and once to be removed.
     pace = Pace(perSecond: 2 * options.callsPerSecond)
     report.longHistories = longHistories
   }
 
   fileprivate func run() async throws -> ArchiveReport {
     if let job, try await !cluster.hasArchive() {
-      // This tests the storage, and starts the alert, long before the first call is old enough.
+      // On the first run, write an empty file. This tests the storage and arms the alert for missed runs, long before
+      // the first call is old enough.
       _ = try await write(ArchiveContents(), job)
       try await noteRun()
     }
@@ -127,7 +132,8 @@ final class ArchiveRun<Store: ChangeSource> {
           steps.filter { $0.modRevision <= compacted }.map { [.set(RowAddress(nation, $0.key), nil)] })
       }
     }
-    // Without any compaction nothing ever leaves, and the alert must say so.
+    // If the cluster has never compacted, nothing can be archived. Do not record a successful run then, so that the
+    // alert fires.
     let isBlocked: Bool = !report.longHistories.isEmpty && limit.compacted.values.allSatisfy { $0 == .zero }
     if report.problems.isEmpty, !isBlocked { try await noteRun() }
     return report
@@ -137,10 +143,10 @@ final class ArchiveRun<Store: ChangeSource> {
     try await job?.set(JobRows.lastRun, to: "\(cluster.now().milliseconds / 1_000)")
   }
 
-  /// Returns the file's name. Its rows may then be deleted.
+  /// Writes a new archive file and returns its name. Once this returns, its rows may be deleted from the cluster.
   func write(_ contents: ArchiveContents, _ job: Job<Store>) async throws -> String {
     let name: String = ArchiveFile.newName(at: limit.now)
-    // An erasure that has taken over would not know of this file.
+    // Stop if another job has taken over. An erasure that is already running would miss this new file.
     try await job.requireFence()
     try storage.write(contents, as: name)
     try await job.set(JobRows.lastFile, to: name)

@@ -3,7 +3,10 @@ import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 
-/// Plans how one call's rows leave the cluster, or come back. The stub stands for as long as any of them is missing.
+/// Plans the row edits that archive one call or recall it.
+///
+/// Archiving first replaces the Encounter with a stub that names the archive file, and a recall restores the Encounter
+/// last. So the stub exists for as long as any of the call's rows is missing from the cluster.
 struct CallMove {
   let call: Resource
   let parts: [Resource]
@@ -11,7 +14,7 @@ struct CallMove {
   private let requests: [StoredRequest]
   private let edits: ResourceEdits
 
-  /// - Parameter rows: what the file holds of the call.
+  /// - Parameter rows: the call's rows in the archive file.
   init?(_ address: ResourceAddress, _ rows: RowSet?, in file: String, secrets: IndexKeys) {
     guard let rows, let call = rows.resource(address) else { return nil }
     self.call = call
@@ -27,7 +30,8 @@ struct CallMove {
   private var marker: RowAddress { RowAddress(home, Keys.archiving(call.address.id)) }
   var addresses: [ResourceAddress] { ([call] + parts).map(\.address) }
 
-  /// In a move of one transaction, this and the marker's deletion cancel out.
+  /// Writes the "move in progress" marker, by which the next run finds an interrupted move. If the move fits in one
+  /// transaction, this edit and the marker's deletion cancel out.
   private var marking: RowEdit {
     let names: [String] =
       addresses.map(\.description)
@@ -37,7 +41,9 @@ struct CallMove {
 
   // MARK: Archiving
 
-  /// - Parameter record: that of the operation `archive`, without its write. It gets no line in the access log, to save space.
+  /// Returns the edits that replace the Encounter with its stub.
+  /// - Parameter record: the request record of the `archive` operation, to which this adds the stub's write. To save
+  ///   space, it gets no access log entry.
   func stubbing(as record: RequestRecord) -> [RowEdit] {
     let address: ResourceAddress = call.address
     guard let encounter = R4.Encounter(json: call.json) else { preconditionFailure("a call is an encounter") }
@@ -58,12 +64,14 @@ struct CallMove {
     return [marking] + replacement + request.creation + edits.sideRowRemoval(of: call)
   }
 
-  /// What follows the stub. A part's history goes after the part, which may turn out to have changed.
+  /// The edits that delete the call's other rows once the stub is written. A resource is deleted before its earlier
+  /// versions, so that those survive if it turns out to have changed.
   var removal: [[RowEdit]] {
     let leaving: Set<ResourceAddress> = Set(addresses)
     let own: [ResourceID?] = [nil, R4.Encounter(json: call.json)?.patient] + rows.patients.map(\.id)
     var groups: [[RowEdit]] = []
-    // While an item is away, only its claim says that the number was used.
+    // Transfer the claims on prescription numbers to the archive. While a prescription is archived, only its claim
+    // shows that the number was used.
     for part in parts {
       groups += edits.claims(of: part).map {
         [.reassignClaim($0, from: "\(part.address)", to: part.address.nation.archiveOwner, call: call.address.id)]
@@ -87,9 +95,10 @@ struct CallMove {
 
   // MARK: Recalling
 
-  /// Returns the edits, and the resources that stay as they are because the cluster has other content for them.
-  ///
-  /// - Parameter current: what the cluster has of ``addresses``, and the record of the request that wrote the stub.
+  /// Returns the edits that restore the call, and the resources that are not restored because the cluster has different
+  /// content for them.
+  /// - Parameter current: the cluster's current rows for ``addresses``, and the record of the request that wrote the
+  ///   stub.
   func recall(over current: RowSet) -> (groups: [[RowEdit]], differing: [ResourceAddress]) {
     let stub: Resource? = current.resource(call.address).flatMap {
       $0.archiveFile == file && $0.head.version == 1 ? $0 : nil
@@ -127,7 +136,7 @@ struct CallMove {
       if request.record.operation == RetentionOperation.archive {
         group.append(.set(request.row, nil))
       } else {
-        // The stub came with an import, whose record has other resources too.
+        // The stub was imported. That request's record lists other resources too, so remove only the stub from it.
         group.append(.request(RequestEdit(kind: .archive, request: request, resources: [stub.address])))
       }
     }

@@ -7,9 +7,9 @@ import Synchronization
 package enum KeptReason: Error, Hashable, Sendable {
   case work(OpenWork)
   case recentChange
-  /// A revert may still need its rows.
+  /// The call's last change has not been compacted yet, so a revert may still need its rows.
   case inHistory
-  /// Only the call's history tells whose one of its parts is.
+  /// One of the call's resources refers to another patient. The call's history is needed to determine its true patient.
   case otherPatient
   case corrupt
   case tooLarge
@@ -26,7 +26,7 @@ package enum KeptReason: Error, Hashable, Sendable {
   }
 }
 
-/// How old rows must be to leave.
+/// The age conditions for archiving a row: it must be older than `cutoff`, and its revision must be compacted.
 struct AgeLimit: Sendable {
   let now: Instant
   let cutoff: Instant
@@ -43,7 +43,8 @@ struct AgeLimit: Sendable {
     }
   }
 
-  /// Requires that the history of the resource is whole, and old by the cluster's clock.
+  /// Throws unless all versions of the resource are readable, and were written before the cutoff by the cluster's
+  /// clock.
   func requireOldHistory(of resource: Resource, in rows: RowSet) throws(KeptReason) {
     guard resource.oldHeads.allSatisfy({ rows.head($0) != nil }),
       resource.oldBodies.allSatisfy({ rows.json($0) != nil })
@@ -55,23 +56,23 @@ struct AgeLimit: Sendable {
   }
 }
 
-/// Decides whether calls may leave, and collects their rows for one file.
+/// Decides whether calls can be archived, and collects their rows for one archive file.
 final class CallSurvey<Store: ChangeSource>: Sendable {
   struct Call: Sendable {
     let address: ResourceAddress
     var rows: RowSet
-    /// The parts that stay. Any other part that is found afterwards came late.
+    /// The call's resources that stay in the cluster. Any other resource found after archiving was added concurrently.
     let remaining: Set<ResourceAddress>
   }
 
   private static var partsMax: Int { 5_000 }
   private static var bytesMax: Int { 16 << 20 }
-  /// Further reads of a patient leave with a later call.
+  /// The limit on access log entries collected per patient. The rest are archived with a later call.
   private static var readsMax: Int { 5_000 }
 
   private let cluster: Cluster<Store>
   private let limit: AgeLimit
-  /// A frequent caller's access log is read once for all calls.
+  /// Caches each patient's access log, so that it is read only once for a patient with many calls.
   private let accessLogs: Mutex<[ResourceAddress: Task<RowSet, any Error>]> = Mutex([:])
   private let takenReads: Mutex<Set<RowAddress>> = Mutex([])
 
@@ -80,9 +81,10 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
     self.limit = limit
   }
 
-  /// - Throws: ``KeptReason`` if the call stays.
+  /// Reads all the rows to archive for one call.
+  /// - Throws: ``KeptReason`` if the call must stay in the cluster.
   func collect(_ address: ResourceAddress) async throws -> Call {
-    // A call that continues this one is listed as its part, but is judged by itself.
+    // The index lists a follow-up Encounter as a part of this call. Leave it out, because it is archived separately.
     let listed: [ResourceAddress] = try await cluster.parts(of: address)
     let names: [ResourceAddress] = listed.filter { $0.type != R4.Encounter.type }
     guard names.count <= Self.partsMax else { throw KeptReason.tooLarge }
@@ -94,7 +96,7 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
     var leaving: [Resource] = [call] + parts.filter { ArchivedParts.includes($0.json, isImported: $0.head.isImported) }
     var rows: RowSet = current.only(leaving.flatMap { [$0.address.head, $0.address.body] })
     try await cluster.addHistory(of: leaving, to: &rows)
-    // The call that continues this one has its address.
+    // If there is a follow-up Encounter, keep the call's Locations in the cluster, because it uses the same address.
     let places: [ResourceAddress] = listed.count == names.count ? rows.places() : []
     let held: RowSet = try await cluster.read(resources: places + cluster.slots(heldBy: leaving))
     guard held.resources.count * 2 == held.rows.count else { throw KeptReason.corrupt }
@@ -115,7 +117,8 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
       }
     }
     for resource in [call] + parts { try limit.requireOld(resource, in: rows) }
-    // A clinic's list of the last weeks must be whole, however long ago the booking was made.
+    // Keep a call with a recent appointment, however long ago it was booked, so that clinics' recent lists stay
+    // complete.
     for booking in parts where booking.address.type == R4.Appointment.type {
       if let start = Instant(booking.json["start"]?.string ?? ""), start > limit.cutoff {
         throw KeptReason.recentChange
@@ -131,8 +134,8 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
     }
   }
 
-  /// Adds copies of the person's records that the call has named, with their old log entries that wrote nothing: the
-  /// call's, and those about no call.
+  /// Adds a copy of each of the patient's records that a version of the call refers to. Also adds the patient's old
+  /// access log entries that wrote nothing, if they concern this call or no call at all.
   private func addPatient(of call: Resource, to rows: inout RowSet) async throws {
     guard let encounter = R4.Encounter(json: call.json) else { throw KeptReason.corrupt }
     let home: Nation = call.address.nation
@@ -157,7 +160,7 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
         R4.Patient.type, patient, near: nation, timeout: cluster.timeout)
       return ResourceAddress(R4.Patient.type, id, in: id.home ?? nation)
     } catch  where error.code == .notFound || error.code == .conflict {
-      // An imported call may name somebody who is not on record.
+      // An imported call may refer to a patient who is not stored in the cluster.
       return nil
     }
   }
@@ -174,7 +177,8 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
     var log: RowSet = RowSet()
     for nation in try await cluster.nations(meaning: patient) {
       try await cluster.scanAccessLog(of: patient.id, in: nation, before: limit.cutoff) { page in
-        // Without a call, nothing would refuse the repeat of a request whose record has gone.
+        // Archive only reads, and requests that belong to a call. Once a request's record is gone, it takes the call's
+        // stub to reject a retry.
         let old: [StoredRequest] = page.requests.filter {
           $0.record.writes.isEmpty && ($0.record.operation == Access.operation || $0.record.encounter != nil)
             && $0.time <= limit.cutoff && limit.isCompacted($0.row, in: page)

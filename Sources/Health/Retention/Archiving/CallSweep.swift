@@ -6,15 +6,16 @@ import QuartetWire
 
 /// Archives the calls of one nation.
 ///
-/// It reads encounters in the order of their last change, from where the run before has stopped, and then those that
-/// earlier runs had to keep. So it does not pass over years of stubs each night.
+/// The sweep reads encounters in the order of their last change, starting at the previous run's cursor. It then retries
+/// the calls that earlier runs had to keep. This avoids scanning years of already archived calls each night.
 final class CallSweep<Store: ChangeSource> {
   private typealias Call = CallSurvey<Store>.Call
 
   private static var pageSize: Int { 100 }
-  /// Reading a call takes about 30 round trips, of some milliseconds each between nations.
+  /// Calls are read concurrently because each takes about 30 round trips, of a few milliseconds each between nations.
   private static var concurrentReads: Int { 8 }
-  /// A move takes few round trips, but the desks' writes queue behind its large transaction on every node.
+  /// Few calls are deleted at once. A deletion needs few round trips, but it is a large transaction that delays live
+  /// writes on every node.
   private static var concurrentMoves: Int { 3 }
 
   private let owner: ArchiveRun<Store>
@@ -33,7 +34,8 @@ final class CallSweep<Store: ChangeSource> {
 
   func run() async throws {
     let start: Origin = try await cluster.firstChange(in: nation, after: .zero).origin
-    // A restored cluster has another id, and may use the same revisions again.
+    // Prefix the cursor with the cluster's id. A restored cluster has a new id and may reuse revisions, so it starts
+    // again from zero.
     let history: String = start.cluster.hex + " "
     let cursor: String = try await cluster.text(JobRows.cursor(of: nation)) ?? ""
     let next: Revision = try await sweepChanges(after: Revision(UInt64(cursor.trimmingPrefix(history)) ?? 0))
@@ -49,7 +51,8 @@ final class CallSweep<Store: ChangeSource> {
     try await owner.job?.set(JobRows.cursor(of: nation), to: "\(history)\(next.rawValue)")
   }
 
-  /// Returns the revision after which the next run begins. A call that changes again comes up at its later revision.
+  /// Collects the old calls that last changed after revision `start`, and returns the cursor for the next run. A call
+  /// that has changed again is skipped here, and found at its later revision.
   private func sweepChanges(after start: Revision) async throws -> Revision {
     var query: ChangeQuery = ChangeQuery(
       range: KeyRange(prefix: Key("v/\(R4.Encounter.type)/")), after: start,
@@ -128,7 +131,8 @@ final class CallSweep<Store: ChangeSource> {
 }
 
 extension RowSet {
-  /// A corrupt call counts, so that the survey reports it.
+  /// True if the call exists and is not an archive stub. Also true for a corrupt call, so that ``CallSurvey`` reports
+  /// it.
   fileprivate func isUnarchived(_ address: ResourceAddress) -> Bool {
     guard let call = resource(address) else { return self[address.head] != nil }
     return call.archiveFile == nil

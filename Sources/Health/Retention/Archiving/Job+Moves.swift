@@ -5,23 +5,24 @@ import QuartetEncounters
 import QuartetModel
 
 extension Job {
-  /// Returns false if the call has changed since it was read. It is then whole in the cluster.
+  /// Replaces a call with its stub. If the call has changed since it was read, restores all its rows and returns false.
   func archive(_ call: CallSurvey<Store>.Call, in file: String) async throws -> Bool {
     guard let move = CallMove(call.address, call.rows, in: file, secrets: cluster.secrets) else { return false }
     let record: RequestRecord = RequestRecord(
       RetentionOperation.archive, id: .random(), by: cluster.agent, at: try await cluster.now())
     do {
       try await apply([move.stubbing(as: record)] + move.removal)
-      // A new part does not change the encounter's head, so no condition can notice it.
+      // Check for resources added to the call meanwhile. Adding one does not change the Encounter's row, so the
+      // transactions' conditions cannot detect it.
       if try await call.remaining.isSuperset(of: cluster.parts(of: call.address)) { return true }
     } catch is ConcurrentChange {
-      // What has left so far comes back below.
+      // Fall through to the recall, which restores the rows deleted so far.
     }
     _ = try await recall(move)
     return false
   }
 
-  /// Returns the resources of which the cluster keeps another version than the file's.
+  /// Restores a call's archived rows. Returns the resources for which the cluster keeps its own, different version.
   func recall(_ move: CallMove) async throws -> [ResourceAddress] {
     while true {
       var current: RowSet = try await cluster.read(resources: move.addresses)
@@ -31,7 +32,7 @@ extension Job {
       current.add(try await cluster.read(current.requestRows(of: call)))
       let plan: (groups: [[RowEdit]], differing: [ResourceAddress]) = move.recall(over: current)
       do { try await apply(plan.groups) } catch is ConcurrentChange {
-        // A row that has not changed and still does not fit is corrupt.
+        // Retry if a row really has changed. If none has, the edit failed because a row is corrupt.
         let rows: RowSet = try await cluster.read(resources: move.addresses)
         if rows.rows.contains(where: { current.rows[$0] != $1 }) { continue }
         throw EncounterError(
@@ -41,7 +42,8 @@ extension Job {
     }
   }
 
-  /// Completes the moves that an interrupted job has left, and returns why some could not be completed.
+  /// Completes or rolls back the calls that an interrupted job left half archived. Returns a message for each that
+  /// failed.
   func finishMoves(from storage: ArchiveStorage) async throws -> [String] {
     var problems: [String] = []
     for nation in Nation.allCases {
@@ -65,10 +67,11 @@ extension Job {
   private func finishMove(of call: ResourceAddress, _ file: String, _ storage: ArchiveStorage) async throws {
     let move: CallMove = try storage.read(file).move(of: call, in: file, secrets: cluster.secrets)
     let isStub: Bool = try await cluster.read(resources: [call]).resource(call)?.archiveFile == file
-    // With only one good copy, the cluster's rows are the second.
+    // Finish deleting only if both directories have a good copy of the file. Otherwise recall the call, so that the
+    // cluster is its second copy.
     if isStub, (try? storage.requireEverywhere(file)) != nil {
       do { return try await apply(move.removal) } catch is ConcurrentChange {
-        // What has left so far comes back below.
+        // Fall through to the recall, which restores the rows deleted so far.
       }
     }
     _ = try await recall(move)

@@ -1,4 +1,4 @@
-/// Starts work at a steady rate, and only a little at once, so that services keep their share of the nodes.
+/// Limits the rate and concurrency of a job's work, so that the nodes keep capacity for live requests.
 struct Pace {
   private let interval: Duration
   private var next: ContinuousClock.Instant = .now
@@ -7,11 +7,12 @@ struct Pace {
 
   mutating func wait(for count: Int = 1) async throws {
     if next > .now { try await Task.sleep(until: next) }
-    // Time that was lost is not made up in a burst.
+    // After a delay, do not catch up in a burst.
     next = max(next, .now - interval) + interval * count
   }
 
-  /// Passes each result to `take`, in any order.
+  /// Runs `work` on each item, rate-limited and at most `concurrency` at a time. Passes each result to `take`, in any
+  /// order.
   mutating func run<Item: Sendable, Result: Sendable>(
     _ items: [Item], concurrency: Int, _ work: @escaping @Sendable (Item) async throws -> Result,
     take: (Item, Result) async throws -> Void

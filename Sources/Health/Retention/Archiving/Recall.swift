@@ -4,21 +4,23 @@ package import QuartetEncounters
 
 package struct RecallReport: Sendable {
   package var calls: [ResourceAddress] = []
-  /// These were changed or stored again while the call was archived. The cluster keeps its own version.
+  /// The resources that were changed or stored again while the call was archived. The cluster keeps its own version.
   package var differing: [ResourceAddress] = []
-  /// Why other calls are still archived.
+  /// A message for each call that could not be recalled.
   package var problems: [String] = []
 }
 
 extension Cluster {
-  /// Brings back all archived calls of a person, also those of merged records.
+  /// Restores all of a patient's archived calls to the cluster, including those of merged records.
   package func recall(patient: ResourceID, from storage: ArchiveStorage) async throws -> RecallReport {
     _ = try await store.read(R4.Patient.self, patient, includingHidden: true, timeout: timeout)
     let record: PatientRecord = try await store.record(of: patient, timeout: timeout)
     return try await recall(record.resources.filter { $0.type == R4.Encounter.type }.map(\.address), from: storage)
   }
 
-  /// - Parameter file: for a call that has no stub, but lacks parts after a restore.
+  /// Restores one archived call to the cluster.
+  /// - Parameter file: the archive file to use if the call has no stub to name one. After a restore from backups, such
+  ///   a call may still lack some resources.
   package func recall(encounter: ResourceID, file: String? = nil, from storage: ArchiveStorage) async throws
     -> RecallReport
   {
@@ -37,7 +39,7 @@ extension Cluster {
     }
     var report: RecallReport = RecallReport()
     try await store.requireOwnKeys(timeout: timeout)
-    // A run must not be stopped for nothing.
+    // Return early if nothing is archived, because starting a job would abort any running archive job.
     guard try await !callsByFile().isEmpty else { return report }
     try await Job.run(in: self) { job in
       for (name, group) in try await callsByFile().sorted(by: { $0.key < $1.key }) {

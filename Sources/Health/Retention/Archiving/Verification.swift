@@ -7,7 +7,7 @@ package struct VerificationReport: Sendable {
   package var files: Int = 0
   package var stubs: Int = 0
   package var problems: [String] = []
-  /// Files that an interrupted job has cut off, and that no stub needs.
+  /// Incomplete files that an interrupted job left behind, and that no archived call refers to.
   package var leftovers: [String] = []
 }
 
@@ -37,7 +37,7 @@ extension Cluster {
         } catch let error as ArchiveError where error.code == .unfinished && unmatched[file.name] == nil {
           report.leftovers.append(file.path)
         } catch let error as ArchiveError {
-          // Another copy would not help.
+          // With the wrong key, do not also report the file's calls as lost, since the other copy would not help.
           if error.code == .wrongKey { unmatched[file.name] = nil }
           report.problems.append("\(error)")
         }
@@ -60,7 +60,8 @@ extension Cluster {
     }
   }
 
-  /// Returns how many stubs lead to the file.
+  /// Checks a file's calls against the cluster, and reports problems. Returns how many of them have a stub that names
+  /// this file.
   private func check(_ contents: ArchiveContents, _ file: ArchiveFile, _ report: inout VerificationReport) async throws
     -> Int
   {
@@ -74,7 +75,8 @@ extension Cluster {
         continue
       }
       if call.archiveFile == file.name { matches += 1 }
-      // Nations can be restored or reverted to either side of a move.
+      // Check that an unarchived call still has its resources in other nations. A restore or revert can take one nation
+      // back to before the call was archived, and leave another after it.
       let abroad: [RowAddress] = rows.addresses.filter { $0.nation != address.nation && $0.type != R4.Slot.type }.map(
         \.head)
       if call.archiveFile == nil, try await read(abroad).rows.count < abroad.count {
@@ -85,7 +87,8 @@ extension Cluster {
     return matches
   }
 
-  /// Looks again at files that have fewer calls than stubs, because a recall in between has the same effect.
+  /// Reports the archived calls that are missing from their file. The suspects had fewer calls than stubs, but a
+  /// concurrent recall can cause that too, so the stubs are scanned again.
   private func lostCalls(in suspects: Set<String>, _ storage: ArchiveStorage) async throws -> [String] {
     guard !suspects.isEmpty else { return [] }
     let present: [String: Set<ResourceAddress>] = suspects.reduce(into: [:]) { calls, name in

@@ -2,11 +2,11 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// Decides what an erasure does to rows that the person shares with others.
+/// The person being erased. Computes the edits that remove them from rows which they share with other patients.
 struct ErasedPerson {
   /// All the person's resources, in the cluster and in the archive.
   var resources: Set<ResourceAddress>
-  /// The person's records, once for each nation in which their id means them.
+  /// The person's Patient ids, repeated for each nation in which that id refers to this person.
   var recordNames: Set<ResourceAddress> = []
 
   func isSubject(of request: StoredRequest) -> Bool {
@@ -14,9 +14,9 @@ struct ErasedPerson {
     return recordNames.contains(ResourceAddress(R4.Patient.type, patient, in: request.nation))
   }
 
-  /// Takes the person out of a record. The entries of a call that was linked to somebody else move to that patient.
-  ///
-  /// - Parameter patients: those of other people's calls.
+  /// Returns the edit that removes the person from a request record. If the request's call was relinked to another
+  /// patient, its access log entry moves to that patient.
+  /// - Parameter patients: maps the ids of other people's calls to their patients.
   func edit(of request: StoredRequest, patients: [ResourceID: ResourceID]) -> RequestEdit {
     let patient: ResourceID? =
       isSubject(of: request) ? request.record.encounter.flatMap { patients[$0] } : request.record.patient
@@ -24,7 +24,7 @@ struct ErasedPerson {
       kind: .erase(patient: patient), request: request, resources: resources, isInOtherLog: patient != nil)
   }
 
-  /// Returns a file's contents without these calls, and without the person in the records of the others.
+  /// Returns an archive file's contents without `calls`, and with the person removed from the remaining rows.
   func removing(_ calls: [ResourceAddress], from contents: ArchiveContents) -> ArchiveContents {
     var rest: ArchiveContents = ArchiveContents(others: cleaned(contents.others, patients: [:]))
     for (call, rows) in contents.calls where !calls.contains(call) {
@@ -43,12 +43,13 @@ struct ErasedPerson {
     return cleaned
   }
 
-  /// Returns what becomes of a number's claim or a source's id, or nil if it is not the person's.
+  /// Returns the edit that removes the person from a row which maps a patient number or a source's id to resources.
+  /// Returns nil if the row does not refer to the person.
   func edit(ofClaim row: RowAddress, _ bytes: [UInt8]) -> RowEdit? {
     guard var claim = try? JSONValue(parsing: bytes), let home = Nation(claim["home"]?.string ?? ""),
       let owner = ResourceAddress(endOf: Key(claim["owner"]?.string ?? ""), in: home)
     else { return nil }
-    // A sender may have given several resources one identifier.
+    // A sender may have given several resources the same identifier, so keep the targets that are not being erased.
     let targets: [JSONValue] = claim.elements("targets")
     let others: [JSONValue] = targets.filter { target in
       guard let nation = Nation(target[0]?.string ?? ""), let id = ResourceID(target[1]?.string ?? "") else {

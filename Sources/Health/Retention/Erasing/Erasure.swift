@@ -10,12 +10,13 @@ package struct ErasureReport: Sendable {
   package let request: Identifier = .random()
   package var resources: Int = 0
   package var files: Int = 0
-  /// Why some files may still hold the person.
+  /// A message for each problem that may have left the person's data in an archive file.
   package var problems: [String] = []
 }
 
 extension Cluster {
-  /// Checks all that an erasure needs, apart from the person's own state.
+  /// Checks the preconditions that do not depend on the patient: administrator permission, keys and archive
+  /// directories.
   package func requireErasable(with storage: ArchiveStorage, holds: LegalHolds) async throws {
     try await holds.requireAdministrator()
     guard try await !hasArchive() || storage.directories.count > 1 else {
@@ -24,7 +25,8 @@ extension Cluster {
     try await requireOwn(storage)
   }
 
-  /// Erases the person of a plan from the cluster and the archive. If it is interrupted, the next call finds the rest.
+  /// Erases the plan's patient from the cluster and the archive. After an interruption, running it again erases the
+  /// rest.
   package func erase(
     _ plan: ErasurePlan, reason: String, from storage: ArchiveStorage, holds: LegalHolds,
     progress: @escaping (String) -> Void = { _ in }
@@ -42,7 +44,10 @@ extension Cluster {
   }
 }
 
-/// Whatever leads to a row is deleted after that row: places, other parts, files, calls, and then the patient.
+/// Erases one person from the cluster and the archive.
+///
+/// Each row is deleted before the rows through which it is found, so that an interrupted erasure can find what is left.
+/// The order is: locations, other resources, archive files, calls, and finally the patient.
 private struct Erasure<Store: ChangeSource> {
   let job: Job<Store>
   let storage: ArchiveStorage
@@ -61,13 +66,13 @@ private struct Erasure<Store: ChangeSource> {
       person.recordNames.formUnion(
         try await cluster.nations(meaning: record).map { ResourceAddress(record.type, record.id, in: $0) })
     }
-    // A call that was continued has left its places in the cluster.
+    // Include the Locations of archived calls. They stay in the cluster if the call had a follow-up.
     let places: [ResourceAddress] = archived.places(exceptOf: plan.sharedCalls)
-    // Slots are judged by who holds them now.
+    // Leave out archived slots. A slot is only erased if one of the person's bookings currently holds it.
     person.resources.formUnion(archived.addresses.filter { $0.type != R4.Slot.type } + places)
     let claims: [RowEdit] = try await findClaims()
 
-    // The searches take long, so this looks again before anything is destroyed.
+    // The scans above are slow, so check again for legal holds and new data before deleting anything.
     try await replan()
     try await cluster.add(places, to: &plan.rows)
     try await job.apply((claims + remainsEdits(archived) + prescriptionEdits(plan.rows)).map { [$0] })
@@ -79,12 +84,14 @@ private struct Erasure<Store: ChangeSource> {
     try await eraseAccessLog()
     try await replan()
     try await eraseRecords(reason: reason)
-    // Another nation cannot make a new call conditional on the patient's record.
+    // Check once more for new data. A call opened in another nation cannot be conditional on the Patient's row, so it
+    // may have raced with the deletion.
     try await replan()
     return report
   }
 
-  /// Only what the administrator has seen in the plan may be erased.
+  /// Refreshes the plan. Throws if the erasure is no longer allowed, or if there are new resources, because only those
+  /// that the administrator saw in the plan may be erased.
   private mutating func replan() async throws {
     plan = try await cluster.planErasure(of: plan.patient, holds: holds)
     if let refusal = plan.refusal { throw refusal }
@@ -99,9 +106,10 @@ private struct Erasure<Store: ChangeSource> {
     ArchiveLabel.hash(ofSubject: "\(address)", cluster.secrets)
   }
 
-  /// Stubs do not lead to the files of recalled calls and interrupted runs, so this reads every label.
+  /// Finds the archive files that contain the person, and the rows of their calls. This reads every file's label,
+  /// because no stub points to the copies left by recalled calls and interrupted runs.
   private mutating func findFiles() async throws -> (files: [[ArchiveFile]], rows: RowSet) {
-    // After an earlier erasure, only the tombstone knows which records were merged.
+    // If the patient was erased before, only the tombstone still lists (as hashes) the records merged with theirs.
     let tombstone: RowAddress = cluster.tombstone(of: plan.patient)
     let earlier: [UInt64] = try await cluster.read([tombstone]).json(tombstone)?.array?.compactMap(\.uint64) ?? []
     let wanted: Set<UInt64> = Set(person.resources.map(hash) + earlier)
@@ -151,7 +159,8 @@ private struct Erasure<Store: ChangeSource> {
 
   // MARK: Rows
 
-  /// The key of a source's id is a hash of what only the source knows, so all claims are read.
+  /// Returns the edits that remove the person's patient numbers and source ids. This scans all such rows, because their
+  /// keys are hashes of ids that only the source knows.
   private func findClaims() async throws -> [RowEdit] {
     var edits: [RowEdit] = []
     var count: Int = 0
@@ -170,14 +179,16 @@ private struct Erasure<Store: ChangeSource> {
     return edits
   }
 
-  /// Without the stubs, only tombstones refuse the repeats of archived requests.
+  /// Returns the edits for what archived calls left in the cluster. Their requests get tombstones, because once the
+  /// stubs are erased nothing else would reject a retry.
   private func remainsEdits(_ archived: RowSet) -> [RowEdit] {
     let writes: [StoredRequest] = archived.requests.filter { $0.record.operation != Access.operation }
     return writes.map { .replaceIfUnchanged($0.row, old: nil, new: $0.tombstone) } + prescriptionEdits(archived)
       + archived.addresses.flatMap { $0.reservingID(false) }
   }
 
-  /// The numbers stay used, but lead nowhere.
+  /// Detaches prescription numbers from the erased prescriptions. The numbers stay claimed, so that they cannot be
+  /// reused.
   private func prescriptionEdits(_ rows: RowSet) -> [RowEdit] {
     rows.resources.flatMap { item -> [RowEdit] in
       let archive: String = item.address.nation.archiveOwner
@@ -219,7 +230,8 @@ private struct Erasure<Store: ChangeSource> {
     }
   }
 
-  /// A merged record is found through the one that replaced it, so the ends of the chains go first.
+  /// Deletes the Patient resources and logs the erasure. A merged record is found through the record that replaced it,
+  /// so each is deleted before its replacement.
   private mutating func eraseRecords(reason: String) async throws {
     var order: [ResourceAddress] = []
     var rest: [Resource] = plan.rows.resources.filter { $0.address != plan.patient }

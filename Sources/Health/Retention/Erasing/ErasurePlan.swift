@@ -1,28 +1,29 @@
 import QuartetBase
 package import QuartetEncounters
 
-/// What the cluster has of one person.
+/// Lists what erasing one person would delete from the cluster, what it would leave, and what prevents it.
 package struct ErasurePlan: Sendable {
   package let patient: ResourceAddress
   /// Records and resources that may be the person's too. They are not erased.
   package var similar: [String] = []
-  /// Places and resources that other patients use or may use. They are not erased.
+  /// Locations and other resources that other patients use or may use. They are not erased.
   package var shared: [ResourceAddress] = []
-  /// The person's calls that go on as somebody else's, at the same place.
+  /// The person's calls that have a follow-up call for a different patient, which uses the same Location.
   var sharedCalls: Set<ResourceID> = []
   package var openWork: [(resource: ResourceAddress, work: OpenWork)] = []
   package var holds: [LegalHold] = []
-  /// How far back the longest history reaches, in seconds. It is nil if a nation was never compacted.
+  /// The age of the oldest uncompacted change in any nation, in seconds. Nil if a nation has never been compacted.
   package var historySeconds: Int64? = 0
   var rows: RowSet = RowSet()
 
-  /// It is empty for a person who was erased before. Copies of files may still have them.
+  /// The resources to delete. Empty if the person was already erased, although old copies of archive files may still
+  /// contain them.
   package var resources: [ResourceAddress] { rows.addresses }
   package var records: [ResourceAddress] { [patient] + rows.patients.filter { $0 != patient } }
   package var details: R4.Patient? { rows.json(patient.body).flatMap { R4.Patient(json: $0) } }
   package var calls: [R4.Encounter] { rows.resources.compactMap { R4.Encounter(json: $0.json) } }
 
-  /// Why it cannot be carried out.
+  /// The error that prevents the erasure, a legal hold or open work, or nil if it can proceed.
   package var refusal: EncounterError? {
     guard holds.isEmpty else {
       return EncounterError(
@@ -41,7 +42,8 @@ extension EncounterError.Code {
 }
 
 extension Resource {
-  /// A resource without a subject, such as a group, is in the record of the first patient whom it mentions.
+  /// True if this resource has no subject, like a Group, and also refers to patients outside `records`. Such a resource
+  /// is indexed under the first patient it mentions, but is not theirs alone.
   fileprivate func isShared(beyond records: [ResourceID]) -> Bool {
     address.type != R4.Patient.type && PatientReference.members.allSatisfy { json[$0] == nil }
       && Set(mentions(R4.Patient.type)).count > 1 && mentions(R4.Patient.type).contains { !records.contains($0.id) }
@@ -53,12 +55,13 @@ extension Cluster {
     RowAddress(resource.nation, Keys.erased(resource.type, resource.id, secrets))
   }
 
-  /// An id that is derived from a number or a source's id can come into use again.
+  /// True if the patient has a tombstone and no current record. The tombstone alone is not enough, because an id
+  /// derived from a patient number or a source's id can be used again.
   package func isErased(_ patient: ResourceAddress) async throws -> Bool {
     try await Array(read([tombstone(of: patient), patient.head]).rows.keys) == [tombstone(of: patient)]
   }
 
-  /// Returns the record and all that are merged with it.
+  /// Returns this patient record and all the records merged with it.
   package func records(of patient: ResourceAddress) async throws -> [ResourceAddress] {
     _ = try await store.read(R4.Patient.self, patient.id, includingHidden: true, timeout: timeout)
     return try await store.record(of: patient.id, timeout: timeout).resources.map(\.address).filter {
@@ -97,7 +100,8 @@ extension Cluster {
         about: ["\(R4.Patient.type)/\(record.patient)"])
     }
     let found: [ResourceAddress] = record.resources.map(\.address)
-    // An erased patient's imported id may by now mean another nation's patient.
+    // Stop if the lookup found somebody else. Once a patient is erased, their imported id may resolve to another
+    // nation's patient.
     guard found.contains(plan.patient) || plan.patient.id.isMadeHere else { return }
     let records: [ResourceID] = found.filter { $0.type == R4.Patient.type }.map(\.id)
     let joint: [ResourceAddress] = try await read(resources: found).resources.filter { $0.isShared(beyond: records) }
@@ -105,7 +109,8 @@ extension Cluster {
     try await add(found.filter { $0.type != R4.Location.type && !joint.contains($0) }, to: &plan.rows)
     let own: [Resource] = plan.rows.resources
     plan.sharedCalls = try await callsContinuedForOthers(in: plan.rows)
-    // The request that made a patient's record may have made a call that is now somebody else's, with its place.
+    // Ignore the Patient's own requests when looking for Locations. The request that created the Patient may also have
+    // created a call and its Location, which have since been relinked to somebody else.
     let requests: RowSet = plan.rows.only(
       own.filter { $0.address.type != R4.Patient.type }.flatMap(plan.rows.requestRows))
     let attachments: [Resource] = try await read(resources: own.flatMap { $0.mentions("Binary") }).resources

@@ -7,7 +7,7 @@ import QuartetModel
 /// Forbids erasing a record, and any record that it is merged with.
 package struct LegalHold: Sendable {
   package let patient: ResourceAddress
-  /// Names the case. A record may be held for several.
+  /// The legal case that requires the hold. A record may have holds for several cases.
   package let reason: String
   package let user: String
   package let time: Instant
@@ -30,7 +30,7 @@ package struct LegalHold: Sendable {
   fileprivate var key: Key { Key(LegalHolds.prefix(of: patient) + "\(Digest(of: Array(reason.utf8)))".prefix(16)) }
 }
 
-/// The legal holds. They are in `system`, where no service may write.
+/// Reads and writes legal holds. They are stored in the `system` keyspace, where no service may write.
 package struct LegalHolds: Sendable {
   fileprivate static let prefix: String = "retention/holds/"
 
@@ -44,7 +44,7 @@ package struct LegalHolds: Sendable {
 
   fileprivate static func prefix(of patient: ResourceAddress) -> String { "\(prefix)\(patient.nation)/\(patient.id)/" }
 
-  /// Returns whom a row of `system` holds, if it is a hold.
+  /// Returns the patient in a legal hold's key, or nil if the key is not that of a hold.
   package static func patient(heldBy key: Key) -> ResourceAddress? {
     let parts: [String] = key.parts
     guard key.bytes.starts(with: prefix.utf8), parts.count == 5, let nation = Nation(parts[2]) else { return nil }
@@ -77,7 +77,10 @@ package struct LegalHolds: Sendable {
     try await system.delete(hold.key, options: WriteOptions(timeout: timeout))
   }
 
-  /// Files are changed outside the nodes' control, so the nodes are asked first. They check the branch that does not run.
+  /// Throws unless the caller is an administrator. Nodes cannot protect archive files, so an erasure checks this first.
+  ///
+  /// The probe is a transaction that would delete the holds in a branch that never runs. Nodes check permissions for
+  /// both branches.
   func requireAdministrator() async throws {
     let probe: Transaction = Transaction(
       success: [], failure: [.delete(KeyRange(prefix: Key(Self.prefix)), wantsPrevious: false)])

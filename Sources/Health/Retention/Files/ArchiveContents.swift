@@ -4,7 +4,7 @@ import QuartetModel
 import QuartetSQLite
 import QuartetStorage
 
-/// What one archive file holds. cluster/ARCHIVE.md describes its table.
+/// The decrypted contents of one archive file. cluster/ARCHIVE.md describes its SQLite table.
 struct ArchiveContents: Equatable, Sendable {
   private static let schema: String = """
     CREATE TABLE rows(
@@ -13,12 +13,12 @@ struct ArchiveContents: Equatable, Sendable {
     """
 
   var calls: [ResourceAddress: RowSet] = [:]
-  /// Past slots, and reads of lists.
+  /// The rows that belong to no call: past slots, and access log entries for reads of lists.
   var others: RowSet = RowSet()
 
   var isEmpty: Bool { calls.isEmpty && others.rows.isEmpty }
 
-  /// The calls and patients that it has or mentions, as `Type/id`.
+  /// The calls and patients that the file contains or mentions, as `Type/id`.
   var subjects: Set<String> {
     var subjects: Set<String> = Set(calls.keys.map(\.description))
     for rows in calls.values + [others] {
@@ -31,7 +31,7 @@ struct ArchiveContents: Equatable, Sendable {
     return subjects
   }
 
-  /// Returns the bytes of a SQLite database.
+  /// Serialises the contents as a SQLite database file.
   func image(using files: any Files) throws -> [UInt8] {
     let database: Connection = try Connection.inMemory(vfs: try VFS.sealing(files))
     try database.execute(Self.schema)

@@ -5,7 +5,8 @@ import QuartetNetwork
 
 /// One copy of an archive file, at `DIRECTORY/DAY/RANDOM.GENERATION.archive`.
 ///
-/// Stubs have its name, which is `DAY/RANDOM`. An erasure writes the next generation under the same name.
+/// An archived call's stub refers to the file by its name, `DAY/RANDOM`. An erasure rewrites the file under the same
+/// name, with the next generation.
 struct ArchiveFile: Hashable, Sendable {
   static let suffix: String = ".archive"
 
@@ -15,17 +16,17 @@ struct ArchiveFile: Hashable, Sendable {
 
   var path: String { "\(directory)/\(name).\(generation)\(Self.suffix)" }
 
-  /// A counter would repeat after a restore.
+  /// Returns a new file name. It is random, because a counter would repeat after a restore.
   static func newName(at time: Instant) -> String {
     "\("\(time)".prefix(10))/\(Identifier(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)).hex)"
   }
 
-  /// A service can write any text into a stub, and it must not become another path.
+  /// Validates a file name, to prevent path traversal. Names come from stubs, into which a service can write any text.
   static func isName(_ text: String) -> Bool { text.wholeMatch(of: /[0-9-]{10}\/[0-9a-f]{32}/) != nil }
 }
 
 extension ArchiveFile {
-  /// - Parameter entry: a name in the folder of that day.
+  /// Parses `entry`, a file name in the folder for `day`. Returns nil if it is not an archive file.
   init?(_ entry: String, of day: String, in directory: String) {
     let parts: [Substring] = entry.split(separator: ".")
     guard parts.count == 3, let generation = UInt32(parts[1]), Self.isName("\(day)/\(parts[0])") else { return nil }
@@ -34,7 +35,7 @@ extension ArchiveFile {
   }
 }
 
-/// The part of a file that is read without the archive key.
+/// An archive file's unencrypted metadata, which can be read without the archive key.
 struct ArchiveLabel {
   private static let version: UInt16 = 1
 
@@ -48,7 +49,8 @@ struct ArchiveLabel {
     secrets.digest(of: Array("archived \(subject)".utf8)).word0
   }
 
-  /// Encryption to a public key proves no author. This code keeps the storage's owner from forging or swapping files.
+  /// A message authentication code over the label and the file's name. Anybody can encrypt to a public key, so without
+  /// this the storage's owner could forge or swap files.
   private func authenticator(as file: ArchiveFile, _ secrets: IndexKeys) -> Digest {
     secrets.digest(of: Array("archive file \(file.name).\(file.generation)\n".utf8) + fields)
   }

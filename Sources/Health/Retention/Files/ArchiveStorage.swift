@@ -3,7 +3,7 @@ package import QuartetBase
 package import QuartetEncounters
 package import QuartetNetwork
 
-/// The directories that each hold a copy of the archive. Only an erasure does more than add and read files.
+/// Reads and writes archive files in the directories that each hold a full copy. Only an erasure deletes files.
 package struct ArchiveStorage: Sendable {
   let directories: [String]
   private let files: any Files
@@ -73,7 +73,7 @@ package struct ArchiveStorage: Sendable {
     return contents
   }
 
-  /// Reads the first intact one of these copies.
+  /// Reads the first copy that is intact.
   func read(_ name: String, from copies: [ArchiveFile]) throws(ArchiveError) -> ArchiveContents {
     var failure: ArchiveError?
     for copy in copies {
@@ -85,7 +85,8 @@ package struct ArchiveStorage: Sendable {
 
   func read(_ name: String) throws -> ArchiveContents { try read(name, from: copies(of: name)) }
 
-  /// An empty mount point or another key would otherwise begin a second archive.
+  /// Throws unless every directory has a readable copy of the file. This catches an empty mount point or a wrong key,
+  /// with which a run would start a second archive.
   func requireEverywhere(_ name: String) throws {
     for directory in directories {
       let copies: [ArchiveFile] = try copies(of: name).filter { $0.directory == directory }
@@ -100,7 +101,7 @@ package struct ArchiveStorage: Sendable {
 
   // MARK: Writing
 
-  /// Returns once every directory's copy was decrypted, and equals `contents`.
+  /// Writes the file to every directory, then decrypts each copy and checks that it equals `contents`.
   func write(_ contents: ArchiveContents, as name: String, generation: Int = 1) throws {
     guard let key = keys.first, directories.count > 1 else {
       throw ArchiveError(.refused, "writing the archive needs its key and both directories")
@@ -129,7 +130,8 @@ package struct ArchiveStorage: Sendable {
       for directory in directories where !copies.contains(where: { $0.directory == directory }) {
         let intact: (label: ArchiveLabel, body: [UInt8])
         do throws(ArchiveError) { intact = try labelAndBody(of: source) } catch {
-          // An interrupted run leaves such a file, and has deleted none of its rows.
+          // Ignore an incomplete file. It comes from an interrupted run, which had not deleted any of its rows from the
+          // cluster.
           if error.code == .unfinished { continue }
           problems.append("\(error), and '\(directory)' has no copy: run 'quartet archive verify'")
           continue
@@ -154,11 +156,12 @@ package struct ArchiveStorage: Sendable {
     return (try Recipients(key: key).encrypt(Gzip.compress(image)), image.count)
   }
 
-  /// Finds out before an erasure begins whether it was given the timer's credentials.
+  /// Checks that files can be deleted in this file's folder. This stops an erasure early if it runs with the nightly
+  /// job's append-only credentials.
   func requireDeletion(beside file: ArchiveFile) throws {
     let probe: String = "\(parentDirectory(of: file.path))/.erase-\(Identifier.random().hex)"
     do throws(StorageError) {
-      // On object storage, deleting an empty file seems to succeed whatever the credentials.
+      // Write one byte, because on object storage deleting an empty file appears to succeed with any credentials.
       let handle: any File = try files.open(probe, .create)
       defer { handle.close() }
       try handle.write([0], at: 0)
@@ -178,7 +181,7 @@ package struct ArchiveStorage: Sendable {
     }
   }
 
-  /// A storage error does not say which of the suppliers has failed.
+  /// Runs `work` and adds `path` to any storage error, which would not otherwise show which supplier's storage failed.
   private func naming<Value>(_ path: String, _ work: () throws -> Value) throws -> Value {
     do { return try work() } catch let error as StorageError {
       throw ArchiveError(.unreadable, "'\(path)' cannot be used: \(error.systemText)")

@@ -5,13 +5,13 @@ import QuartetJSON
 import QuartetModel
 import QuartetWire
 
-/// The nations' keyspaces as retention jobs read them. Every read needs a quorum.
+/// Gives archive, recall and erasure jobs access to the rows of all nations. Every read needs a quorum.
 package struct Cluster<Store: ChangeSource>: Sendable {
   let store: EncounterStore<Store>
   let agent: Agent
   let timeout: Interval
 
-  /// - Parameter timeout: for each request.
+  /// - Parameter timeout: the timeout of each request.
   package init(_ store: EncounterStore<Store>, as agent: Agent, timeout: Interval) {
     var strict: EncounterStore<Store> = store
     strict.watchesAbsence = false
@@ -49,7 +49,8 @@ package struct Cluster<Store: ChangeSource>: Sendable {
     try await read([address])[address].map { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// Passes a range to `visit` in pages. Each is as of its own revision, so compaction cannot end a long scan.
+  /// Passes a range to `visit` in pages. Each page is read at the latest revision, so compaction cannot abort a long
+  /// scan.
   func scan(_ range: KeyRange, of nation: Nation, pageSize: Int = 500, _ visit: ([KeyValue]) async throws -> Void)
     async throws
   {
@@ -62,7 +63,8 @@ package struct Cluster<Store: ChangeSource>: Sendable {
     }
   }
 
-  /// The nations in which a reference by this id means this resource.
+  /// The nations in which this id refers to this resource, that is, those without a different resource under the same
+  /// id.
   func nations(meaning address: ResourceAddress) async throws -> [Nation] {
     let others: [Nation] = try await store.namesakes(of: address.id, address.type, timeout: timeout)
     return Nation.allCases.filter { !others.contains($0) }
@@ -84,7 +86,8 @@ package struct Cluster<Store: ChangeSource>: Sendable {
     set.add(try await read(resources.flatMap(set.requestRows)))
   }
 
-  /// Returns the slots that these bookings hold. A slot cannot stay busy without its booking.
+  /// Returns the slots that these bookings hold. They are removed together, because a slot cannot stay busy without its
+  /// booking.
   func slots(heldBy resources: [Resource]) async throws -> [ResourceAddress] {
     var slots: [ResourceAddress] = []
     for booking in resources {
@@ -111,7 +114,7 @@ package struct Cluster<Store: ChangeSource>: Sendable {
     }
   }
 
-  /// Adds who wrote each row, and when.
+  /// Annotates each row with its writer and the time of the write.
   func addWriters(to set: inout RowSet) async throws {
     for request in set.requests where request.record.isRecalled || set.rows[request.row]?.version != 1 {
       set.add(try await read([request.writerRow, request.auditRow].compactMap(\.self)))

@@ -3,11 +3,12 @@ import QuartetClient
 import QuartetEncounters
 import QuartetModel
 
-/// The jobs' own rows. They hold only ids, and are not encrypted, so a key rotation leaves them alone.
+/// The keys of the retention jobs' bookkeeping rows. They hold only ids and are not encrypted, so key rotation skips
+/// them.
 enum JobRows {
   static func fence(of nation: Nation) -> RowAddress { RowAddress(nation, Key("quartet-retention/job")) }
   static func cursor(of nation: Nation) -> RowAddress { RowAddress(nation, Key("quartet-retention/cursor")) }
-  /// The calls before the cursor that could not leave yet.
+  /// The calls that the archive cursor has passed, but that could not be archived yet. Each run retries them.
   static let kept: KeyRange = KeyRange(prefix: Key("quartet-retention/kept/"))
   static func kept(_ call: ResourceAddress) -> RowAddress {
     RowAddress(call.nation, Key(kept.start.bytes + call.description.utf8))
@@ -21,17 +22,17 @@ package struct JobInterruption: Error {
   package let cause: any Error
 }
 
-/// The right to move or erase records, which the job that started last has.
+/// Exclusive permission to archive, recall or erase records. The job that started last holds it.
 ///
-/// Each transaction compares a fencing token in its own nation. So a job that was paused cannot delete what a later one
-/// has recalled, a killed job blocks nobody, and an urgent recall never waits.
+/// A job writes its fencing token into every nation, and each of its transactions checks that token. So a paused job
+/// cannot delete what a later one has recalled, a killed job blocks nobody, and an urgent recall never waits.
 struct Job<Store: ChangeSource>: Sendable {
   private static var attemptsMax: Int { 100 }
 
   let cluster: Cluster<Store>
   private let token: [UInt8] = Array(Identifier.random().hex.utf8)
 
-  /// Takes over from any other job. What `work` throws is wrapped in a ``JobInterruption``.
+  /// Starts a job, fencing off any other, and runs `work`. Errors from `work` are wrapped in a ``JobInterruption``.
   static func run<Result>(in cluster: Cluster<Store>, _ work: (Job) async throws -> Result) async throws -> Result {
     let job: Job = try await Job(cluster)
     do { return try await work(job) } catch { throw JobInterruption(cause: error) }
@@ -54,7 +55,7 @@ struct Job<Store: ChangeSource>: Sendable {
     }
   }
 
-  /// Applies the groups in their order.
+  /// Applies groups of edits in order. Each group is atomic, unless it is too large for one transaction.
   func apply(_ groups: [[RowEdit]]) async throws {
     for batch in EditBatch.packing(groups) { try await apply(batch) }
   }

@@ -2,27 +2,30 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// Changes a request's record together with its line in the access log. Calls may share a record.
+/// Updates a request record and its access log entry when resources are archived, recalled or erased. One request, such
+/// as an import, may have written to several calls, so the record is edited rather than simply deleted.
 struct RequestEdit: Sendable {
   enum Kind: Sendable {
     case archive
-    /// - Parameter writer: the certificate that first wrote the record, or empty.
+    /// - Parameter writer: the name of the authenticated caller that first wrote the record, or empty if unknown.
     case recall(writer: [UInt8])
-    /// - Parameter patient: under whom the entry stands afterwards.
+    /// - Parameter patient: the patient in whose access log the entry appears afterwards.
     case erase(patient: ResourceID?)
   }
 
-  /// Every other resource needs an existing call, whose stub refuses the repeat.
+  /// The types that can be created without an existing call, so that it takes a tombstone to reject a retried request.
+  /// For other types, the archived call's stub rejects it.
   private static let independentTypes: Set<String> = [R4.Encounter.type, R4.Slot.type]
-  /// A repeat of these computes the stub's id again. A tombstone would add a sixth to what each call leaves behind.
+  /// The operations that open a call. They need no tombstone, because a retry derives the same Encounter id and finds
+  /// the stub. A tombstone would add a sixth to the space that each archived call still takes.
   private static let openings: Set<String> = [OpenEncounter.name, ReopenEncounter.name, TakeCall.name]
 
   let kind: Kind
   /// The record as the job has read it.
   let request: StoredRequest
-  /// The resources that leave or come back.
+  /// The resources that are being archived, recalled or erased.
   let resources: Set<ResourceAddress>
-  /// Whether the record stays even without writes, because it shows who saw another person.
+  /// True if the record is in another patient's access log. It is then kept even if none of its writes remain.
   var isInOtherLog: Bool = false
 
   var rows: [RowAddress] {
@@ -93,7 +96,8 @@ struct RequestEdit: Sendable {
     if changed.record != current.record { set[request.row] = changed.record.bytes }
   }
 
-  /// An import's result lists the resources of many patients, and an imported id may be a patient's number.
+  /// Removes erased resources from a stored result. An import's result lists the resources of many patients, and an
+  /// imported id may be a patient number.
   private func withoutErasedIDs(_ result: JSONValue) -> JSONValue {
     guard let written = Written(recorded: result, home: request.nation) else { return result }
     return Written(written.resources.filter { !isMoved($0) }).recorded

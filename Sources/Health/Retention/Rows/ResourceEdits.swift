@@ -7,7 +7,8 @@ struct ResourceEdits {
   let rows: RowSet
   let secrets: IndexKeys
 
-  /// Removes the current version, unless it has changed. The head comes last, in case the group must be divided.
+  /// The edits that delete the current version and its index entries. They fail if the resource has changed. The head
+  /// row is deleted last, in case the edits must be split across transactions.
   func removal(of resource: Resource) -> [RowEdit] {
     let address: ResourceAddress = resource.address
     var edits: [RowEdit] = entries(of: resource).map { .removeEntry($0, of: address) }
@@ -39,7 +40,7 @@ struct ResourceEdits {
     (resource.oldBodies + resource.oldHeads).map { .replaceIfUnchanged($0, old: nil, new: rows[$0]) }
   }
 
-  /// Writes the current version over what `replaced` has of it.
+  /// The edits that write the resource and its index entries, replacing the version in `replaced`, if there is one.
   func restoration(of resource: Resource, over replaced: RowSet) -> [RowEdit] {
     let address: ResourceAddress = resource.address
     let needsFiling: Bool = !IndexEntries.isFoundByEncounter(resource.json, isImported: resource.head.isImported)
@@ -47,12 +48,12 @@ struct ResourceEdits {
     var edits: [RowEdit] = [address.head, address.body].map { .replace($0, old: replaced[$0], new: rows[$0]) }
     edits += outdated.map { .removeEntry($0, of: address) }
     edits += entries(of: resource).filter { needsFiling || !$0.key.isPatientFiling }.map { .addEntry($0, of: address) }
-    // An archived call is too old to count for a repeat caller.
+    // Do not restore an Encounter's row for repeat caller detection, because an archived call is too old to count.
     guard address.type != R4.Encounter.type else { return edits }
     return edits + resource.sideRows.map { .replaceIfUnchanged($0, old: nil, new: rows[$0]) }
   }
 
-  /// The rows that register a prescription's number for this item. They may be in another nation.
+  /// The rows that reserve a prescription's number, if this resource is its first item. They may be in another nation.
   func claims(of resource: Resource) -> [RowAddress] {
     guard let item = R4.MedicationRequest(json: resource.json), item.item == 1 else { return [] }
     return IndexEntries(home: resource.address.nation, secrets: secrets).claims(of: item)
@@ -65,13 +66,14 @@ struct ResourceEdits {
 }
 
 extension ResourceAddress {
-  /// What stays may refer to this id, and other files may use it for other patients. A generated id is never used twice.
+  /// The edits that reserve or release the id of an archived resource. Remaining resources may still refer to it, so a
+  /// later import must not reuse it for another patient. Generated ids are never reused, and need no reservation.
   func reservingID(_ isReserved: Bool) -> [RowEdit] {
     id.isMadeHere ? [] : [.set(RowAddress(nation, Keys.archivedID(type, id)), isReserved ? [] : nil)]
   }
 }
 
 extension Nation {
-  /// Owns the number of a prescription that has left, so that it is never used again.
+  /// The placeholder owner of an archived or erased prescription's number, which keeps the number from being reused.
   var archiveOwner: String { "\(self)/archive" }
 }

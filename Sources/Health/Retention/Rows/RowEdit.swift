@@ -2,23 +2,25 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// A row differs from what a job has read, so the job's plan does not hold.
+/// Thrown when a row has changed since the job read it, which invalidates the job's planned edits.
 struct ConcurrentChange: Error {}
 
-/// A change that is applied to the rows as they stand. Applying it twice is the same as once, so jobs can resume.
+/// An edit that is evaluated against the rows' current values. Edits are idempotent, so an interrupted job can repeat
+/// them.
 enum RowEdit: Sendable {
   case set(RowAddress, [UInt8]?)
-  /// Throws if the row has a third value.
+  /// Sets the row to `new`. Throws ``ConcurrentChange`` if its value is neither `old` nor `new`.
   case replace(RowAddress, old: [UInt8]?, new: [UInt8]?)
-  /// Leaves a third value alone.
+  /// Sets the row to `new` if its value is `old`, and otherwise does nothing.
   case replaceIfUnchanged(RowAddress, old: [UInt8]?, new: [UInt8]?)
   case removeEntry(IndexEntry, of: ResourceAddress)
   case addEntry(IndexEntry, of: ResourceAddress)
-  /// Gives a prescription's claim another owner, and notes or forgets the archived call that has the items.
+  /// Changes the owner of a prescription number's claim, and sets or clears the id of the archived call that contains
+  /// it.
   case reassignClaim(RowAddress, from: String, to: String, call: ResourceID?)
   case request(RequestEdit)
 
-  /// All rows that it reads or writes. They are in one nation, and there is at least one.
+  /// All rows that the edit reads or writes. There is at least one, and all are in the same nation.
   var rows: [RowAddress] {
     switch self {
     case .set(let row, _), .replace(let row, _, _), .replaceIfUnchanged(let row, _, _),
@@ -74,7 +76,7 @@ enum RowEdit: Sendable {
 
 /// Edits of one nation that go into one transaction.
 struct EditBatch: Sendable {
-  /// The job's fence and the key fingerprint take a condition each.
+  /// Two of a transaction's conditions are reserved, for the fencing token and the key fingerprint.
   static let rowsMax: Int = Limits.transactionOperationsMax - 2
   private static let bytesMax: Int = Limits.transactionBytesMax / 2
 
@@ -95,7 +97,7 @@ struct EditBatch: Sendable {
 
   var nation: Nation? { rows.first?.nation }
 
-  /// Joins neighbouring groups. A group is divided only if no transaction could hold it.
+  /// Packs consecutive groups of edits into batches. A group is split only if it has too many rows for one transaction.
   static func packing(_ groups: [[RowEdit]]) -> [EditBatch] {
     var batches: [EditBatch] = []
     for group in groups.map(EditBatch.init) where !group.edits.isEmpty {

@@ -31,7 +31,7 @@ package struct ResourceAddress: Hashable, Comparable, Sendable, CustomStringConv
   }
 }
 
-/// A resource as it stands.
+/// The current version of a stored resource.
 struct Resource: Sendable {
   let address: ResourceAddress
   let head: ResourceHead
@@ -41,7 +41,7 @@ struct Resource: Sendable {
   var oldHeads: [RowAddress] { history(Keys.oldHead) }
   var oldBodies: [RowAddress] { history(Keys.oldBody) }
 
-  /// The rows that belong to it, but cannot be derived from it.
+  /// Auxiliary rows that belong to this resource. Unlike index entries, they cannot be rebuilt from its content.
   var sideRows: [RowAddress] {
     let keys: [String: (ResourceID) -> Key] = [
       R4.Encounter.type: Keys.caller, R4.MedicationRequest.type: Keys.importedDispense,
@@ -49,7 +49,7 @@ struct Resource: Sendable {
     return keys[address.type].map { [RowAddress(address.nation, $0(address.id))] } ?? []
   }
 
-  /// Returns the resources of one type that its references and attachments name.
+  /// Returns the resources of the given type that this resource's references and attachment URLs point to.
   func mentions(_ type: String) -> [ResourceAddress] {
     func links(in value: JSONValue) -> [String] {
       [value["reference"], value["url"]].compactMap { $0?.string }
@@ -73,7 +73,8 @@ struct StoredRequest: Sendable {
   var writerRow: RowAddress { RowAddress(nation, Keys.firstWriter(of: record.request)) }
   var auditRow: RowAddress? { record.patient.map { RowAddress(nation, Keys.audit($0, record.at, record.request)) } }
   var written: [ResourceAddress] { record.writes.map { ResourceAddress($0.type, $0.id, in: nation) } }
-  /// A paper form states an earlier time than that of its entry.
+  /// When the request was stored, by the cluster's clock if known. `record.at` is earlier for a paper form entered
+  /// later.
   var time: Instant { record.clusterTime ?? record.at }
 }
 
@@ -82,12 +83,12 @@ struct RowSet: Equatable, Sendable {
   struct Row: Equatable, Sendable {
     var value: [UInt8]
     var revision: Revision = .zero
-    /// How often the key was put. Only the stamp of the first put names the original writer.
+    /// The number of writes to the key. `stamp` identifies the original writer only if this is 1.
     var version: UInt64 = 0
     var stamp: Stamp?
   }
 
-  /// A head that claims more is corrupt.
+  /// A resource with a higher version number than this is treated as corrupt.
   private static let versionsMax: UInt64 = 100_000
 
   var rows: [RowAddress: Row] = [:]
@@ -110,7 +111,7 @@ struct RowSet: Equatable, Sendable {
 
   func head(_ address: RowAddress) -> ResourceHead? { self[address].flatMap { ResourceHead($0) } }
 
-  /// Returns nil if it is missing or corrupt.
+  /// Returns nil if the resource is missing or corrupt.
   func resource(_ address: ResourceAddress) -> Resource? {
     guard let head = head(address.head), head.version <= Self.versionsMax, let json = json(address.body),
       json["resourceType"]?.string == address.type
@@ -118,7 +119,8 @@ struct RowSet: Equatable, Sendable {
     return Resource(address: address, head: head, json: json)
   }
 
-  /// The copy of a patient has no head, so it is not among them.
+  /// The resources that have a head row in this set. This excludes an archive file's Patient copies, which have only a
+  /// body.
   var addresses: [ResourceAddress] { addresses(under: "v/") }
   var resources: [Resource] { addresses.compactMap(resource) }
   var patients: [ResourceAddress] { addresses(under: "r/\(R4.Patient.type)/") }
@@ -134,14 +136,15 @@ struct RowSet: Equatable, Sendable {
     rows.keys.filter { Keys.requests.contains($0.key) }.sorted { $0.key < $1.key }.compactMap(request)
   }
 
-  /// The keys of the records of the requests that wrote the resource's versions.
+  /// The keys of the request records for all versions of the resource.
   func requestRows(of resource: Resource) -> [RowAddress] {
     (resource.oldHeads.compactMap(head) + [resource.head]).map {
       RowAddress(resource.address.nation, Keys.request($0.request))
     }
   }
 
-  /// The places that operations made for these calls. An imported place may be shared, like a care home.
+  /// The Locations that this set's requests wrote, except for requests about `calls`. Imported Locations are left out,
+  /// because several patients may share one, such as a care home.
   func places(exceptOf calls: Set<ResourceID> = []) -> [ResourceAddress] {
     requests.filter { $0.record.operation != StoreResources.name && $0.record.encounter.map(calls.contains) != true }
       .flatMap(\.written).filter { $0.type == R4.Location.type }
