@@ -10,8 +10,9 @@ extension IndexEntries {
       let entry = SharedRow.Entry(
         id: id.text, at: SharedRow.epoch, value: item.item.map { .integer($0) } ?? .null)
       entries.append(IndexEntry(key: Keys.items(ofPrescription: code), place: .shared(entry, .whole)))
-      // The first item of a prescription that was issued here owns the number. An import does not say which items
-      // belong together, so all its items with one number count as one prescription.
+      // Choose the owner of the claim row that keeps the prescription number unique. For a prescription that Quartet
+      // issued, this is its first item. An import does not say which items belong together, so all imported items with
+      // one number share an owner.
       let owner =
         switch item.item {
         case nil: "\(home)/import"
@@ -35,7 +36,8 @@ extension IndexEntries {
     return entries
   }
 
-  /// Returns the rows that may register an item's number: as it was typed, and a paper serial's normal form.
+  /// Returns the claim rows that may reserve an item's prescription number: one for the number as typed and, for a
+  /// paper form, one for its normalised serial.
   package func claims(of item: R4.MedicationRequest) -> [RowAddress] {
     guard let group = item.group, let form = item.form else { return [] }
     let registry = Self.registry(of: form, home: home)
@@ -46,8 +48,8 @@ extension IndexEntries {
     }
   }
 
-  /// Where it is known which prescriptions there are: tokens of the electronic service, which nations share, in
-  /// England; forms where they were signed.
+  /// Returns the nation whose keyspace keeps a prescription number unique. The nations share the electronic service, so
+  /// its numbers are all registered in England. A paper form is registered where it was signed.
   static func registry(of form: PrescriptionForm, home: Nation) -> Nation {
     switch form {
     case .electronic: .england
@@ -59,12 +61,13 @@ extension IndexEntries {
 /// An item of a prescription as a pharmacy's list shows it.
 public struct PrescriptionFound: Hashable, Sendable {
   public var item: ResourceID
-  /// If the exact time is not known: the beginning of the day, month or year that is known, or of 1970.
+  /// When the item was issued. If the record has only a day, month or year, this is the start of that period. If it has
+  /// no date, this is the start of 1970.
   public var issued: Instant
   public var status: PrescriptionStatus
   /// Whether ``issued`` is the exact time.
   public var isIssueKnown = true
-  /// What the record has if that is no exact time: `2026-03`. Nil if it has nothing.
+  /// The recorded issue date if it is inexact, such as `2026-03`. Nil if the time is exact or missing.
   public var partialIssue: String?
 }
 
@@ -113,10 +116,10 @@ extension EncounterStore {
     }
   }
 
-  /// The items of a prescription as they stand: none means that its number was never used.
+  /// Returns the current items of a prescription. An empty result means that the number was never used.
   ///
-  /// - Throws: `damaged` if an item cannot be read. A store from ``reportingDamage(to:)`` reports that item and leaves it
-  ///   out, if there are others. `archived` if the items have left the cluster.
+  /// - Throws: `archived` if the items were archived or erased, and `damaged` if an item is corrupt. A store from
+  ///   ``reportingDamage(to:)`` instead reports the corrupt item and omits it, provided that other items remain.
   public func prescription(
     _ number: String, _ form: PrescriptionForm, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [Found<R4.MedicationRequest>] {
@@ -125,7 +128,7 @@ extension EncounterStore {
     }
   }
 
-  /// Returns a paper form's serial number as it was typed at its issue.
+  /// Given any spelling of a paper form's serial number, returns the spelling with which the prescription was issued.
   private func storedSerial(_ typed: String, in nation: Nation, _ clock: Deadline) async throws(EncounterError)
     -> String
   {
@@ -144,14 +147,17 @@ extension EncounterStore {
       ?? serial
   }
 
-  /// A number's claim outlives its items. One that an item owns is of a request that has not ended.
+  /// For a prescription number without items, throws `archived` if its claim row shows that it was used. The claim row
+  /// remains when the items are archived. A claim whose owner is still an item is ignored, because it belongs to an
+  /// unfinished request.
   private func requireNotArchived(_ claims: Set<RowAddress>, _ clock: Deadline) async throws(EncounterError) {
     for address in claims {
       let row: KeyValue?
       do throws(EncounterError) {
         row = try await RecordReader(self) { clock.rest }.rows([address.key], of: address.nation)[0]
       } catch {
-        // A custom role needs the right to read claims only once there is an archive.
+        // Ignore a permission error if nothing has been archived, so that a custom role needs to read claim rows only
+        // in a cluster with an archive.
         guard error.code == .unauthorised, try await archiveWarnings(in: Nation.allCases, timeout: clock.rest).isEmpty
         else { throw error }
         continue
@@ -181,7 +187,7 @@ extension EncounterStore {
       guard let stored = reply.value?.value else { continue }
       let entries = SharedRow(stored.bytes)?.entries ?? []
       let named = entries.compactMap { ResourceID($0.id, at: nation) }
-      // To find nothing would say that the number was never used.
+      // Throw for a corrupt index row, because an empty result would mean that the number was never used.
       guard !named.isEmpty else { throw .damaged("the row \(DamagedRow(key, of: nation)) cannot be read") }
       if named.count < entries.count { reportDamage(key, of: nation) }
       ids += named

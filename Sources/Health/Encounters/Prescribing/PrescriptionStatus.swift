@@ -8,9 +8,9 @@ public enum PrescriptionStatus: String, Hashable, Sendable, CaseIterable, Encoda
 }
 
 public enum PrescriptionEvent: String, Hashable, Sendable, CaseIterable, Encodable {
-  /// Some of it was given out.
+  /// Part of the item was dispensed.
   case dispensePart
-  /// All of it was given out.
+  /// The item was fully dispensed.
   case dispense
   case cancel
 }

@@ -2,13 +2,13 @@ public import QuartetBase
 public import QuartetJSON
 import QuartetModel
 
-// What was supplied of an item is derived from its dispenses. A total on the item would be wrong as soon as a released
-// program recorded a dispense.
+// The supplied quantity of an item is computed from its dispenses. A running total on the item would become wrong as
+// soon as a client of an earlier release recorded a dispense.
 
 extension RecordDispense {
   /// An amount of a medicine, such as 14 of the unit `tablets`.
   public struct Quantity: Hashable, Sendable, Encodable {
-    /// As a FHIR Quantity.
+    /// The amount as a FHIR Quantity.
     public let json: JSONValue
 
     /// - Parameter unit: nil for the unit in which the item was prescribed.
@@ -17,7 +17,10 @@ extension RecordDispense {
     }
   }
 
-  /// Returns the quantity to store, after comparing the dispenses that state the prescribed unit with the item.
+  /// Validates the dispensed quantity and returns the value to store.
+  ///
+  /// This dispense and the earlier ones are added up, where they use the prescribed unit, and compared with the
+  /// prescribed quantity. An excess causes a warning. A final dispense that is known to leave a remainder is refused.
   func checkedQuantity(against item: Loaded<R4.MedicationRequest>, _ view: inout DecisionView)
     throws(DecisionStop) -> JSONValue?
   {
@@ -36,12 +39,14 @@ extension RecordDispense {
     let areAllKnown: Bool = amounts.count == earlier.count + 1
     let share: Double = amounts.reduce(0, +) / whole
     let tolerance: Double = 1e-9
-    // An unknown amount is above zero.
+    // A dispense of unknown quantity supplied more than zero. So if there is one, the item is oversupplied as soon as
+    // the known amounts reach the prescribed quantity.
     if share > (areAllKnown ? 1 + tolerance : 1 - tolerance) {
       let text = "the recorded dispenses add up to more than was prescribed: check them, and void a wrong one"
       view.warnings.append(EncounterWarning(.overSupplied, text, about: [item.reference]))
     }
-    // A completed item cannot be reopened, so the rest must not be lost by a forgotten flag.
+    // Refuse to complete an item that has a remainder. The caller may have forgotten to mark a part supply, and a
+    // completed item cannot be reopened.
     guard isWhole, areAllKnown, share < 1 - tolerance, try view.knowsAllDispenses(of: item.id, having: earlier) else {
       return stated
     }
@@ -57,7 +62,7 @@ extension JSONValue {
     self["value"]?.number.flatMap { Double($0.text) }.flatMap { $0.isFinite ? $0 : nil }
   }
 
-  /// Returns the amount of a Quantity, unless the other has another unit. Letter case and a plural s do not count.
+  /// Returns this Quantity's amount, or nil if `other` has a different unit. Letter case and a plural "s" are ignored.
   fileprivate func amount(inUnitOf other: JSONValue?) -> Double? {
     guard let own = self["unit"]?.string?.lowercased(), let unit = other?["unit"]?.string?.lowercased() else {
       return amount
@@ -73,11 +78,13 @@ extension R4.MedicationDispense {
 }
 
 extension DecisionView {
-  /// Each dispense that is read costs two of a transaction's conditions.
+  /// The maximum number of dispenses to read for one item. Each one adds two conditions to the transaction.
   private static let dispensesMax: Int = 32
 
-  /// Returns the latest dispenses of an item that are not voided, latest first. Each has made a version of the item, and
-  /// its id follows from that version's request.
+  /// Returns the most recent dispenses of an item, latest first, without voided ones.
+  ///
+  /// They are found through the item's version history: each dispense creates a version of the item, and the dispense's
+  /// id is derived from that version's request id.
   mutating func dispenses(of item: ResourceID, limit: Int = dispensesMax) throws(DecisionStop) -> [R4
     .MedicationDispense]
   {
@@ -95,7 +102,8 @@ extension DecisionView {
     return found
   }
 
-  /// Whether ``dispenses(of:limit:)`` found all of them. It finds none from before an item was imported.
+  /// Returns true if `found`, a result of ``dispenses(of:limit:)``, is complete. It may not be if it reached the limit,
+  /// or if the item was partly dispensed before it was imported.
   mutating func knowsAllDispenses(of item: ResourceID, having found: [R4.MedicationDispense]) throws(DecisionStop)
     -> Bool
   {
@@ -117,7 +125,8 @@ extension EncounterStore {
   {
     let clock = Deadline(timeout)
     let found = try await read(R4.MedicationRequest.self, item, includingHidden: true, timeout: clock.rest)
-    // The item's history leads to the dispenses that were recorded here, and its call to imported ones.
+    // Find dispenses that Quartet recorded through the item's version history, and imported ones through the index of
+    // the item's call.
     let versions: [VersionNote] = try await history(R4.MedicationRequest.type, found.id, timeout: clock.rest)
     var ids: Set<ResourceID> = Set(
       versions.map { ResourceID(home: found.nation, request: $0.request, role: "dispense") })
@@ -138,7 +147,7 @@ extension EncounterStore {
     return dispenses.sorted { $0.handedOver ?? SharedRow.epoch < $1.handedOver ?? SharedRow.epoch }
   }
 
-  /// See ``ListedOrder/supplied``.
+  /// Describes an item's part supplies and voided dispenses, for ``ListedOrder/supplied``.
   func supplyText(of item: R4.MedicationRequest, _ id: ResourceID, _ clock: Deadline) async -> String? {
     guard item.hasVoidedDispense || item.isPartlyGiven && item.status != .completed else { return nil }
     let voiding: [String] = item.hasVoidedDispense ? ["a dispense was voided"] : []

@@ -2,10 +2,10 @@ public import QuartetBase
 import QuartetJSON
 
 extension RecordDispense {
-  /// Marks a dispense as entered in error. Its history stays.
+  /// Marks a dispense as entered in error. Its earlier versions are kept.
   ///
-  /// The item keeps its status, because a pharmacy or patient may have acted on its end. An open item whose dispenses
-  /// are all voided returns to the pharmacy that it was sent to.
+  /// The item keeps its status, because a pharmacy or patient may already have acted on the item being closed. If all
+  /// dispenses of an open item are voided, the item returns to the pharmacy that it was first sent to.
   public struct Voiding: EncounterOperation {
     public static let name: String = "voidDispense"
     public var dispense: ResourceID
@@ -18,7 +18,7 @@ extension RecordDispense {
 
     public var home: Nation? { dispense.home }
 
-    /// - Returns: the dispense, and then its item.
+    /// - Returns: the new version of the dispense, followed by that of its item.
     public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
       try view.require(reason.unlessBlank != nil, "reason", "say why the dispense is voided")
       let loaded: Loaded<R4.MedicationDispense> = try view.subject(R4.MedicationDispense.self, dispense)

@@ -3,7 +3,7 @@ import QuartetClient
 import QuartetModel
 import Synchronization
 
-/// The services that are known to have had a task. That stays true, so a process looks once.
+/// A cache of the services that are known to have had a task. This fact never changes, so entries do not expire.
 final class KnownQueues: Sendable {
   private let services = Mutex<Set<Service>>([])
 
@@ -12,23 +12,25 @@ final class KnownQueues: Sendable {
 }
 
 extension EncounterStore {
-  /// Whether a task of the service is on record. Imports and older programs leave no such record.
+  /// Returns true if a marker row shows that the service has had a task. Imports and older releases do not write this
+  /// row.
   package func hasHadTask(_ service: Service, timeout: Interval) async throws -> Bool {
     if knownQueues.contains(service) { return true }
     let options = ReadOptions(timeout: timeout)
     return try await store(of: service.nation).get(Keys.knownQueue(service.code), options: options).value != nil
   }
 
-  /// Warns if the task that has just joined a service's queue is its first. No desk watches a mistyped service.
+  /// Warns if the task that was just queued is the service's first. The service code may then be mistyped, and no
+  /// dispatcher would be watching that queue.
   func warnOfFirstTask<Result>(of service: Service, _ clock: Deadline, _ performed: inout Performed<Result>) async {
     let hasJoined = !performed.warnings.contains { $0.code == .inAnotherQueue }
     guard hasJoined, !knownQueues.contains(service) else { return }
     let (keyspace, key) = (store(of: service.nation), Keys.knownQueue(service.code))
-    // The task is safe already, so the caller must not wait long for a warning.
+    // Use a short timeout. The task is already committed, so the caller should not wait long for a mere warning.
     let clock = Deadline(min(clock.rest, .seconds(1)))
     do throws(QuartetError) {
       if try await keyspace.get(key, options: clock.reading).value == nil {
-        // Imports and older programs do not write the row, so other tasks and busy units count too.
+        // Imports and older releases do not write the marker row, so also look for other queued tasks and busy units.
         var tasks = 0
         for range in [
           Keys.dispatch(service.nation, service.code), Keys.callbacks(service.nation, service.code),
@@ -42,19 +44,19 @@ extension EncounterStore {
             EncounterWarning(.firstTask, "no earlier task of \(service) is known: check that a desk watches this queue")
           )
         }
-        // A repeat of a request changes no row.
+        // Do not write the marker for a retried request, because a retry must not change any row.
         if performed.isRepeat { return }
         try await keyspace.put(key, [UInt8](), options: WriteOptions(timeout: clock.rest))
       }
       knownQueues.insert(service)
     } catch {
-      // The next task of the service asks again.
+      // Ignore the error. The check runs again for the service's next task.
     }
   }
 }
 
 extension DecisionView {
-  /// Warns if a request for `service` was merged into a task that waits with another service.
+  /// Warns if a request for `service` was merged into an open task that belongs to another service.
   mutating func warnUnless(_ task: Loaded<R4.Task>, isWith service: Service) {
     guard let holder = task.resource.service, holder != service.code || home != service.nation else { return }
     warnings.append(

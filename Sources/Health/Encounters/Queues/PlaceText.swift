@@ -1,18 +1,19 @@
 import QuartetJSON
 
 extension R4.Location {
-  /// The place in one line, as every list shows it: its names and description, address, postcode and coordinates.
-  /// It is nil if the resource has none of these.
+  /// The location as one line of text, as shown in lists: its names, description, address, postcode and coordinates.
+  /// Nil if the resource has none of these.
   public var text: String? { json.placeText }
 }
 
 extension JSONValue {
-  /// A list of a Location is read up to this many elements.
+  /// The maximum number of elements that are read from each array in a Location.
   private static let placePartsMax: Int = 8
 
   private static func elements(_ list: JSONValue?) -> [JSONValue] { Array((list?.array ?? []).prefix(placePartsMax)) }
 
-  /// The texts of extensions with their names, such as `UPRN 8755622`. Grid references and what3words stand there too.
+  /// The string-valued extensions, each prefixed with its name, such as `UPRN 8755622`. Grid references and what3words
+  /// addresses are also stored in such extensions.
   private var labelledValues: [JSONValue] {
     let outer = Self.elements(self["extension"])
     return (outer + outer.flatMap { Self.elements($0["extension"]) }).prefix(Self.placePartsMax).compactMap { part in
@@ -23,7 +24,8 @@ extension JSONValue {
     }
   }
 
-  /// See ``R4/Location/text``. Each part is cut short by itself, so a long one pushes no other out.
+  /// Implements ``R4/Location/text``. Each part is truncated separately, so that a long part does not displace the
+  /// others.
   var placeText: String? {
     let address = self["address"]
     let names: [JSONValue?] = [self["name"]] + Self.elements(self["alias"]) + [self["partOf"]?["display"]]
@@ -40,7 +42,7 @@ extension JSONValue {
     for (parts, bytesMax) in groups {
       let whole = parts.compactMap { $0?.string }
       for part in whole.map({ $0.shortened(to: max(bytesMax / whole.count, TextLimit.code)) }) {
-        // An address often stands twice: as text, and in its parts.
+        // Skip parts that add nothing new. An address is often given twice: as free text and in structured fields.
         let pieces = Set(part.split { $0 == "," || $0.isNewline }.map { codeText(String($0)) }).subtracting([""])
         if !pieces.isSubset(of: said) { texts.append(part) }
         said.formUnion(pieces)

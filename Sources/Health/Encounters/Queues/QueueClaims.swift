@@ -1,7 +1,7 @@
-/// A queue's item was claimed.
+/// The result of claiming an item of a queue.
 public struct Claimed: RecordedResult {
   public var item: VersionedID
-  /// To be given with everything that the claimant does with the item.
+  /// The claim number, a fencing token. The claimant must pass it to each later operation on the item.
   public var lease: UInt64
   public var until: Instant
 
@@ -25,7 +25,7 @@ public struct Claimed: RecordedResult {
 }
 
 extension DecisionView {
-  /// The task that the operation is about, which must be of this kind.
+  /// Loads the task that the operation acts on, and refuses a task of another kind.
   mutating func task(_ id: ResourceID, _ kind: R4.Task.Kind) throws(DecisionStop) -> Loaded<R4.Task> {
     let loaded = try subject(R4.Task.self, id)
     try require(loaded.resource.kind == kind, "task", "it is no task of \(kind.rawValue)")
@@ -33,7 +33,7 @@ extension DecisionView {
     return loaded
   }
 
-  /// An item, dispatch's or a callback, in the status that was found to be next, with what else `change` does to it.
+  /// Writes a new version of a dispatch or callback task, with the status `item.status` and any edits made by `change`.
   mutating func advance(
     _ item: (loaded: Loaded<R4.Task>, status: TaskStatus), because reason: String? = nil,
     _ change: (inout R4.Task) -> Void = { _ in }
@@ -45,7 +45,7 @@ extension DecisionView {
     return try update(item.loaded, changed)
   }
 
-  /// The next claim on an item.
+  /// Claims a task for `holder`, and writes the task's new version.
   mutating func claim(
     _ item: (loaded: Loaded<R4.Task>, status: TaskStatus), holder: String, seconds: Int64
   ) throws(DecisionStop) -> Claimed {
@@ -54,7 +54,8 @@ extension DecisionView {
     return Claimed(item: try advance(item) { $0.setLease(lease) }, lease: lease.number, until: lease.until)
   }
 
-  /// The next claim, if the one before has ended.
+  /// Returns the claim that follows `lease`, with the next claim number. Refuses while another holder's claim or a
+  /// handover is active.
   func claim(after lease: Lease?, holder: String, seconds: Int64, of about: String) throws(DecisionStop) -> Lease {
     try require(!holder.isEmpty && holder.utf8.count <= 255, "holder", "it has 1 to 255 bytes")
     try require((1...86_400).contains(seconds), "seconds", "a claim lasts 1 s to a day")
@@ -71,7 +72,7 @@ extension DecisionView {
     return Lease(number: Lease.number(after: lease), holder: holder, until: now.adding(seconds: seconds), isHeld: true)
   }
 
-  /// Refuses a caller whose claim is not the running one.
+  /// Refuses with `lease-lost` unless `number` is the number of the active claim.
   func requireLease(_ number: UInt64?, on lease: Lease?, of about: String) throws(DecisionStop) {
     guard let lease, lease.number == number, lease.isRunning(at: now), lease.intent == nil else {
       throw .refused(

@@ -2,53 +2,58 @@ public import QuartetBase
 public import QuartetClient
 import QuartetModel
 
-/// A queue as it stands, and how it differs from the update before.
+/// The current contents of a queue, and the changes since the previous update.
 public struct QueueUpdate: Hashable, Sendable {
   /// The whole queue, in its order.
   public var items: [QueueItem]
-  /// In the first update, all items have entered.
+  /// The items added since the previous update. In the first update, this is all items.
   public var entered: [QueueItem]
   public var changed: [QueueItem]
-  /// These items as they stood last.
+  /// The items removed since the previous update, in their last known state.
   public var left: [QueueItem]
-  /// Whether changes of more than two seconds ago may be missing. Show this to the dispatcher.
+  /// True if changes made more than two seconds ago may be missing. Show this to the dispatcher.
   public var isBehind: Bool
-  /// A claim lapses without a write, so judge it by this time. It is nil if no node has answered.
+  /// The cluster time of this update, or nil if no node answered. Compare a claim's end with this time, because a claim
+  /// expires without any write.
   public var clusterTime: Instant?
-  /// The revision of the nation's keyspace that `items` show.
+  /// The revision of the nation's keyspace at which `items` was read.
   public var revision: Revision
 
   public var hasChanges: Bool { !(entered.isEmpty && changed.isEmpty && left.isEmpty) }
 }
 
 extension EncounterStore where Store: ChangeSource {
-  /// Gives the dispatch queue at once, then after each change, and about once a second without one.
+  /// Returns a feed that delivers the dispatch queue immediately, after each change, and otherwise about once a second.
   public func dispatchFeed(of service: Service, timeout: Interval = .seconds(5)) -> QueueFeed<Store> {
     QueueFeed(store: self, nation: service.nation, range: Keys.dispatch(service.nation, service.code), timeout: timeout)
   }
 
-  /// The same for the callbacks that wait.
+  /// Like ``dispatchFeed(of:timeout:)``, for the queue of waiting callbacks.
   public func callbackFeed(of provider: Service, timeout: Interval = .seconds(5)) -> QueueFeed<Store> {
     QueueFeed(
       store: self, nation: provider.nation, range: Keys.callbacks(provider.nation, provider.code), timeout: timeout)
   }
 }
 
-/// A feed ends when its task is cancelled. It throws if the first reading fails, or for a reason that no retry cures.
+/// A live view of a queue, as a sequence of updates. The feed reads the queue once, and then applies the changes from a
+/// watch.
+///
+/// The sequence ends when the consuming task is cancelled. It throws if the initial read fails, or on a permanent
+/// error. After a temporary error it repeats the last queue with `isBehind` set.
 public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
   fileprivate let store: EncounterStore<Store>
   fileprivate let nation: Nation
   fileprivate let range: KeyRange
   fileprivate let timeout: Interval
 
-  /// Beyond this it is quicker to read the queue again than to catch up.
+  /// If the watch lags by more revisions than this, reloading the queue is faster than catching up.
   private static var revisionsBehindMax: UInt64 { 50_000 }
 
   public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(self) }
 
   public struct AsyncIterator: AsyncIteratorProtocol, Sendable {
     private let feed: QueueFeed
-    /// It is nil when the queue must be read anew.
+    /// The watch on the queue's key range. Nil when the queue must be reloaded.
     private var watch: Watch<EncryptedKeyspace<Store>>.AsyncIterator?
     private var rows: [Key: KeyValue] = [:]
     private var last: QueueUpdate?
@@ -68,7 +73,7 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
         if Task.isCancelled { return nil }
         let passing: [QuartetError.Code] = [.deadlineExceeded, .unavailable, .overloaded, .memoryFull, .compacted]
         guard let last, passing.contains(error.code) else { throw EncounterError(reading: error) }
-        // A refusal that comes at once must not make the caller spin.
+        // Back off, so that an error that returns immediately does not put the caller into a busy loop.
         try? await Task.sleep(nanoseconds: 200_000_000)
         self.last = update(last.items, last.revision, nil, isBehind: true)
       }
@@ -105,19 +110,22 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
       return update(try await items(), origin.revision, origin, isBehind: false)
     }
 
-    /// A desk that has a queue on its screen must soon learn that it is behind.
+    /// The timeout for reads. After the first update it is capped, so that a dispatcher soon learns that the displayed
+    /// queue is out of date.
     private var patience: Interval { last == nil ? feed.timeout : Swift.min(feed.timeout, .seconds(2)) }
 
     private func shortened(_ row: KeyValue) -> KeyValue { feed.store.longRows.shortened(row, of: feed.nation) }
 
-    /// Rows that leave their content to the task are read for each update, because 0.1.0 changes a task without its row.
+    /// Converts the cached index rows to queue items. If a row lacks its task's details, the task is read again for
+    /// every update, because release 0.1.0 can change a task without touching that row.
     private func items() async throws(QuartetError) -> [QueueItem] {
       let ordered = rows.values.sorted { $0.key < $1.key }
       let reader = feed.store.listReader(of: feed.nation, Deadline(patience))
       return try await reader.listed(QueueItem.self, ordered).withoutDoubles().map(\.queued)
     }
 
-    /// Items are compared by their task, because a new priority gives a task another key.
+    /// Builds an update by comparing `items` with the previous one. Items are matched by task id, because a change of
+    /// priority changes a task's key in the queue.
     private func update(_ items: [QueueItem], _ revision: Revision, _ origin: Origin?, isBehind: Bool) -> QueueUpdate {
       let time: Instant? = origin?.clusterTime.flatMap { Instant(milliseconds: $0.milliseconds) }
       let items: [QueueItem] = items.withRetriesInPlace(at: time ?? feed.store.clock())

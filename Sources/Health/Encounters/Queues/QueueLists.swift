@@ -75,7 +75,8 @@ struct QueueKey {
   let order: Order
   let service: String
   let rank: Int?
-  /// The start of the clock in the order of dispatch, and otherwise when the task is due.
+  /// For the `dispatch` order, the time when the response clock started. For other orders, the time when the task is
+  /// due.
   let time: Instant?
 
   init?(_ row: ListedRow) {
@@ -91,7 +92,7 @@ struct QueueKey {
 
   var kind: R4.Task.Kind { order == .callback ? .callback : .dispatch }
 
-  /// Whether an item belongs in this place.
+  /// Returns true if the item's rank and time are consistent with this key.
   func fits(_ item: QueueItem) -> Bool {
     switch order {
     case .dispatch: rank == item.rank && time == item.clockStart
@@ -118,14 +119,16 @@ extension QueueItem: ListItem {
     self = QueueItem(task, id).shortened
   }
 
-  /// A row holds neither the intent of a hand-over nor a callback's original deadline, because released checkers accept
-  /// no further field in it. Only a task that was claimed can have either.
+  /// Returns true if the Task itself must be read, because it may have a pending handover or a callback's original
+  /// deadline. The index row holds neither, because the invariant checker of earlier releases rejects additional fields
+  /// in it. Only a task that has been claimed can have either.
   func needsResource(for row: ListedRow) -> Bool {
     guard let lease else { return false }
     return QueueKey(row)?.kind == .callback || lease.isHeld && BorderIntent.mayBeHolder(lease.holder)
   }
 
-  /// A task stays in the list unless it says that it waits there no longer.
+  /// Returns the item to show for a queue row that does not match its Task. The task stays in the list, even if it is
+  /// corrupt, unless the Task shows that it has left this queue.
   static func stray(_ row: ListedRow, resource: JSONValue) -> QueueItem? {
     guard let key = QueueKey(row) else { return nil }
     guard let item = QueueItem(row.id, resource: resource), let task = R4.Task(json: resource) else {

@@ -3,10 +3,10 @@ import QuartetClient
 import QuartetJSON
 import QuartetModel
 
-/// A queue in which something waits.
+/// A summary of one non-empty queue.
 public struct QueueSummary: Hashable, Sendable {
   public var nation: Nation
-  /// The code of its service, as the tasks name it.
+  /// The code of the service that owns the queue, as given in its tasks.
   public var service: String
   public var kind: R4.Task.Kind
   public var waiting: Int
@@ -15,7 +15,7 @@ public struct QueueSummary: Hashable, Sendable {
 }
 
 extension EncounterStore {
-  /// All queues of a nation in which something waits: ambulances first, then callbacks, each by service.
+  /// Returns all non-empty queues of a nation: ambulance queues first, then callback queues, each sorted by service.
   public func queues(in nation: Nation, timeout: Interval = .seconds(5)) async throws(EncounterError) -> [QueueSummary]
   {
     let clock = Deadline(timeout)
@@ -32,11 +32,13 @@ extension EncounterStore {
     return queues
   }
 
-  /// Returns where the patients of dispatch tasks are now, by task, in the caller's words.
+  /// Returns the patient's current location for each dispatch task, as the caller described it.
   ///
-  /// A danger comes first, as `UNSAFE SCENE (a loose dog): `.
-  /// A long text is cut short. A task is missing if it names no place, or if its place could not be read in time.
-  /// Another nation has a second at most. If it is away, the text is from its last copy and begins with `last known: `.
+  /// A danger is shown as a prefix, such as `UNSAFE SCENE (a loose dog): `. Long texts are truncated. A task is omitted
+  /// if it has no location, or if its location could not be read in time.
+  ///
+  /// Reads from another nation time out after a second at most. If that nation is known to be partitioned, the text
+  /// comes from a stale read and begins with `last known: `.
   public func places(
     of tasks: [ResourceID], in nation: Nation, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [ResourceID: String] {
@@ -45,7 +47,8 @@ extension EncounterStore {
     }
   }
 
-  /// - Returns: with each place, the resources that were read for it.
+  /// - Returns: for each task, its location text, danger and need, and the ids of the resources that these were read
+  ///   from.
   package func placesWithSources(
     of tasks: [ResourceID], in nation: Nation, timeout: Interval
   ) async throws(EncounterError) -> [ResourceID: (text: String, danger: String?, need: String?, sources: [ResourceID])]
@@ -64,7 +67,7 @@ extension EncounterStore {
       task.movedTo ?? task.focus.flatMap { requests[$0]?["locationReference"]?[0]?.referenced(R4.Location.type) }
     }
     let places = try await bodies(R4.Location.type, Array(ids.values))
-    // Other systems often write the place into the reference, and store no Location.
+    // Fall back to the reference's `display` text. Other systems often put the address there, and store no Location.
     let displayed = read.filter { ids[$0.key] == nil }.compactMapValues { task in
       task.focus.flatMap { requests[$0]?["locationReference"]?[0]?["display"]?.string?.shortened(to: TextLimit.place) }
     }
@@ -79,18 +82,16 @@ extension EncounterStore {
       })
   }
 
-  /// Reads resources that add details to a list. Ids that name no nation are looked for in `nation`.
-  ///
-  /// - Parameter mustArrive: whether the list fails if those of `nation` do not come in time. Otherwise it goes on
-  ///   without them.
-  /// - Returns: also the nations that are away, whose resources come from a last copy.
+  /// Reads resources that add details to a list. Ids without a home nation are looked up in `nation`.
+  /// - Parameter mustArrive: if true, a timeout in `nation` throws. If false, the unread resources are omitted.
+  /// - Returns: the resources, and the nations that are known to be partitioned, whose resources may be stale.
   func details(
     _ type: String, _ ids: [ResourceID], near nation: Nation, _ clock: Deadline, mustArrive: Bool = false
   ) async throws(EncounterError) -> (found: [ResourceID: JSONValue], away: Set<Nation>) {
     var found: [ResourceID: JSONValue] = [:]
     var away: Set<Nation> = []
     let groups = Dictionary(grouping: Set(ids)) { $0.home ?? nation }
-    // The own nation comes first, so that a silent one cannot use up its time.
+    // Read `nation` first, so that an unreachable other nation cannot use up the deadline.
     for home in [nation] + Nation.allCases.filter({ $0 != nation }) {
       guard let ids = groups[home] else { continue }
       let keyspace = home == nation ? store(of: home) : watchedStore(of: home)
@@ -107,7 +108,8 @@ extension EncounterStore {
     return (found, away)
   }
 
-  /// Reads many resources at once. Ids that name no nation are looked for in `nation`, which alone must answer.
+  /// Reads many resources in batches. Ids without a home nation are looked up in `nation`. A failed read throws only
+  /// for `nation`; for other nations the resources are omitted.
   func bodies(
     _ type: String, _ ids: [ResourceID], near nation: Nation, _ clock: Deadline
   ) async throws(EncounterError) -> [ResourceID: JSONValue] {

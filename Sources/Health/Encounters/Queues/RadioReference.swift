@@ -3,7 +3,8 @@ import QuartetClient
 import QuartetModel
 
 extension ResourceID {
-  /// A task's short name for the radio, such as `ABB-9663`. The board's `reference` computes the same, by FNV-1a.
+  /// A task's short name for use over the radio, such as `ABB-9663`, derived from an FNV-1a hash of its id. The
+  /// dispatch board's `reference` function computes the same name.
   package var radioReference: String {
     let letters = Array("ABCDEFGHJKLMNPRSTUVWXYZ")
     let hash = Int(text.utf8.reduce(UInt32(2_166_136_261)) { ($0 ^ UInt32($1)) &* 16_777_619 })
@@ -13,7 +14,8 @@ extension ResourceID {
 }
 
 extension EncounterStore {
-  /// Returns the open task with this radio reference, or nil if the text is none or no nation that answers has it.
+  /// Returns the open task with this radio reference. Returns nil if the text is not a radio reference, or if no
+  /// reachable nation has such a task.
   package func openTask(called reference: String, timeout: Interval) async throws(EncounterError) -> ResourceID? {
     guard reference.wholeMatch(of: /[A-Za-z]{3}-[0-9]{4}/) != nil else { return nil }
     let answers = try await everywhereInReach { (store) async throws(QuartetError) in

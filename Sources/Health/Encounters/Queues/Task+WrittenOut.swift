@@ -1,10 +1,10 @@
 import QuartetJSON
 
 extension R4.Task {
-  /// Writes into an open task what only follows from it: the common rank, the time since which it waits, and codes in
-  /// upper case. Older programs read nothing else, and an ambulance must not be missing from their queues.
-  ///
-  /// - Returns: whether all of it was there.
+  /// Stores an open task's derived values explicitly: its priority rank, the time when it began waiting, and its
+  /// service code and callsign in upper case. Older releases read only the explicit values, and would otherwise omit
+  /// the task from their queues.
+  /// - Returns: true if nothing had to be changed.
   @discardableResult
   mutating func writeOut() -> Bool {
     guard kind != nil, status?.isOpen == true else { return true }
@@ -36,7 +36,7 @@ extension R4.Task {
     return isWhole
   }
 
-  /// Changes one member of an input, and leaves the rest of it as it came.
+  /// Sets one field of the Task input called `name`, creating the input if necessary. Its other fields are kept.
   private mutating func change(_ name: String, _ member: String, to value: JSONValue) {
     var inputs = json["input"]?.array ?? []
     let place = inputs.firstIndex { $0["type"]?.code(in: Vocabulary.taskInput) == name } ?? inputs.endIndex

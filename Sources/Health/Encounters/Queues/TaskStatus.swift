@@ -6,9 +6,9 @@ public enum TaskStatus: String, Hashable, Sendable, CaseIterable, Encodable {
   case failed, completed
   case enteredInError = "entered-in-error"
 
-  /// Whether it waits for somebody to take it: then, and only then, it has a row in its queue.
+  /// True if the task is waiting for somebody to take it. A task has a row in its queue exactly while this holds.
   public var isQueued: Bool { self == .requested || self == .received }
-  /// Whether it is still to be done.
+  /// True if the task is waiting or in progress.
   public var isOpen: Bool {
     switch self {
     case .requested, .received, .accepted, .inProgress: true

@@ -1,20 +1,20 @@
 import QuartetBase
 import QuartetClient
 
-// Operations run `SyncTask` after a change of a call, and before a claim, allocation or stand-down.
+// Operations run `SyncTask` after changing a call, and before a claim, allocation or stand-down.
 //
-// A decision that cannot change another nation's task records a warning that names it. The step after the transaction
-// removes that warning once the task is up to date. So a caller that dies in between, and repeats its request, is never
-// told more than is true.
+// A transaction cannot update a task in another nation, so it stores a warning that the task may be out of date. A
+// follow-up step synchronises the task, and then removes the warning from the result. If the caller crashes in between
+// and retries, the stored result still has the warning, so it never reports an update that has not happened.
 extension EncounterStore {
-  /// Synchronises a task, or the one that has taken its place. Returns nil if that has ended.
+  /// Synchronises a task or, if it was handed over, its latest successor. Returns nil if that task has ended.
   func sync(_ first: ResourceID, as request: Request, _ clock: Deadline) async throws(EncounterError)
     -> Performed<SyncTask.Outcome>?
   {
     var task: ResourceID = first
     for _ in 0..<SyncTask.handOversMax {
       var step: Request = request.step("sync \(task)").within(clock)
-      // The task changes now, even if the call's change was copied from a paper form.
+      // Record the task's update at the current time, even if the call's change was entered from a paper form.
       step.isFromPaper = false
       let performed = try await perform(SyncTask(task), as: step)
       if performed.result.isOpen { return performed }
@@ -24,12 +24,12 @@ extension EncounterStore {
     throw .damaged("a task was handed over too often", ["\(R4.Task.type)/\(task)"])
   }
 
-  /// Synchronises each task that a warning with this code names, and removes that warning.
+  /// For each warning with this code, synchronises the task that it refers to, and removes the warning on success.
   ///
   /// - Parameters:
-  ///   - priority: the one that was requested. The warning stays if the task is less urgent, as it is after an
-  ///     interrupted request of an earlier release, which stored no ``RequestedChange``.
-  ///   - hasChanged: whether the request changed something that a crew must hear of.
+  /// - priority: the requested priority. The warning is kept if the task is still less urgent. This happens after an
+  ///   interrupted request of an earlier release, which stored no ``RequestedChange``.
+  /// - hasChanged: whether the request changed something that the crew must be told about.
   ///   - warnsIfEnded: whether the caller relies on the task still being open.
   @discardableResult
   func syncTasks(
@@ -53,7 +53,8 @@ extension EncounterStore {
       if let priority, priority.rank < outcome.rank ?? .max { continue }
       warnings.removeAll { $0 == warning }
       outcomes.append(outcome)
-      // If nothing was left to write, a server has applied the change first, and has told nobody.
+      // If this run wrote nothing, a server has already applied the change in the background without notifying anybody.
+      // The caller must then still be warned to tell the crew.
       let isNews: Bool = outcome.wasWritten ? outcome.hasNews : hasChanged
       let tellCrew: EncounterWarning = .tellCrew(of: outcome.task.reference)
       if outcome.hasCrew, isNews, !warnings.contains(tellCrew) { warnings.append(tellCrew) }
@@ -61,8 +62,8 @@ extension EncounterStore {
     return outcomes
   }
 
-  /// Synchronises a handed-over task for the dispatcher who acts on it. It never fails, and it waits only
-  /// briefly, because the patient must not wait for another nation.
+  /// Synchronises a handed-over task when a dispatcher acts on it. The timeout is short, and a failure only produces a
+  /// warning, because dispatch must not wait for another nation.
   func syncForDispatch(_ task: ResourceID, ofCallIn nation: Nation?, _ request: Request) async -> [EncounterWarning] {
     let about: [String] = ["\(R4.Task.type)/\(task)"]
     let unchecked = EncounterWarning(
@@ -70,7 +71,8 @@ extension EncounterStore {
       "the call's nation could not be read in time, so the task may lack a new address, danger or priority: "
         + "ring the service that took the call", about: about)
     if let nation, contacts.finding(of: rawStore(of: nation).name) == .away { return [unchecked] }
-    // A caller that allows far more than the default deadline prefers to wait.
+    // Wait at most 200 ms, unless the caller has shown that it prefers to wait by setting a deadline far above the
+    // default.
     let patience: Interval =
       request.deadline > AbsenceWatch.timeoutMax * 6
       ? request.deadline / 4 : min(request.deadline / 4, .milliseconds(200))

@@ -1,19 +1,20 @@
 import QuartetBase
 import QuartetJSON
 
-/// A change for a task in another nation, which the requesting transaction cannot write.
+/// A pending change to a task in another nation, which the requesting transaction cannot write directly.
 ///
-/// The transaction stores the change on a task of its own nation, the holder. That is usually the ended task that was
-/// handed over. ``SyncTask`` applies the change later, and records its sequence number on the target. So a change
-/// survives the death of its caller, and is applied only once: a later downgrade stands.
+/// The transaction stores the change on a task in its own nation, called the holder. This is usually the original task,
+/// which ended when it was handed over. ``SyncTask`` applies the change later, and records its sequence number on the
+/// target. The change therefore survives a crash of its caller, and is applied only once, so it cannot undo a later
+/// downgrade.
 struct RequestedChange: Hashable, Sendable {
-  /// The change is for this task, or for the one that has taken its place since.
+  /// The task to change. If that task has since been handed over, the change applies to its successor.
   var target: ResourceID
-  /// Increases with each change on one holder. It is a time and not a count, so that it keeps increasing after the
-  /// holder's nation was restored from a backup.
+  /// Orders the changes that are stored on one task. This is a timestamp rather than a counter, so that it keeps
+  /// increasing after that task's nation is restored from a backup.
   var sequence: Instant
   var request: Identifier
-  /// Nil for an amendment, whose content is read from the call.
+  /// The requested priority. Nil if the change is an amendment, whose details are read from the call.
   var priority: Priority?
   var reason: String?
 
@@ -54,10 +55,10 @@ extension RequestedChange {
 }
 
 extension R4.Task {
-  /// The changes that this task holds for others, oldest first.
+  /// The changes for other tasks that are stored on this task, oldest first.
   var requestedChanges: [RequestedChange] { json.extensions(RequestedChange.url).compactMap { RequestedChange($0) } }
 
-  /// The last sequence number of each holder that was applied to this task.
+  /// For each task that stores changes for this one, the sequence number of the last change that was applied.
   var appliedChanges: [ResourceID: Instant] {
     get {
       json.extensions(RequestedChange.appliedURL).reduce(into: [:]) { applied, entry in

@@ -9,7 +9,7 @@ package import QuartetJSON
 /// two concurrent runs, the one that read the older state cannot overwrite the other.
 package struct SyncTask: EncounterOperation, Reconciling {
   package static let name: String = "syncTask"
-  /// A chain of handovers has this many tasks at most.
+  /// The maximum number of tasks in a chain of handovers.
   static let handOversMax: Int = 32
 
   var task: ResourceID
@@ -32,7 +32,8 @@ package struct SyncTask: EncounterOperation, Reconciling {
     outcome.otherTargets = chain.flatMap(\.task.requestedChanges).map(\.target).filter { target in
       !chain.contains { $0.id == target }
     }
-    // A task that has not been received yet would later take its origin's older address.
+    // Complete a pending handover first. Completing it later would overwrite the address with the original task's older
+    // one.
     if let intent = loaded.resource.intent, intent.origin != task {
       loaded = try view.received(loaded, by: intent)
       loaded.resource.setStatus(.requested, at: view.at)
@@ -40,7 +41,8 @@ package struct SyncTask: EncounterOperation, Reconciling {
     let before: R4.Task = loaded.resource
     let holders: [Link] = try chain + otherHandedOverTasks(of: call, in: callHome, besides: chain, &view)
     let changes: [RequestedChange] = takeChanges(from: holders, for: chain, into: &loaded.resource)
-    // A task that has returned to its call's nation may have missed changes while it was away.
+    // Copy the address and danger to any task that was handed over. Even one that is back in its call's nation may have
+    // missed changes while another nation had it.
     if chain.count > 1 { try copyFacts(of: call, in: callHome, to: &loaded.resource, after: changes, &view) }
     guard loaded.resource != before else { return outcome }
 
@@ -62,7 +64,7 @@ package struct SyncTask: EncounterOperation, Reconciling {
     return outcome
   }
 
-  /// Asks in one round trip for everything that a task needs after a single handover.
+  /// Prefetches, in one round trip, the rows needed to synchronise a task that has been handed over once.
   private func readAhead(for task: R4.Task, of call: ResourceID, _ view: inout DecisionView) throws(DecisionStop) {
     guard let home = call.home, let origin = task.origin, let focus = task.focus else { return }
     let keys: [Key] = [
@@ -72,8 +74,9 @@ package struct SyncTask: EncounterOperation, Reconciling {
     try view.needEvidence(keys.map { RowAddress(home, $0) } + [originRow], mustAnswer: false)
   }
 
-  /// Returns the task and those whose place it took, latest first. Returns nil unless each of them belongs to the same
-  /// call and ended in favour of the next, which is not so while a handover is undecided.
+  /// Returns the task and its predecessors in the chain of handovers, latest first. Returns nil unless all belong to
+  /// the same call and each predecessor links to the next task as its successor. That link is missing while a handover
+  /// is undecided.
   private func chain(endingIn last: Loaded<R4.Task>, _ view: inout DecisionView) throws(DecisionStop) -> [Link]? {
     var chain: [Link] = [(last.id, last.resource)]
     while let next = chain.last, let named = next.task.origin {
@@ -87,7 +90,8 @@ package struct SyncTask: EncounterOperation, Reconciling {
     return chain
   }
 
-  /// Returns the call's other tasks in other nations, whose upgrades raise this one too. An unreachable one is skipped.
+  /// Returns the call's other handed-over tasks, because a priority upgrade of one of them raises this task too.
+  /// Unreachable tasks are skipped.
   private func otherHandedOverTasks(
     of call: ResourceID, in nation: Nation, besides chain: [Link], _ view: inout DecisionView
   ) throws(DecisionStop) -> [Link] {
@@ -108,7 +112,8 @@ package struct SyncTask: EncounterOperation, Reconciling {
     return found
   }
 
-  /// Returns the changes that no task of the chain has applied, and records them on `task` as applied.
+  /// Returns the requested changes that have not yet been applied to any task in the handover chain, and marks them as
+  /// applied on `task`.
   private func takeChanges(from holders: [Link], for chain: [Link], into task: inout R4.Task) -> [RequestedChange] {
     var changes: [RequestedChange] = []
     for holder in holders {
@@ -122,8 +127,10 @@ package struct SyncTask: EncounterOperation, Reconciling {
     return changes
   }
 
-  /// Copies the address and the danger. After the call's nation was restored from a backup, the task may have later
-  /// ones than the call. So what the call knows nothing of stays, until somebody changes the call again.
+  /// Copies the call's address and danger to the task.
+  ///
+  /// If the call's nation was restored from a backup, the task may have newer values than the call. An address or
+  /// danger of which the call has no record is therefore kept until somebody changes the call again.
   private func copyFacts(
     of id: ResourceID, in nation: Nation, to task: inout R4.Task, after changes: [RequestedChange],
     _ view: inout DecisionView
@@ -138,7 +145,7 @@ package struct SyncTask: EncounterOperation, Reconciling {
     task.setMovedTo(latest, at: view.at)
   }
 
-  /// Reads a resource with a quorum, or refuses. Returns nil if there is none.
+  /// Reads a resource with a quorum, and throws if its nation has none. Returns nil if the resource does not exist.
   private func current<Resource: R4Resource>(
     _ type: Resource.Type, _ id: ResourceID, in nation: Nation, _ view: inout DecisionView
   ) throws(DecisionStop) -> Resource? {
@@ -154,7 +161,7 @@ package struct SyncTask: EncounterOperation, Reconciling {
 }
 
 extension SyncTask {
-  /// The task after the operation.
+  /// The state of the task after synchronisation.
   package struct Outcome: RecordedResult {
     var task: VersionedID
     var rank: Int?
@@ -163,9 +170,10 @@ extension SyncTask {
     var successor: ResourceID?
     var wasWritten: Bool = false
     var wasRaised: Bool = false
-    /// Whether the task got something that a dispatcher must read.
+    /// True if the task received a change that a dispatcher must read: an amendment, or a new address, danger or
+    /// priority.
     var hasNews: Bool = false
-    /// The call's other tasks for which this one holds changes.
+    /// The call's other tasks for which this task or its predecessors store requested changes.
     var otherTargets: [ResourceID] = []
 
     package var recorded: JSONValue {
@@ -178,7 +186,8 @@ extension SyncTask {
 }
 
 extension SyncTask.Outcome {
-  /// Only a run that wrote an open task has a request record.
+  /// Restores the outcome from a request record. Only a run that wrote an open task has such a record, so `wasWritten`
+  /// and `isOpen` are true.
   package init?(recorded: JSONValue, home: Nation) {
     guard let task = recorded["task"].flatMap({ VersionedID(recorded: $0, home: home) }) else { return nil }
     self.init(

@@ -2,22 +2,24 @@ package import QuartetBase
 package import QuartetClient
 import QuartetModel
 
-/// Completes what dead or partitioned callers have left undone for one nation's open ambulance tasks.
+/// Finishes the work that crashed or partitioned clients have left incomplete on one nation's open ambulance tasks.
 ///
-/// It settles overdue handovers, and runs ``SyncTask`` on the tasks that were taken over from another nation. Both
-/// depend on stored state alone, so any number of processes may run it at once, without a leader.
+/// The reconciler completes or rolls back overdue handovers, and runs ``SyncTask`` on tasks that were taken over from
+/// another nation. Both steps depend only on stored state, so any number of processes may run them concurrently,
+/// without a leader.
 package struct TaskReconciler<Store: KeyValueStore>: Sendable {
   package struct Report: Sendable {
-    /// How many tasks were updated or settled.
+    /// The number of task updates and resolved handovers.
     package var repaired: Int = 0
-    /// Why others could not be checked or repaired.
+    /// The errors that prevented tasks from being checked or repaired.
     package var failures: [EncounterError] = []
   }
 
   private let store: EncounterStore<Store>
   private let nation: Nation
   private let agent: Agent
-  /// Whether each open task was taken over. That never changes, so a pass reads only the tasks that are new.
+  /// Caches whether each open task was taken over from another nation. This never changes for a task, so each pass
+  /// needs to classify only new tasks.
   private var isTakenOver: [ResourceID: Bool] = [:]
 
   package init(_ store: EncounterStore<Store>, in nation: Nation, as agent: Agent) {
@@ -26,9 +28,8 @@ package struct TaskReconciler<Store: KeyValueStore>: Sendable {
     self.agent = agent
   }
 
-  /// Makes one pass.
-  ///
-  /// - Parameter timeout: for the lists, and for each task.
+  /// Makes one pass over the nation's open ambulance tasks.
+  /// - Parameter timeout: applies separately to reading each list and to reconciling each task.
   package mutating func run(timeout: Interval) async -> Report {
     var report = Report()
     let waiting: [QueueItem]

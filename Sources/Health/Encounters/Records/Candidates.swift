@@ -3,23 +3,25 @@ import QuartetClient
 import QuartetJSON
 import QuartetModel
 
-/// The resources that an index lists for a search. A caller reads only as many of them as its page needs.
+/// The resources that an index lists as possible results of a search. The caller loads only as many as it needs to fill
+/// one page of results.
 package struct Candidates {
   package struct Selection {
     /// The resources that belong in the result, in their order.
     package var members: [StoredVersion]
-    /// Those that were left out although they may be the patient's, as `Type/id`.
+    /// Resources that were excluded but may be the patient's, as `Type/id`.
     package var doubtful: [String] = []
   }
 
-  /// Each id tells its home.
+  /// The type and id of each candidate. Every id has its home nation set.
   package var names: [(type: String, id: ResourceID)]
-  /// Decides on candidates that were read.
+  /// Filters a batch of loaded candidates down to those that belong in the result.
   package var select: ([StoredVersion]) async throws -> Selection = { Selection(members: $0) }
-  /// These two apply to every page. See ``PatientRecord``.
+  /// `warnings` and `doubtful` apply to every page of the result. See ``PatientRecord`` for their meaning.
   package var warnings: [EncounterWarning] = []
   package var doubtful: [String] = []
-  /// The records whose resources `select` reports as doubtful. Name them unless all candidates were read.
+  /// Patient records that are only possible matches, whose resources `select` reports as doubtful. A caller that has
+  /// not loaded all candidates must report these records too.
   package var possibleRecords: [String] = []
 }
 
@@ -28,7 +30,8 @@ extension Candidates {
 }
 
 extension EncounterStore {
-  /// Lists the first resources of one type that name the encounter, by nation and id. Hidden ones are not selected.
+  /// Lists up to `limit` resources of one type that refer to the encounter, sorted by nation and id. The result's
+  /// `select` drops those that were entered in error.
   package func parts(_ type: String, of encounter: ResourceID, limit: Int, timeout: Interval)
     async throws(EncounterError) -> Candidates
   {
@@ -48,7 +51,7 @@ extension EncounterStore {
     return candidates
   }
 
-  /// Lists what ``record(of:timeout:)`` returns.
+  /// Lists the resources of ``record(of:timeout:)`` as candidates, so that the caller can load them page by page.
   package func candidates(inRecordOf patient: ResourceID, timeout: Interval) async throws(EncounterError) -> Candidates
   {
     let scanning: [Nation] = try await nationsToRebuild(timeout: timeout)
@@ -60,13 +63,14 @@ extension EncounterStore {
     return candidates
   }
 
-  /// Lists what ``record(of:only:timeout:)`` returns: all, or at least `limit`. Resources that were entered in error
-  /// are not selected.
+  /// Lists the resources of ``record(of:only:timeout:)`` as candidates. The list may be truncated, but not below
+  /// `limit`. Resources that were entered in error are not selected.
   package func candidates(inRecordOf patient: ResourceID, only type: String, limit: Int, timeout: Interval)
     async throws(EncounterError) -> Candidates
   {
     if type == R4.AllergyIntolerance.type {
-      // Every page must warn of all allergies of possible records, so all are read.
+      // Read all allergies at once, because every page must warn about all allergies in records that may be the
+      // patient's.
       let record: PatientRecord = try await record(of: patient, only: type, timeout: timeout)
       let valid: [StoredJSON] = record.resources.filter { !$0.json.isEnteredInError }
       return Candidates(names: valid.map { (type, $0.id) }, warnings: record.warnings, doubtful: record.doubtful)

@@ -3,11 +3,11 @@ import QuartetJSON
 import QuartetModel
 import Synchronization
 
-/// A row that a list could not read. The list shows the other rows.
+/// A corrupt row that was found while reading a list. The list still shows the other rows.
 public struct DamagedRow: Hashable, Sendable, CustomStringConvertible {
   public var nation: Nation
   public var key: Key
-  /// The node that has sent a value which does not open. It is nil for other damage.
+  /// The node that sent a value which failed decryption. Nil for other kinds of corruption.
   public private(set) var node: String?
   private(set) var fault: RowCipher.Fault?
 
@@ -31,14 +31,14 @@ public struct DamagedRow: Hashable, Sendable, CustomStringConvertible {
     return "\(characters.joined().shortened(to: TextLimit.name)) in \(nation)"
   }
 
-  /// Says what is wrong and what to do.
+  /// A message that says what is wrong with the row and what to do.
   package var warning: String {
     guard let fault, let node else { return "the row \(self) is damaged: run 'quartet encounters check'" }
     return "the row \(self), as node \(node) has sent it, \(fault.text): run 'quartet encounters check'"
   }
 }
 
-/// Collects the first damaged rows that one command or answer meets, each once.
+/// Collects the first `rowsMax` distinct corrupt rows that are found during one command or response.
 package final class DamageLog: Sendable {
   private static let rowsMax: Int = 20
   private let noted = Mutex<[DamagedRow]>([])
@@ -61,7 +61,7 @@ package final class DamageLog: Sendable {
 }
 
 extension EncounterStore {
-  /// Returns the same store, whose lists and feeds tell `report` of each damaged row that they meet.
+  /// Returns a copy of this store whose lists and feeds call `report` for each corrupt row that they find.
   ///
   /// `report` may be called from several tasks at once, and more than once for a row.
   public func reportingDamage(to report: @escaping @Sendable (DamagedRow) -> Void) -> EncounterStore {
@@ -72,7 +72,8 @@ extension EncounterStore {
 
   func reportDamage(_ key: Key, of nation: Nation) { damageReport?(DamagedRow(key, of: nation)) }
 
-  /// Reads something that is taken as whole, such as a prescription. A part may be left out only if the caller is told.
+  /// Runs a read whose result the caller assumes to be complete, such as a prescription. Corrupt parts may be omitted
+  /// only if the caller receives corruption reports. Otherwise a corrupt row makes this throw.
   func unlessDamageIsUntold<Value>(
     _ read: (EncounterStore) async throws(EncounterError) -> Value
   ) async throws(EncounterError) -> Value {
@@ -83,7 +84,8 @@ extension EncounterStore {
     return value
   }
 
-  /// Adds to an error about damage which node has sent a value that does not open.
+  /// Runs `work`. If it fails with `damaged` after a value could not be decrypted, the error message is replaced by one
+  /// that names the row and the node that sent it.
   func namingBadRows<Value>(
     _ work: (EncounterStore) async throws(EncounterError) -> Value
   ) async throws(EncounterError) -> Value {
@@ -100,7 +102,7 @@ extension EncounterStore {
     }
   }
 
-  /// Returns the resource in a row. If the row holds none of this type, it is reported.
+  /// Parses the resource in a row. If the row holds no resource of this type, reports it as corrupt and returns nil.
   func resource(_ type: String, in row: KeyValue, of nation: Nation) -> JSONValue? {
     if let json = row.json, json.resourceType == type { return json }
     reportDamage(row.key, of: nation)

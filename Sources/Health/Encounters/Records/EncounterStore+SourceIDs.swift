@@ -5,12 +5,12 @@ package import QuartetJSON
 import QuartetModel
 
 extension EncounterStore {
-  /// Finds a resource by its id in the store, or by an id that a source uses for it.
+  /// Finds a resource by its Quartet id, or by the id that it has in a source system from which it was imported.
   ///
   /// - Parameters:
-  ///   - source: the source whose id it is; nil for any.
+  /// - source: the source system that assigned the id, or nil for any.
   ///   - nation: the home of the resource; nil for any.
-  /// - Throws: `conflict` if the id means several resources. The message names the sources.
+  /// - Throws: `conflict` if the id matches several resources. The message names their sources.
   public func find(
     _ type: String, called id: String, by source: String? = nil, at nation: Nation? = nil,
     timeout: Interval = .seconds(5)
@@ -34,7 +34,7 @@ extension EncounterStore {
     if source == nil, let own {
       let stored = try await self.homes(of: type, own, timeout: clock.rest)
       if found.isEmpty, stored.homes.isEmpty, let first = stored.silent.first { throw first.error }
-      // A record that kept its source's id is in both lists.
+      // A resource that kept its source system's id is found by both lookups. Count it only once.
       homes = stored.homes.filter { home in !found.contains { $0.record == own && $0.record.home == home } }
     }
     var records: [ResourceID] = homes.compactMap { ResourceID(id, at: $0) }
@@ -59,13 +59,13 @@ extension EncounterStore {
 
   // MARK: For imports
 
-  /// What the store has under an id.
+  /// The result of looking up one id for an import.
   package struct Sighting: Sendable {
     /// Nations that have a resource with this id.
     package var homes: [Nation] = []
-    /// Whether several suppliers used the id without a source.
+    /// True if the id is ambiguous, because several suppliers imported it without naming a source.
     package var isDisputed = false
-    /// The records that the sources use the id for, in the order of ``Sought/names``.
+    /// The stored resource that each source id maps to, in the order of ``Sought/names``.
     package var linked: [ResourceID?]
 
     package init(linked: [ResourceID?]) { self.linked = linked }
@@ -74,9 +74,9 @@ extension EncounterStore {
   /// An id to look up.
   package struct Sought: Hashable, Sendable {
     package var type: String
-    /// The id of a resource in the store.
+    /// The id under which Quartet may have stored the resource.
     package var id: ResourceID
-    /// Ids of sources.
+    /// The ids that source systems may use for the resource.
     package var names: [SourceID]
 
     package init(_ type: String, _ id: ResourceID, names: [SourceID]) {
@@ -86,7 +86,8 @@ extension EncounterStore {
     }
   }
 
-  /// Looks up many ids at once, in all nations. A nation without a majority answers with what one of its nodes knows.
+  /// Looks up many ids at once, in all nations. For a nation without a quorum, falls back to a stale read from one
+  /// node.
   package func sightings(of sought: [Sought], timeout: Interval) async throws(EncounterError) -> [Sighting] {
     var keys: [Key] = []
     for one in sought {
@@ -148,9 +149,9 @@ extension EncounterStore {
   }
 }
 
-/// A person in the store.
+/// A person who has a stored patient record.
 package struct PersonOnRecord: Sendable {
-  /// The record that stands for the person, with its home.
+  /// The id of the person's surviving record after all merges, with its home nation set.
   package var record: ResourceID
   package var identity: PersonIdentity
 
@@ -161,9 +162,9 @@ package struct PersonOnRecord: Sendable {
 }
 
 extension EncounterStore {
-  /// The people who have a number, verified or not, in all nations. Some may be inactive.
+  /// Returns the people in all nations who have this national number, verified or not. Their records may be inactive.
   ///
-  /// - Parameter releases: whether the number is freed if it is registered for a record that calls it old.
+  /// - Parameter releases: if true, releases the claim on the number if the record that holds it has marked it as old.
   package func people(
     with number: PatientNumber, releases: Bool = false, timeout: Interval
   ) async throws(EncounterError) -> [PersonOnRecord] {
@@ -174,9 +175,10 @@ extension EncounterStore {
     return try await reader.people(found).map { PersonOnRecord(record: $0.id, identity: $0.identity) }
   }
 
-  /// The record itself, or the one that it was merged into; nil if neither is active.
+  /// Follows merges and returns the id of the surviving patient record, or nil if that is missing or inactive.
   ///
-  /// Of a nation that is away it is the last known state. An operation that is given the record says so itself.
+  /// For a nation that is known to be partitioned, the answer may be stale. This function does not warn about that,
+  /// because an operation that uses the record adds its own warning.
   package func active(_ id: ResourceID, timeout: Interval) async throws(EncounterError) -> ResourceID? {
     let clock = Deadline(timeout)
     var reader = RecordReader(self) { clock.rest }

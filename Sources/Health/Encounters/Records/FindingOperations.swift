@@ -1,12 +1,12 @@
 package import QuartetBase
 package import QuartetJSON
 
-/// Stores another version of an observation, condition, procedure or allergy. Its patient and its encounter stay.
+/// Stores a new version of an observation, condition, procedure or allergy. Its patient and encounter cannot change.
 package struct ReviseFinding: EncounterOperation {
   package static let name = "reviseFinding"
   package let id: ResourceID
   package let json: JSONValue
-  /// See ``SaveResources/Entry/resolved``.
+  /// The resource with its references resolved to Quartet's ids. See ``SaveResources/Entry/resolved``.
   package var resolved: JSONValue
 
   private enum CodingKeys: CodingKey { case id, json }
@@ -50,13 +50,14 @@ package struct ReviseFinding: EncounterOperation {
 }
 
 extension DecisionView {
-  /// Stores a new finding as it is, and returns its patient.
+  /// Stores a new observation, condition, procedure or allergy unchanged, and returns its patient.
   @discardableResult
   mutating func createFinding(_ body: JSONValue, _ id: ResourceID) throws(DecisionStop) -> ResourceID {
     let type = body.resourceType ?? ""
     let subject = try namedPatient(in: body)
     var own = JSONValue.reference(R4.Patient.type, subject)
-    // An encounter of another system has an address or an identifier. The finding is then filed under its patient.
+    // Validate only references to encounters in this cluster. Another system's encounter is given by URL or identifier,
+    // and the finding is then indexed under its patient.
     if let text = body["encounter"]?["reference"]?.string, !text.hasPrefix("#"), !text.contains("://") {
       guard let encounter = body.encounterReferred else {
         let advice = "write Encounter/ID for an encounter of this store, and an identifier or a full URL for another"
@@ -77,12 +78,14 @@ extension DecisionView {
     return subject
   }
 
-  /// Returns the subject of an encounter, if a resource of this type may be added to it here.
+  /// Returns the encounter's patient reference, after checking that a resource of this type may be added to the
+  /// encounter in this nation.
   mutating func subject(of encounter: ResourceID, gaining type: String, isRevision: Bool = false) throws(DecisionStop)
     -> JSONValue?
   {
     let found = try evidence(R4.Encounter.self, encounter)
-    // What has stayed in the cluster, such as an allergy, can still be revised.
+    // An archived encounter accepts no new resources. Those that were not archived with it, such as allergies, can
+    // still be revised.
     if !isRevision { try found.requireNotArchived() }
     try require(found.status != .enteredInError, "\(type).encounter", "the encounter was entered in error")
     if type == R4.AllergyIntolerance.type {
@@ -112,7 +115,8 @@ extension DecisionView {
     throws(DecisionStop)
   {
     try requireSubstance(in: json)
-    // The usual check passes over what these two members hold.
+    // Check references that are nested inside the patient and encounter fields. The general reference check skips these
+    // two fields.
     for var member in [json[json.patientMember], json["encounter"]].compactMap(\.self) {
       member.setMember("reference", to: nil)
       for reference in member.localReferences where reference.mustExist {
@@ -128,7 +132,7 @@ extension DecisionView {
   }
 }
 
-/// Lets the checks of references look at a resource of any type.
+/// Wraps a resource of any type, so that it can be passed to the reference checks.
 struct AnyResource: R4Resource {
   static let type = ""
   var json: JSONValue
@@ -137,6 +141,6 @@ struct AnyResource: R4Resource {
 }
 
 extension JSONValue {
-  /// The member in which an encounter or a finding names its patient.
+  /// The name of the field in which an encounter or a finding refers to its patient.
   package var patientMember: String { resourceType == R4.AllergyIntolerance.type ? "patient" : "subject" }
 }

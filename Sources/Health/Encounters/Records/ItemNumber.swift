@@ -4,7 +4,8 @@ package import QuartetIdentifiers
 package import QuartetJSON
 import QuartetModel
 
-/// How the Electronic Prescription Service (EPS) names an item. Ids and URLs differ from one message to the next.
+/// The number that identifies a prescription item in the Electronic Prescription Service (EPS). Resource ids and URLs
+/// cannot serve, because they differ between messages about the same item.
 package struct ItemNumber: Hashable, Sendable {
   private static let system: String = "https://fhir.nhs.uk/Id/prescription-order-item-number"
 
@@ -22,7 +23,7 @@ package struct ItemNumber: Hashable, Sendable {
     self.init(json["identifier"], prescription: item.form == .electronic ? item.group?.value : nil)
   }
 
-  /// The items that a dispense names by an identifier or by a contained copy.
+  /// Returns the numbers of the items that a dispense refers to, either by identifier or through a contained copy.
   package static func all(inDispense json: JSONValue) -> [ItemNumber] {
     guard json.resourceType == R4.MedicationDispense.type else { return [] }
     return (json["authorizingPrescription"]?.array ?? []).compactMap { (reference: JSONValue) -> ItemNumber? in
@@ -33,13 +34,15 @@ package struct ItemNumber: Hashable, Sendable {
     }
   }
 
-  /// A sender that reuses a number on another prescription means another item.
+  /// Returns true if both identify the same item. An item number that is reused on another prescription is a different
+  /// item.
   package func matches(_ other: ItemNumber) -> Bool {
     value == other.value && (prescription == nil || other.prescription == nil || prescription == other.prescription)
   }
 }
 
-/// EPS messages carry no version and arrive in any order. The one with the later stage counts.
+/// How far a prescription item has progressed. Messages from the Electronic Prescription Service (EPS) have no version
+/// and arrive in any order, so the message with the later stage wins.
 package enum ItemStage: Comparable, Sendable {
   case open, cancelled, stopped, completed, enteredInError
 
@@ -55,9 +58,10 @@ package enum ItemStage: Comparable, Sendable {
 }
 
 extension EncounterStore {
-  /// A patient's resources of one type. If the patient has no record yet, those that name one of the numbers.
+  /// Returns a patient's resources of one type. If the patient has no record yet, returns the resources that refer to
+  /// one of `numbers`.
   ///
-  /// It relies on index rows, because an import cannot afford a scan for each patient.
+  /// The search uses only the indexes, because a full scan for each patient would make an import too slow.
   package func filed(
     _ type: String, of patient: ResourceID?, numbers: [PatientNumber], timeout: Interval
   ) async throws(EncounterError) -> [StoredJSON] {
@@ -77,7 +81,7 @@ extension EncounterStore {
         found += try await reader.load(rows.compactMap { $0.key.resource(at: nation) }, of: nation)
       }
     }
-    // A contained patient may be somebody else with the same number.
+    // Exclude resources with a contained Patient, who may be a different person with the same number.
     return found.filter { $0.json.patientReferred?.hasPrefix("#") != true }
   }
 }

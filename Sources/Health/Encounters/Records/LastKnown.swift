@@ -4,32 +4,32 @@ public import QuartetModel
 public import QuartetWire
 import Synchronization
 
-/// An answer from the own state of single nodes. Something else may hold by now.
+/// The result of stale reads, which individual nodes answered from their local state. It may be out of date.
 public struct LastKnown<Value> {
   public var staleValue: Value
   /// The age of the oldest part of the answer.
   public var age: Interval
-  /// Whether it may be older than `age`, because no leader answered a node.
+  /// True if `age` is only a lower bound, because a node could not reach a leader.
   public var isAgeLeast: Bool
-  /// The nodes that answered, in order.
+  /// The names of the nodes that answered, sorted.
   public var nodes: [String]
 }
 
 extension LastKnown: Sendable where Value: Sendable {}
 
 extension String {
-  /// The mark stands first, so that no narrow column cuts it off.
+  /// The text, marked as stale. The marker is a prefix, so that a narrow column does not truncate it.
   package var markedAsLastKnown: String { "last known: " + self }
 }
 
 extension EncounterStore {
-  /// Answers without a majority: everything that `read` asks of its store comes from a node's own state.
+  /// Runs `read` without needing a quorum. The store passed to `read` answers every query from one node's local state.
   ///
   /// ```swift
   /// let queue = try await store.lastKnown(maxAge: .seconds(3_600)) { try await $0.dispatchQueue(of: service) }
   /// ```
   ///
-  /// - Throws: `unavailable` if no node has a state that is young enough. Writes through that store are refused.
+  /// - Throws: `unavailable` if no node's state is within `maxAge`. The store passed to `read` refuses writes.
   public func lastKnown<Value>(
     maxAge: Interval, _ read: (EncounterStore<LastKnownKeyspace<Store>>) async throws -> Value
   ) async rethrows -> LastKnown<Value> {
@@ -41,13 +41,13 @@ extension EncounterStore {
   }
 }
 
-/// A keyspace whose reads are all answered by one node from its own state.
+/// A read-only view of a keyspace in which every read is a stale read of one node's local state.
 public struct LastKnownKeyspace<Store: KeyValueStore>: KeyValueStore {
   fileprivate let store: Store
   fileprivate let maxAge: Interval
   /// The only node that may answer. Nil if any may.
   fileprivate let node: String?
-  /// Keeps later reads with the node that answered first. Nil if each read stands for itself.
+  /// Pins later reads to the node that answered first. Nil if the reads are independent of each other.
   fileprivate let ledger: AgeLedger?
 
   public var name: String { store.name }
@@ -62,7 +62,8 @@ public struct LastKnownKeyspace<Store: KeyValueStore>: KeyValueStore {
   public func readStale(
     _ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions
   ) async throws(QuartetError) -> StaleReply<ReadResult.Value> {
-    // Another node may be behind the first, and lack the resource that an index row of the first one names.
+    // Stay with the node and minimum revision of earlier reads. Another node may lag, and lack a resource that the
+    // first node's index refers to.
     let earlier = ledger?.latest(of: name)
     let reply = try await store.readStale(
       query,
@@ -79,18 +80,18 @@ public struct LastKnownKeyspace<Store: KeyValueStore>: KeyValueStore {
 }
 
 extension LastKnownKeyspace {
-  /// All reads go to the node that answers the first.
+  /// Creates a view that sends all reads to the node that answers the first one.
   package init(_ store: Store, maxAge: Interval) {
     self.init(store: store, maxAge: maxAge, node: nil, ledger: AgeLedger())
   }
 
-  /// For a caller that chooses the node and reports the age itself, as an export does.
+  /// Creates a view for a caller that chooses the node and reports the data's age itself, as an export does.
   package init(_ store: Store, maxAge: Interval, node: String?) {
     self.init(store: store, maxAge: maxAge, node: node, ledger: nil)
   }
 }
 
-/// Remembers how old the parts of an answer are, and where they came from.
+/// Tracks which nodes answered a series of stale reads, and the age of the oldest answer.
 private final class AgeLedger: Sendable {
   private struct State {
     var latest: [String: Origin] = [:]

@@ -4,9 +4,10 @@ import QuartetJSON
 import QuartetModel
 import QuartetWire
 
-/// Reads the rows of one keyspace for a list. It gives long rows in the short form of ``LongRows``.
+/// Reads the rows of one keyspace for a list. Large rows are returned in the truncated form that ``LongRows`` caches.
 ///
-/// It is not generic, so that the compiler makes a list's code for each kind of item.
+/// The type is deliberately not generic over the store, so that the compiler can specialise the list code for each kind
+/// of item.
 struct ListReader: Sendable {
   let keyspace: any KeyValueStore
   let nation: Nation
@@ -17,10 +18,9 @@ struct ListReader: Sendable {
 
   private static var pageKeysMax: Int { 500 }
 
-  /// Gives the rows of a range to `take` in pages of one revision, until it returns false.
-  ///
-  /// - Parameter expected: how many rows will be enough if all are sound.
-  /// - Returns: the cluster's time, if the nodes tell it.
+  /// Passes the rows of a range to `take` page by page, all at the same revision, until `take` returns false.
+  /// - Parameter expected: the number of rows needed if none is corrupt. It sets the size of the first page.
+  /// - Returns: the cluster time, if the node reports it.
   @discardableResult
   func scan(
     _ range: KeyRange, expected: Int = .max, _ take: ([KeyValue]) async throws(QuartetError) -> Bool
@@ -43,12 +43,13 @@ struct ListReader: Sendable {
       }
       query.range.start = last.key.successor
       query.limit = Self.pageKeysMax
-      // More long rows may follow. Their values need not be fetched again if they are remembered.
+      // More large rows may follow, so list only keys from here on. This avoids fetching values that are already
+      // cached.
       if page.value.items.contains(where: LongRows.isLong) { query.keysOnly = true }
     }
   }
 
-  /// Adds the rows of these keys to `found`. What was read before an error stays there.
+  /// Reads these keys into `found`. If this throws, `found` keeps the rows read so far.
   func read(_ keys: [Key], asOf revision: Revision = .zero, into found: inout [Key: KeyValue])
     async throws(QuartetError)
   {
@@ -65,14 +66,14 @@ struct ListReader: Sendable {
     }
   }
 
-  /// Returns the rows that still have their revision. It does not fetch their values.
+  /// Returns the cached rows whose revision is still current, without fetching their values.
   private func unchanged(_ rows: [KeyValue], asOf revision: Revision) async -> [KeyValue] {
     guard !rows.isEmpty else { return [] }
     return await withTaskGroup(of: KeyValue?.self) { group in
       for row in rows {
         group.addTask {
           let query = RangeQuery(range: KeyRange(only: row.key), revision: revision, keysOnly: true)
-          // After an error the row is read like any other, and that read reports the error.
+          // Treat an error as a cache miss. The row is then fetched normally, and that read reports the error.
           let reply = try? await keyspace.range(query, options: clock.reading)
           return reply?.value.items.first?.modRevision == row.modRevision ? row : nil
         }

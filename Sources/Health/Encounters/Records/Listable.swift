@@ -1,9 +1,8 @@
 package import QuartetJSON
 
 extension JSONValue {
-  /// The resource with what lists need, where other systems leave that to be inferred.
-  ///
-  /// - Parameter service: of a slot: the identifier of its healthcare service.
+  /// Returns the resource with the fields that lists need filled in, where other systems leave them implicit.
+  /// - Parameter service: for a slot, the identifier of its healthcare service.
   func listable(of service: JSONValue?) -> JSONValue {
     if var task = R4.Task(json: self), !task.writeOut() { return task.json }
     if var patient = R4.Patient(json: self), patient.saysReplaced, patient.isActive {
@@ -15,7 +14,7 @@ extension JSONValue {
     return slot.json
   }
 
-  /// The resource in a form that is the same before and after ``listable(of:)``, to be compared.
+  /// A normal form of the resource for comparisons. It is the same before and after ``listable(of:)``.
   package var compared: JSONValue {
     switch resourceType {
     case R4.Task.type, R4.Patient.type: return listable(of: nil)

@@ -3,14 +3,15 @@ import QuartetClient
 import QuartetJSON
 import QuartetModel
 
-/// A row of a list. What it shows stands in the row itself, or in the resource if the row leaves it to that.
+/// A parsed index row of a list. The row either holds the details to show, or marks that they must be read from the
+/// resource.
 struct ListedRow: Sendable {
   let key: Key
   let nation: Nation
   let id: ResourceID
-  /// By which the list is ordered, before the id.
+  /// The key component just before the id, by which the list is sorted.
   let place: String
-  /// What the row says.
+  /// The row's value, or nil if it is not valid JSON.
   let json: JSONValue?
   let revision: Revision
 
@@ -28,16 +29,17 @@ struct ListedRow: Sendable {
   }
 }
 
-/// What a list shows of one resource.
+/// The summary of one resource that a list shows.
 protocol ListItem: Sendable {
   static var resourceType: String { get }
-  /// Returns nil unless the row alone gives a sound item.
+  /// Creates the item from the index row alone. Returns nil if the row is invalid or lacks the details.
   init?(told row: ListedRow)
-  /// Returns nil if the resource is damaged.
+  /// Creates the item from the resource. Returns nil if the resource is corrupt.
   init?(_ id: ResourceID, resource: JSONValue)
-  /// Whether an item that its row gave lacks something that only the resource tells.
+  /// Returns true if this item, built from its index row, lacks details that must be read from the resource.
   func needsResource(for row: ListedRow) -> Bool
-  /// Returns what is shown for a row that gives no item, and whose resource has no such row.
+  /// Returns the item to show for a stray index row, or nil to omit it. A row is stray if it yields no item by itself
+  /// and does not match its resource.
   static func stray(_ row: ListedRow, resource: JSONValue) -> Self?
 }
 
@@ -46,7 +48,7 @@ extension ListItem {
   static func stray(_ row: ListedRow, resource: JSONValue) -> Self? { nil }
 }
 
-/// An item in its place in a list.
+/// A list item together with the index row that determines its position.
 struct Listed<Item: ListItem>: Sendable {
   let row: ListedRow
   let item: Item
@@ -54,7 +56,8 @@ struct Listed<Item: ListItem>: Sendable {
 }
 
 extension Array {
-  /// Leaves out a stray item whose resource has its own row in the list too, or has had a stray row before.
+  /// Removes duplicates caused by stray index rows, which do not match their resource. A stray item is dropped if its
+  /// resource also has a regular row in the list, or an earlier stray row.
   func withoutDoubles<Item>() -> [Element] where Element == Listed<Item> {
     guard contains(where: { $0.isStray }) else { return self }
     var shown = Set(filter { !$0.isStray }.map(\.row.id))
@@ -86,7 +89,7 @@ extension ListReader {
     return Array(items.prefix(limit))
   }
 
-  /// Makes items of rows. Where a row does not say enough, or is damaged, its resource is read.
+  /// Converts index rows to items. If a row lacks details or is corrupt, the item is built from its resource.
   func listed<Item: ListItem>(
     _ type: Item.Type, _ rows: [KeyValue]
   ) async throws(QuartetError) -> [Listed<Item>] {
@@ -119,7 +122,8 @@ extension ListReader {
     let entries = IndexEntries(home: row.nation, secrets: secrets).of(Item.resourceType, row.id, resource)
     if let item, entries.contains(where: { $0.key == row.key }) { return Listed(row: row, item: item) }
     if let told { return Listed(row: row, item: told) }
-    // An older program changes a resource without its row, so a row that no longer fits need not be damaged.
+    // The row does not match its resource. That need not be corruption, because an older release may change a resource
+    // without updating the row.
     guard body != nil, let stray = Item.stray(row, resource: resource) else { return nil }
     return Listed(row: row, item: stray, isStray: true)
   }

@@ -1,10 +1,10 @@
 public import QuartetJSON
 
-/// Why an open resource is missing from the working lists.
+/// The reason why an open resource does not appear in the queue or list where staff would look for it.
 public struct ListingGap: Hashable, Sendable {
   /// The message for the user.
   public var reason: String
-  /// Whether a patient waits for it: no desk would send the ambulance or make the call.
+  /// True if the resource is a task. A patient is then waiting for an ambulance or callback that no dispatcher can see.
   public var isUrgent: Bool
 
   /// Nil if the resource is listed, or belongs to no list.
@@ -18,8 +18,8 @@ public struct ListingGap: Hashable, Sendable {
     isUrgent = resource.resourceType == R4.Task.type
   }
 
-  /// The same for a resource as it is stored: its references lead to records, and an import has added to slots their
-  /// healthcare service.
+  /// Like ``init(of:)``, but also checks slots and schedules. The resource must be in its stored form, in which
+  /// references are resolved and an import has added the healthcare service to each slot.
   package init?(ofStored resource: JSONValue) {
     if let slot = R4.Slot(json: resource), slot.status == .free, keyPart(slot.dosService) == nil {
       let reason = "it is free and stands in no list without its healthcare service: import it again, with its schedule"

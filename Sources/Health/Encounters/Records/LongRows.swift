@@ -3,13 +3,14 @@ import QuartetJSON
 import QuartetModel
 import Synchronization
 
-/// Remembers short forms of the long rows that lists have met.
+/// A cache of truncated copies of the large rows that lists have read.
 ///
-/// A board reads its lists every second. It could not keep up if it fetched and parsed rows of a megabyte each time.
+/// The dispatch board reads its lists every second. It could not keep up if it fetched and parsed megabyte-sized rows
+/// each time.
 final class LongRows: Sendable {
-  /// A row with more bytes is long. The rows that lists show have about two kilobytes at most.
+  /// Rows above this size are truncated and cached. Ordinary rows in lists have about two kilobytes at most.
   private static let valueBytesMax: Int = 8 << 10
-  /// Beyond this everything is forgotten, and read again when a list needs it.
+  /// The cache is cleared when it exceeds this size. Rows are then fetched again as lists need them.
   private static let bytesMax: Int = 32 << 20
 
   private struct State {
@@ -21,10 +22,10 @@ final class LongRows: Sendable {
 
   static func isLong(_ row: KeyValue) -> Bool { row.value?.bytes.count ?? 0 > valueBytesMax }
 
-  /// Returns the short form that a long row had when it was last read.
+  /// Returns the cached truncated copy of a large row, as of its last read.
   func remembered(_ key: Key, of nation: Nation) -> KeyValue? { state.withLock { $0.rows[RowAddress(nation, key)] } }
 
-  /// Returns the row as it is, or its short form if it is long. The short form of what is no JSON is empty.
+  /// Returns a small row unchanged, and a truncated copy of a large one. A large value that is not JSON becomes empty.
   func shortened(_ row: KeyValue, of nation: Nation) -> KeyValue {
     guard Self.isLong(row) else { return row }
     if let known = remembered(row.key, of: nation), known.modRevision == row.modRevision { return known }
@@ -41,12 +42,14 @@ final class LongRows: Sendable {
 }
 
 extension JSONValue {
-  /// A task with as many units as a transaction can free stays whole.
+  /// The size limit of a truncated row. It is large enough to keep a task intact even if the task has as many units as
+  /// one transaction can release.
   private static let shortBytesMax: Int = 32 << 10
   private static let textBytesMax: Int = 2 * TextLimit.place
   private static let membersMax: Int = 64
 
-  /// The object in few bytes. All members get the same room, so a long one does not push out those behind it.
+  /// The object, truncated to about `shortBytesMax` and serialised. Every field gets the same byte budget, so that a
+  /// large field does not displace later ones.
   fileprivate var shortForm: [UInt8] {
     guard let members else { return JSONValue.null.serialized() }
     let kept = members.filter(Self.hasShortName).prefix(Self.membersMax)
@@ -64,7 +67,7 @@ extension JSONValue {
 
   private static func hasShortName(_ member: JSONMember) -> Bool { member.name.utf8.count <= TextLimit.code }
 
-  /// Keeps values until about `room` bytes are used.
+  /// Returns this value truncated to about `room` bytes, and subtracts the bytes used from `room`.
   private func beginning(_ room: inout Int) -> JSONValue {
     guard room > 0 else { return .null }
     room -= 1

@@ -3,24 +3,25 @@ import QuartetClient
 public import QuartetJSON
 import QuartetModel
 
-/// An item or appointment with what a pharmacy or clinic needs to carry it out.
+/// A prescription item or appointment, with the details that a pharmacy or clinic needs to carry it out.
 public struct ListedOrder: Hashable, Sendable {
   public var id: ResourceID
-  /// It names the right patient, even if a link has not rewritten the stored resource yet.
+  /// The resource. If its call was relinked, it refers to the new patient, even if the stored resource does not yet.
   public var json: JSONValue
-  /// The record that stayed after all merges. It is nil if it could not be read.
+  /// The patient's surviving record after all merges, or nil if it could not be read.
   public var patient: R4.Patient?
-  /// Show them: the order was made for another record, its call was withdrawn, or an open item is not valid, or its
-  /// patient has an allergy or has died. They name no substance.
+  /// Warnings to show to the user: the order was made for another patient record, its call was withdrawn, an open item
+  /// is not valid, or the patient has an allergy or has died. They do not include an allergy's substance.
   public var warnings: [EncounterWarning]
   /// The allergies of the ``PatientRecord/SafetySummary``, if this is an open item.
   public var allergies: [PatientRecord.SafetySummary.Allergy] = []
-  /// Nil unless this is an open item.
+  /// The patient's overall allergy status. Nil unless this is an open prescription item.
   public var allergyStatus: PatientRecord.SafetySummary.AllergyStatus?
-  /// What was supplied of an item, in words, if its status does not tell: after a part supply or a voided dispense.
+  /// A description of what has been supplied. Set only when the item's status is not enough: after a part supply or a
+  /// voided dispense.
   public var supplied: String?
 
-  /// ``warnings`` with the substances of the allergies that they name.
+  /// ``warnings``, with the substance added to each warning about an allergy.
   package var warningsWithSubstances: [EncounterWarning] {
     warnings.map { warning in
       guard let allergy = allergies.first(where: { warning.about.contains($0.resource.reference) }) else {
@@ -48,7 +49,8 @@ extension EncounterStore {
     let clock = Deadline(timeout)
     let slots = try await slots(
       ofService: dosService, at: nation, from: from, before: before, status: nil, limit: .max, timeout: clock.rest)
-    // An import may leave a booked slot free, or a busy one without its appointment.
+    // Look up the appointment of every slot, whatever its status. An import may leave a booked slot marked as free, or
+    // a busy slot without its appointment.
     let rows = try await RecordReader(self) { clock.rest }.rows(slots.map { Keys.holder(ofSlot: $0.slot) }, of: nation)
     let ids = rows.compactMap(\.self).compactMap { row in
       let id = row.holder(R4.Appointment.type, at: nation)
@@ -58,7 +60,7 @@ extension EncounterStore {
     return Array(ids.prefix(max(limit, 0)))
   }
 
-  /// Reads the orders of a pharmacy's or clinic's list with their patients. Damaged ones are reported and left out.
+  /// Loads the orders in a pharmacy's or clinic's list, with their patients. Corrupt orders are reported and omitted.
   ///
   /// - Parameter type: `MedicationRequest` or `Appointment`.
   public func orders(_ type: String, _ ids: [ResourceID], timeout: Interval = .seconds(5)) async throws(EncounterError)
@@ -82,7 +84,7 @@ extension EncounterStore {
 
   /// Adds what a pharmacy must read before it dispenses: the patient's allergies, and what was supplied already.
   ///
-  /// - Parameter orders: they name their right patients.
+  /// - Parameter orders: orders whose patient references have already been corrected for relinked calls.
   package func addingSafetyFacts(to orders: [ListedOrder], timeout: Interval) async -> [ListedOrder] {
     guard let home = orders.first.map({ $0.id.home ?? .england }) else { return [] }
     let clock = Deadline(timeout)
@@ -117,7 +119,8 @@ extension EncounterStore {
     return completed
   }
 
-  /// A patient's nation must not hold up the list.
+  /// Loads each patient's surviving record. A record that cannot be read is returned as nil, so that an unreachable
+  /// nation does not block the list.
   private func records(_ named: [(id: ResourceID?, near: Nation?)], _ clock: Deadline) async -> [R4.Patient?] {
     var reader = RecordReader(self) { clock.rest / 2 }
     reader.takesLastKnown = true
@@ -139,7 +142,8 @@ extension EncounterStore {
     return records
   }
 
-  /// Gives each order and dispense among these resources its right patient. A warning says so, or that this could not be checked.
+  /// Corrects the patient reference of each prescription item, appointment and dispense whose call was relinked. The
+  /// warnings report these corrections, and resources that could not be checked.
   package func correctingOrders(in versions: [StoredVersion], timeout: Interval) async -> (
     versions: [StoredVersion], warnings: [EncounterWarning]
   ) {

@@ -3,24 +3,24 @@ public import QuartetClient
 public import QuartetModel
 public import QuartetWire
 
-/// What the nations that answered know.
+/// A result that covers only the reachable nations.
 public struct PartialAnswer<Value> {
   public var value: Value
-  /// The nations that did not answer. What is at home there is missing from `value`.
+  /// The nations that did not answer. Their resources are missing from `value`.
   public var silent: [Nation]
 }
 
 extension PartialAnswer: Sendable where Value: Sendable {}
 
 extension EncounterStore {
-  /// Answers although some nations are silent: `read` gets a store in which their keyspaces are empty.
-  ///
-  /// - Throws: `unavailable` if no nation answers, or if what `read` does not find may be in a silent one.
+  /// Runs `read` even if some nations are unreachable. `read` gets a store in which their keyspaces appear empty.
+  /// - Throws: `unavailable` if no nation answers, or if `read` fails to find something that may be in an unreachable
+  ///   nation.
   public func despiteSilence<Value>(
     timeout: Interval = .seconds(5),
     _ read: (EncounterStore<AnsweringKeyspace<Store>>) async throws -> Value
   ) async throws -> PartialAnswer<Value> {
-    // A silent nation must leave time to ask the others.
+    // Probe for at most half the timeout, so that an unreachable nation leaves time to read from the others.
     let silent = try await silentNations(within: min(timeout / 2, .seconds(3)))
     do {
       return PartialAnswer(value: try await read(without(silent)), silent: silent)
@@ -40,7 +40,7 @@ extension EncounterStore {
 
   /// Returns a store for reading in which the keyspaces of these nations are empty.
   ///
-  /// - Parameter lastKnown: those of them that answer with a single node's old state instead.
+  /// - Parameter lastKnown: nations among `silent` that are served by stale reads instead of appearing empty.
   package func without(_ silent: [Nation], lastKnown: [Nation] = []) -> EncounterStore<AnsweringKeyspace<Store>> {
     over { nation, store in
       AnsweringKeyspace(
@@ -50,7 +50,7 @@ extension EncounterStore {
   }
 }
 
-/// A keyspace for reading, which is empty if its nation is silent.
+/// A read-only view of a keyspace that appears empty if its nation is unreachable.
 public struct AnsweringKeyspace<Store: KeyValueStore>: KeyValueStore {
   fileprivate let store: Store
   fileprivate let isSilent: Bool

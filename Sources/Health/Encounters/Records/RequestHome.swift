@@ -3,9 +3,8 @@ import QuartetClient
 import QuartetModel
 
 extension EncounterStore {
-  /// Returns the nation that has carried a request out, among those that answer.
-  ///
-  /// - Throws: `unavailable` if the last copy of a nation that is away has the request.
+  /// Returns the reachable nation that has executed the request, or nil if none has.
+  /// - Throws: `unavailable` if a stale read shows that a partitioned nation has executed it.
   package func home(ofRequest id: Identifier, timeout: Interval) async throws(EncounterError) -> Nation? {
     let answers = try await everywhereInReach { (store) async throws(QuartetError) in
       try await store.get(Keys.request(id), options: ReadOptions(timeout: timeout)).value != nil

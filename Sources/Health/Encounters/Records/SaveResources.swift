@@ -2,19 +2,20 @@ package import QuartetBase
 package import QuartetIdentifiers
 package import QuartetJSON
 
-/// Creates a patient, encounters and findings about one person, all or nothing, by the rules of the other operations.
+/// Atomically creates a patient, encounters and findings about one person, with the same validation as the other
+/// operations.
 package struct SaveResources: EncounterOperation {
   package static let name = "saveResources"
-  /// These types have no life cycle here, so they can be written as they are.
+  /// The resource types of findings. Quartet enforces no status life cycle for them, so they can be stored as sent.
   package static let findingTypes: [String] = ["Observation", "Condition", "Procedure", R4.AllergyIntolerance.type]
   package static let types: [String] = [R4.Patient.type, R4.Encounter.type] + findingTypes
-  /// Such a transaction is for ``ReceiveResources``.
+  /// The error for a transaction about several patients, which must go through ``ReceiveResources`` instead.
   package static let severalPatients: EncounterError = .invalid("Bundle.entry.subject", "it is about several patients")
 
-  /// A resource is created only if none has this identifier.
+  /// The condition of a FHIR conditional create: the resource is created only if no existing one has this identifier.
   package enum Condition: Hashable, Sendable {
     case number(PatientNumber)
-    /// It counts on one patient's record. Without a system, the value alone decides.
+    /// An identifier that is matched within one patient's resources. If `system` is nil, only the value is compared.
     case identifier(system: String?, value: String)
 
     package func isMet(by resource: JSONValue) -> Bool {
@@ -28,19 +29,20 @@ package struct SaveResources: EncounterOperation {
     }
   }
 
-  /// Only what the caller has sent is an argument. What was looked up for it may differ when the request is repeated.
+  /// One resource to create. Only the fields that the caller sent are encoded as the request's arguments. The others
+  /// come from lookups, which may give different results on a retry.
   package struct Entry: Hashable, Sendable, Encodable {
-    /// The other entries refer to it by this text.
+    /// The temporary reference by which other entries refer to this resource.
     package let placeholder: String?
     package let json: JSONValue
-    /// The resource with its references in the store's own form.
+    /// The resource with its references resolved to Quartet's ids.
     package var resolved: JSONValue
     package var condition: Condition?
-    /// The resource that meets the condition. Nothing is created then.
+    /// An existing resource that matches the condition. If set, this entry creates nothing.
     package var existing: VersionedID?
-    /// The members whose stated reference was replaced by another.
+    /// The fields in which the caller's reference was replaced by a different one.
     package var replacedMembers: [String] = []
-    /// The codes and identifiers that break the rules of their systems, in words.
+    /// Warning texts for codes and identifiers that are invalid in their code systems.
     package var doubts: [String] = []
 
     private enum CodingKeys: CodingKey { case placeholder, json }
@@ -54,7 +56,8 @@ package struct SaveResources: EncounterOperation {
 
   package let nation: Nation
   package let entries: [Entry]
-  /// Whether the request's record has been seen. Only that may answer then, because nothing was looked up again.
+  /// True if the request is known to have run before. The lookups for the entries were then skipped, so only the stored
+  /// result may be returned.
   package var isKnownRepeat: Bool = false
 
   private enum CodingKeys: CodingKey { case nation, entries }
@@ -66,10 +69,11 @@ package struct SaveResources: EncounterOperation {
 
   package var home: Nation? { nation }
 
-  /// Returns the reference by which an entry names another that may have no placeholder.
+  /// Returns a reference to the entry at this index, which works even if that entry has no placeholder.
   package static func link(toEntry place: Int) -> String { "urn:quartet:entry:\(place)" }
 
-  /// The start of the encounter that is opened as a call. It counts like the time on a paper form.
+  /// Returns the start time of the encounter that this request opens as a call. It backdates the request, like the time
+  /// on a paper form.
   package func openingTime(now: Instant) -> Instant? {
     guard let encounter = opening.flatMap({ R4.Encounter(json: entries[$0].json) }), let start = encounter.start else {
       return nil
@@ -77,7 +81,8 @@ package struct SaveResources: EncounterOperation {
     return encounter.status == .planned && start > now ? nil : start
   }
 
-  /// The place of the first new encounter that is not over. It is opened unless its start is inexact or to come.
+  /// The index of the first new encounter that has not ended. This encounter is opened as a call, unless its start is
+  /// inexact or in the future.
   private var opening: Int? {
     entries.firstIndex { entry in
       guard entry.existing == nil, let status = R4.Encounter(json: entry.json)?.status else { return false }
@@ -85,7 +90,7 @@ package struct SaveResources: EncounterOperation {
     }
   }
 
-  /// The result names the resources in the order of the entries.
+  /// Creates the resources, and returns their ids in the order of the entries.
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     guard !isKnownRepeat else { throw .refused(.requestRecordGone) }
     let types = entries.map { $0.json.resourceType ?? "" }
@@ -103,7 +108,7 @@ package struct SaveResources: EncounterOperation {
     let new = entries.indices.filter { entries[$0].existing == nil }
     let bodies = entries.map { $0.resolved.replacingReferences(targets) }
     var patients = Set(names.filter { $0.type == R4.Patient.type }.map(\.id))
-    // An encounter needs its patient, and a finding both.
+    // Create the resources in dependency order: the patient, then encounters, then findings.
     for type in Self.types {
       for place in new where types[place] == type {
         patients.insert(try create(bodies[place], names[place].id, mayOpen: place == opening, &view))
@@ -124,7 +129,8 @@ package struct SaveResources: EncounterOperation {
     return Written(names)
   }
 
-  /// A patient and an encounter get the ids that `OpenEncounter` gives them, because other operations compute those again.
+  /// Returns the id for a new entry. The patient and the main encounter get the ids that `OpenEncounter` would give
+  /// them, because other operations derive those ids from the request id.
   private func id(of place: Int, _ request: Identifier) -> ResourceID {
     let first = opening ?? entries.firstIndex { $0.existing == nil && $0.json.resourceType == R4.Encounter.type }
     return switch entries[place].json.resourceType {
@@ -135,15 +141,17 @@ package struct SaveResources: EncounterOperation {
     }
   }
 
-  /// Two requests with one condition choose the same id, so only one of them can create the resource.
-  ///
-  /// - Returns: nil if no such id is needed, or if the resource under it has ceased to meet the condition.
+  /// Derives the id for a conditional create from its condition. Concurrent requests with the same condition then
+  /// choose the same id, so only one of them can create the resource.
+  /// - Returns: nil if no derived id is needed, or if the id is taken by a resource that no longer matches the
+  ///   condition.
   private func conditionalID(of entry: Entry, _ view: inout DecisionView) throws(DecisionStop) -> ResourceID? {
     guard entry.existing == nil, let condition = entry.condition, let type = entry.json.resourceType else { return nil }
     let text: String
     switch condition {
     case .number(let number):
-      // The claim of a verified number does the same.
+      // A patient with a verified number needs no derived id, because the number's claim row already prevents
+      // duplicates.
       guard R4.Patient(json: entry.json)?.numbers.contains(where: \.isVerified) == false else { return nil }
       text = view.secrets.code(of: number)
     case .identifier(let system, let value):
@@ -158,7 +166,7 @@ package struct SaveResources: EncounterOperation {
     throw .refused(EncounterError(.duplicate, "another request has created it", about: ["\(type)/\(id)"]))
   }
 
-  /// Returns whose resource it is.
+  /// Creates one resource, and returns the id of its patient.
   private func create(_ body: JSONValue, _ id: ResourceID, mayOpen: Bool, _ view: inout DecisionView)
     throws(DecisionStop) -> ResourceID
   {
@@ -202,7 +210,8 @@ extension SaveResources: PatientRecording {
 }
 
 extension DecisionView {
-  /// Stores an encounter that has had its life elsewhere, or is yet to come. Like an imported one, it needs no past.
+  /// Stores an encounter that took place in another system, or lies in the future. It is marked as imported, so it
+  /// needs no history of status changes.
   fileprivate mutating func store(
     asItStands encounter: R4.Encounter, _ id: ResourceID, of subject: ResourceID, _ patient: R4.Patient
   ) throws(DecisionStop) {
@@ -232,7 +241,8 @@ extension DecisionView {
     }
   }
 
-  /// Counts a recent encounter as a call. Returns it with the verdict on its caller, if it is still going on.
+  /// Counts a recent encounter towards the repeat caller check. If the encounter is still in progress, the returned
+  /// copy has the result of that check.
   mutating func counting(
     _ encounter: R4.Encounter, _ id: ResourceID, of subject: ResourceID, _ patient: R4.Patient
   ) throws(DecisionStop) -> R4.Encounter {
@@ -256,7 +266,8 @@ extension DecisionView {
 }
 
 extension JSONValue {
-  /// FHIR's rules for transactions name references and URIs. An identifier's value stays, as it names something beyond the bundle.
+  /// The fields in which placeholders are replaced: references and URIs, as FHIR's transaction rules require.
+  /// Identifier values are left alone, because they refer to things outside the bundle.
   private static let links: Set<String> = ["reference", "url", "valueUri", "valueUrl", "valueCanonical"]
 
   package func replacingReferences(_ targets: [String: String]) -> JSONValue {

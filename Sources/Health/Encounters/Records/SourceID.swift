@@ -1,12 +1,12 @@
 public import QuartetBase
 import QuartetJSON
 
-/// An id that a source (a supplier's system or a server) uses for a resource. It is valid within that source only:
-/// suppliers number their patients from 1.
+/// An id that a source (a supplier's system or a server) uses for a resource. It is unique only within that source,
+/// because suppliers each number their patients from 1.
 public struct SourceID: Hashable, Sendable, Encodable {
   /// The source's name, or its base URL.
   public var source: String
-  /// For example `Patient`.
+  /// The FHIR resource type, such as `Patient`.
   public var type: String
   public var id: String
 
@@ -17,12 +17,12 @@ public struct SourceID: Hashable, Sendable, Encodable {
   }
 }
 
-/// Links a source's id to a record.
+/// Maps a source system's id to a stored resource.
 public struct SourceLink: Hashable, Sendable, Encodable {
   public var id: SourceID
-  /// The record's id in the store.
+  /// The resource's id in Quartet.
   public var record: ResourceID
-  /// Marks an id without a source (an empty source) as ambiguous. Nil means no.
+  /// True marks the id as ambiguous. This applies to ids whose `source` is empty. Nil means false.
   public var isDisputed: Bool?
 
   public init(_ id: SourceID, to record: ResourceID) {
@@ -48,15 +48,15 @@ extension ResourceID {
 /// - There is one row for each source, type and id. Type and id come first in the key, so that one range read lists
 ///   all sources that use an id.
 /// - The key contains keyed hashes, because some systems use the NHS number as the patient's id.
-/// - It is a claim, not an index row. If the record came from another source, no resource contains this source's id,
-///   so the row cannot be rebuilt.
-/// - It has the key prefix and the members of a claim on a patient's number. Older programs check all rows and delete
-///   index rows that they do not expect, but they accept claims.
+/// - The row is a claim (primary data), not a derived index row. It cannot be rebuilt: if the record came from another
+///   source, no resource contains this source's id.
+/// - The row has the same key prefix and fields as a claim on a patient's national number. Older releases check all
+///   rows and delete index rows that they do not expect, but they accept claims.
 struct SourceRow: Hashable {
   var claim: ClaimRow
   /// The source in plain text, for messages.
   var source: String
-  /// Several suppliers used the id without a source, so it does not identify the record.
+  /// True if several suppliers used the id without naming a source, so that it does not identify one record.
   var isDisputed = false
 
   var bytes: [UInt8] {
@@ -72,7 +72,7 @@ struct SourceRow: Hashable {
     self.isDisputed = isDisputed
   }
 
-  /// Nil when the bytes are no such row.
+  /// Parses a stored row. Returns nil if the bytes are not a valid source row.
   init?(_ bytes: [UInt8]) {
     guard let claim = ClaimRow(bytes), let json = try? JSONValue(parsing: bytes), let source = json["source"]?.string
     else {
@@ -81,7 +81,7 @@ struct SourceRow: Hashable {
     self.init(claim: claim, source: source, isDisputed: json["disputed"]?.bool ?? false)
   }
 
-  /// The record with its home; nil if the id is ambiguous.
+  /// The id of the mapped resource, with its home nation set. Nil if the source's id is ambiguous.
   var record: ResourceID? {
     isDisputed ? nil : LocalReference(claim.owner).flatMap { ResourceID($0.id.text, at: claim.home) }
   }

@@ -1,7 +1,7 @@
 import QuartetBase
 import QuartetJSON
 
-/// A stored dispense that names a stored item by its ``ItemNumber``.
+/// Pairs a stored dispense with the stored prescription item that it refers to by ``ItemNumber``.
 package struct DispensedItem: Hashable, Sendable, Encodable {
   let item: ResourceID
   let dispense: ResourceID
@@ -13,7 +13,8 @@ package struct DispensedItem: Hashable, Sendable, Encodable {
 }
 
 extension StoreResources {
-  /// What an EPS message makes of a stored item; nil if the message is skipped. Other resources stay as they were sent.
+  /// Merges a message from the Electronic Prescription Service (EPS) into a stored item. Returns the version to store,
+  /// or nil if the message is outdated. Other resources are returned unchanged.
   func nextItem(
     _ sent: JSONValue, after stored: JSONValue, _ id: ResourceID, _ view: inout DecisionView
   ) throws(DecisionStop) -> JSONValue? {
@@ -39,7 +40,8 @@ extension StoreResources {
     return new > old ? stored.withStatus(of: sent) : stored
   }
 
-  /// What to add to a refusal that leaves an item open.
+  /// Returns advice to append to the error message if the refused update would have ended an open item. Otherwise
+  /// returns an empty string.
   func adviceOnStopping(_ stored: JSONValue, by sent: JSONValue) -> String {
     guard ItemStage(of: stored) == .open, ItemStage(of: sent) != .open else { return "" }
     return ". The item was not stopped: " + (replaces ? "use 'quartet prescription cancel-item'" : "use --replace")
@@ -47,7 +49,8 @@ extension StoreResources {
 }
 
 extension JSONValue {
-  /// The response to a cancellation has a status, but only SNOMED CT's "Medicinal product" in place of the medication.
+  /// True if this is the Electronic Prescription Service's response to a cancellation. Such a response has a status,
+  /// but only the generic SNOMED CT code "Medicinal product" as its medication.
   fileprivate var isResponse: Bool {
     self["medicationCodeableConcept"]?["coding"]?[0]?["code"]?.string == "763158003"
   }

@@ -2,10 +2,10 @@ import QuartetBase
 import QuartetIdentifiers
 import QuartetJSON
 
-/// An import keeps the rules of the operations.
+/// Checks that an import does not violate the invariants that operations maintain.
 ///
-/// An export holds all parts of what an operation did, and they arrive as imported resources. So these rules only guard
-/// what operations have written in this store, and every export imports whole.
+/// The checks protect only resources that operations wrote in this cluster. An export contains everything that its
+/// operations wrote, and all of that arrives as imported resources, so an export can be imported in full.
 extension StoreResources {
   func requireRules(_ view: inout DecisionView) throws(DecisionStop) {
     if let dispensed { try mark(dispensed.item, by: dispensed.dispense, &view) }
@@ -72,7 +72,8 @@ extension StoreResources {
     throw .refused(.broken(rule: 6, "the stored one has ended, and a status does not go back", [about]))
   }
 
-  /// The index of numbers knows `groupIdentifier` only. Other systems put the number into `identifier`.
+  /// Refuses an item whose `identifier` has the number of a prescription that Quartet issued. Other systems put the
+  /// number there, but the uniqueness index covers only `groupIdentifier`.
   private func requireUnissued(_ item: R4.MedicationRequest, _ about: String, _ view: inout DecisionView)
     throws(DecisionStop)
   {
@@ -87,7 +88,7 @@ extension StoreResources {
     throw .refused(.taken(3, by: claim.owner, in: claim.home))
   }
 
-  /// Returns the resource if an operation has made it in this store, in whichever nation.
+  /// Returns the resource's id and reference if an operation, not an import, created it in any nation of this cluster.
   private func madeByOperation<Resource: R4Resource>(
     _ type: Resource.Type, _ id: ResourceID?, _ view: inout DecisionView
   ) throws(DecisionStop) -> (id: ResourceID, reference: String)? {

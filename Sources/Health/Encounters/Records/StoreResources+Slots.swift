@@ -2,8 +2,8 @@ import QuartetBase
 import QuartetJSON
 
 extension StoreResources {
-  /// The identifiers of the healthcare services of slots that do not name theirs, by the slots' ids. Slots are found by their
-  /// service. Other systems name it in the schedule, or in what the schedule refers to.
+  /// Returns the healthcare service identifier for each slot that lacks one, keyed by slot id. Quartet indexes slots by
+  /// service, but other systems give the service only in the Schedule, or in the HealthcareService that it refers to.
   func services(
     _ view: inout DecisionView, of items: [(type: String, id: ResourceID, json: JSONValue)]
   ) throws(DecisionStop) -> [ResourceID: JSONValue] {
@@ -22,14 +22,15 @@ extension StoreResources {
       if let number = schedule.dosService ?? service.flatMap({ directory[$0]?.dosServiceID }) {
         services[id] = .identifier(Vocabulary.dosServiceID, number)
       } else if let service, directory[service] != nil, !service.text.allSatisfy(\.isNumber) {
-        // A row of digits would be taken for an id of the directory of services.
+        // Fall back to the HealthcareService's own id. An all-digit id is excluded, because it would be mistaken for a
+        // Directory of Services id.
         services[id] = .identifier(Vocabulary.healthcareService, service.text)
       }
     }
     return services
   }
 
-  /// Resources that are stored, or are about to be.
+  /// Looks resources up among the items being imported, and otherwise in the cluster.
   private func read<Resource: R4Resource>(
     _ type: Resource.Type, _ ids: Set<ResourceID>,
     _ items: [(type: String, id: ResourceID, json: JSONValue)], _ view: inout DecisionView

@@ -1,22 +1,26 @@
 import QuartetBase
 
-/// Stores resources as they are, with the ids they have: bulk import, and types that no operation makes. Each becomes
-/// the next version of what is there; one that is there already, byte for byte, is left alone. A patient's record never
-/// becomes another person's, whatever is asked for.
+/// Stores resources as given, under their own ids. This serves bulk imports, and resource types that no operation
+/// creates.
+///
+/// A resource that replaces a stored one becomes its next version. One that is byte-identical to the stored version is
+/// skipped. A patient record is never replaced by another person's, even if `replaces` is set.
 public struct StoreResources: EncounterOperation {
   public static let name = "storeResources"
   public var nation: Nation
-  /// Each with `resourceType` and `id`.
+  /// The resources to store. Each must have a `resourceType` and an `id`.
   public var resources: [JSONValue]
   /// Whether a resource that differs from the stored one replaces it, or is refused (`duplicate`).
   public var replaces: Bool
-  /// Ids of sources that mean records of this nation: those given here, or such that are stored. Nil: none.
+  /// Mappings from source systems' ids to resources of this nation, which are either in `resources` or already stored.
+  /// Nil if there are none.
   public var links: [SourceLink]?
-  /// What other sources say of patients who are on record here. Nil: nothing.
+  /// Details from other sources about patients who already have a record in this nation. Nil if there are none.
   package var additions: [PatientAddition]?
-  /// An item of this nation that a stored dispense has given out.
+  /// A prescription item of this nation to mark as having an imported dispense.
   package var dispensed: DispensedItem?
-  /// Set by ``ReceiveResources``, which checks itself who may replace a resource, and that its patient stays.
+  /// Set by ``ReceiveResources``, which does its own checks that the sender may replace a resource and that its patient
+  /// is unchanged.
   var sender: Sender?
 
   typealias Item = (type: String, id: ResourceID, json: JSONValue)
@@ -68,7 +72,7 @@ public struct StoreResources: EncounterOperation {
     for (type, id, json) in items { written.append(try store(&view, type, id, json, of: services[id])) }
     for link in links ?? [] { try store(&view, link) }
     for addition in additions ?? [] { try addition.apply(&view) }
-    // An export brings the stubs of another cluster.
+    // Another cluster's export may contain stubs of archived calls. Record that calls up to this time may be archived.
     if view.staged.contains(where: { R4.Encounter(json: $0.body)?.archiveFile != nil }) {
       view.put(Keys.archiveHorizon, Array("\(view.now)".utf8))
     }
@@ -77,7 +81,8 @@ public struct StoreResources: EncounterOperation {
     return written
   }
 
-  /// Has a source's id mean a record, which is stored or was stored just now.
+  /// Writes the row that maps a source system's id to a resource. The resource must exist, or be part of this
+  /// transaction.
   private func store(_ view: inout DecisionView, _ link: SourceLink) throws(DecisionStop) {
     let (key, type) = (view.secrets.key(of: link.id), link.id.type)
     let reference = "\(type)/\(link.record)"
@@ -100,8 +105,11 @@ public struct StoreResources: EncounterOperation {
     view.put(key, SourceRow(claim: claim, source: link.id.source, isDisputed: link.isDisputed ?? false).bytes)
   }
 
-  /// Refuses what would make one person's record another's, or file what is one patient's under another. A source may
-  /// put right whom something of its own is about; of a resource without a source nobody knows that it is the same one.
+  /// Refuses a new version that would turn a patient record into another person's, or move a resource to another
+  /// patient.
+  ///
+  /// A named source may correct the patient of its own resource. Without a source, there is no way to know that the new
+  /// version is the same resource.
   private func requireSameRecord(
     _ before: JSONValue, _ json: JSONValue, _ type: String, _ id: ResourceID, at time: Instant
   ) throws(DecisionStop) {
@@ -124,8 +132,8 @@ public struct StoreResources: EncounterOperation {
         about: ["\(type)/\(id)"]))
   }
 
-  /// An encounter of the last 96 h is a call of its patient, wherever it was taken. Those before need no rows: none
-  /// would keep them.
+  /// Counts imported encounters of the last 96 hours towards the repeat caller check, whichever system took the call.
+  /// Older encounters are skipped, because the rows of recent calls would not retain them.
   private func countCalls(_ view: inout DecisionView) throws(DecisionStop) {
     let encounters = view.staged.filter { $0.type == R4.Encounter.type }
     let known = encounters.filter { $0.before != nil }.map(\.id)
@@ -151,7 +159,7 @@ public struct StoreResources: EncounterOperation {
     for (call, marks) in zip(calls, marks) { try view.countCall(marks, by: call.encounter, since: call.start) }
   }
 
-  /// What is known of a patient; of one who is not on record yet, nothing.
+  /// Returns the patient's record from this transaction or from the cluster, or an unknown patient if there is none.
   private func caller(_ view: inout DecisionView, _ id: ResourceID) throws(DecisionStop) -> R4.Patient {
     var json = view.staged.first { $0.type == R4.Patient.type && $0.id == id }?.body
     if json == nil,
@@ -163,7 +171,7 @@ public struct StoreResources: EncounterOperation {
     return json.flatMap { R4.Patient(json: $0) } ?? R4.Patient(unknown: nil)
   }
 
-  /// Asks at once for the records of all requests that wrote what would be replaced.
+  /// Prefetches, in one batch, the request records of the versions that this import would replace.
   private func needWriters(
     _ view: inout DecisionView, of items: [(type: String, id: ResourceID, json: JSONValue)]
   ) throws(DecisionStop) {
@@ -175,8 +183,8 @@ public struct StoreResources: EncounterOperation {
     try view.need(writers)
   }
 
-  /// Whether the version as it stands came by import. What an operation has made of an imported resource since, as that
-  /// a prescription was dispensed, must not be undone by the same file read again.
+  /// Returns true if the current version came from an import. Importing the same file again must not undo what an
+  /// operation has changed since, such as dispensing a prescription.
   private func isAsImported(_ view: inout DecisionView, _ type: String, _ id: ResourceID, _ current: ResourceHead)
     throws(DecisionStop) -> Bool
   {
@@ -187,7 +195,8 @@ public struct StoreResources: EncounterOperation {
       if record.operation == Self.name, type != R4.Patient.type { return true }
       let stored = record.operation == Self.name ? Written(recorded: record.result, home: view.home)?.resources : nil
       if stored?.contains(where: { $0.type == type && $0.id == id }) == true { return true }
-      // A patient's next version keeps what these operations wrote, so they do not stand in its way.
+      // For a patient, look past versions that these operations wrote. A new import preserves their changes, so they
+      // need not block it.
       let kept = [Self.name, MergePatients.name, AnnounceMerge.name, CorrectNumber.name]
       guard type == R4.Patient.type, kept.contains(record.operation), head.version > 1,
         let earlier = try view.row(Keys.oldHead(type, id, head.version - 1)).flatMap({ ResourceHead($0) })
@@ -197,19 +206,21 @@ public struct StoreResources: EncounterOperation {
     return false
   }
 
-  /// - Parameter service: of a slot that does not name its healthcare service.
+  /// - Parameter service: the healthcare service to fill in, if the resource is a slot without one.
   private func store(
     _ view: inout DecisionView, _ type: String, _ id: ResourceID, _ sent: JSONValue, of service: JSONValue?
   ) throws(DecisionStop) -> VersionedID {
     var json = sent.listable(of: service)
-    // A source's two records may have become one here.
+    // Remove a merge link from the patient to itself. It arises when two of the source's records map to one record
+    // here.
     if var patient = R4.Patient(json: json), patient.replaces(id) {
       patient.setReplaces(id, false)
       json = patient.json
     }
     let isHidden = sender == nil ? json["status"]?.string == "entered-in-error" : json.isEnteredInError
     let id = ResourceID(id.text, at: view.home) ?? id
-    // What has no head has no body: one condition is enough for what is taken to be new.
+    // For a resource that is expected to be new, check only its head (version) row. There is no body without a head, so
+    // one transaction condition is enough.
     if view.isFirstTry && !replaces || sender != nil, try view.fresh(Keys.head(type, id)) == nil {
       view.stage(Staged(type: type, id: id, before: nil, body: json, isHidden: isHidden, isImported: true))
       return VersionedID(type: type, id: id, version: 1)
@@ -237,7 +248,8 @@ public struct StoreResources: EncounterOperation {
       return VersionedID(type: type, id: id, version: before.head.version)
     }
     try R4.Encounter(json: before.body)?.requireNotArchived()
-    // An older program has stored it as it was sent: only what lists need is added.
+    // Skip these checks if an older release stored exactly what was sent. The new version then only adds the fields
+    // that lists need.
     if before.bytes != sent.serialized() {
       try requireSameRecord(before.body, json, type, id, at: view.at)
       let undoesMerge = R4.Patient(json: before.body)?.replacedBy != nil && R4.Patient(json: json)?.replacedBy == nil
@@ -255,7 +267,7 @@ public struct StoreResources: EncounterOperation {
     return VersionedID(type: type, id: id, version: before.head.version + 1)
   }
 
-  /// Writes the rows that older programs do not know, in case one of them has stored the resource.
+  /// Writes the index rows that older releases do not write, in case one of those releases stored the resource.
   private func relist(_ view: inout DecisionView, _ type: String, _ id: ResourceID, _ json: JSONValue) {
     for entry in IndexEntries(home: view.home, secrets: view.secrets).of(type, id, json) where entry.isUntold {
       view.put(entry.key, IndexEntry.untold.serialized())

@@ -7,18 +7,18 @@ import QuartetModel
 package struct StoredVersion: Sendable {
   package let name: VersionedID
   package var json: JSONValue
-  /// When it happened. For a paper form that is earlier than ``storedAt``.
+  /// When the recorded event happened. For an entry from a paper form, this is earlier than ``storedAt``.
   package let at: Instant
   package let storedAt: Instant
-  /// Whether it was entered in error.
+  /// True if the resource is marked as entered in error.
   package let isHidden: Bool
 }
 
-/// The two rows of a version, before and after they are read.
+/// The two rows of one resource version: its head (metadata) and its body. Both are nil until they have been read.
 private struct VersionRows {
   let type: String
   let id: ResourceID
-  /// Nil for the current version.
+  /// The version number, or nil for the current version.
   let number: UInt64?
   var head: KeyValue?
   var body: KeyValue?
@@ -49,7 +49,8 @@ private struct VersionRows {
 }
 
 extension EncounterStore {
-  /// Reads a resource as it stands, or returns nil if it is not there. Its id must tell its home.
+  /// Reads the current version of a resource, or returns nil if it does not exist. The id must have its home nation
+  /// set.
   package func current(_ type: String, _ id: ResourceID, timeout: Interval) async throws(EncounterError)
     -> StoredVersion?
   {
@@ -72,15 +73,16 @@ extension EncounterStore {
     return found
   }
 
-  /// Reads the resources of a list as they stand, in their order. Their ids must tell their homes.
-  /// Those that are missing or damaged are reported and left out.
+  /// Reads the current versions of these resources, in the given order. Each id must have its home nation set. Missing
+  /// or corrupt resources are reported and omitted.
   package func current(_ names: [(type: String, id: ResourceID)], timeout: Interval) async throws(EncounterError)
     -> [StoredVersion]
   {
     sound(try await read(names.map { VersionRows($0.type, $0.id) }, timeout))
   }
 
-  /// The same for versions up to `current`, in the order of `numbers`.
+  /// Reads versions of one resource up to `current`, in the order of `numbers`. Missing or corrupt versions are
+  /// reported and omitted.
   package func versions(_ numbers: [UInt64], upTo current: StoredVersion, timeout: Interval)
     async throws(EncounterError) -> [StoredVersion]
   {
@@ -117,7 +119,7 @@ extension EncounterStore {
     return found
   }
 
-  /// Returns the appointment that holds a slot. The slot's id must tell its home.
+  /// Returns the appointment that is booked in a slot. The slot's id must have its home nation set.
   package func holder(ofSlot slot: ResourceID, timeout: Interval) async throws(EncounterError) -> ResourceID? {
     guard let nation = slot.home else { return nil }
     let row = try await reading { () async throws(QuartetError) in

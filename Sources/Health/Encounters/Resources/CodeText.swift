@@ -1,6 +1,6 @@
-/// A code in the form in which it is compared: without blanks around it, in upper case. People type `fa565` for FA565.
+/// Normalises a code for comparison by trimming whitespace and converting to upper case, so that `fa565` matches FA565.
 func codeText(_ text: String) -> String {
-  // Nearly all codes are in this form already, and Unicode's tables are slow.
+  // Fast path: nearly all codes are already normalised, and Unicode table lookups are slow.
   if text.utf8.allSatisfy({ (UInt8(ascii: "!")...UInt8(ascii: "Z")).contains($0) }) { return text }
   var text = text[...]
   while text.first?.isWhitespace == true { text.removeFirst() }

@@ -2,11 +2,11 @@ import QuartetBase
 
 /// A FHIR dateTime, which may be only a year, month or day.
 struct PartialDateTime: Hashable {
-  /// As the record has it: `2026-03`. Nil if it has none.
+  /// The value as recorded, such as `2026-03`, or nil if there is none.
   let text: String?
-  /// Nil if the record is less exact than a second.
+  /// The exact time, or nil if the value is less precise than a second.
   let moment: Instant?
-  /// The first and the last moment that it may be. Nil if the record does not tell.
+  /// The range of instants that the value covers, or nil if it is missing or invalid.
   private let span: ClosedRange<Instant>?
 
   init(_ text: String?) {
@@ -15,12 +15,14 @@ struct PartialDateTime: Hashable {
     span = moment.map { $0...$0 } ?? text.flatMap { Self.span(of: $0) }
   }
 
-  /// What a list shows in the place of an exact time.
+  /// The text that lists show for an inexact time. Nil if the time is exact or missing.
   var inexactText: String? { moment == nil ? text?.shortened(to: TextLimit.code) : nil }
 
-  /// Where a list that begins with the latest has it: behind the exact times of the same day, month or year.
+  /// The first instant of the period. Newest-first lists sort by this, which puts an inexact time after the exact times
+  /// of the same day, month or year.
   var earliest: Instant? { span?.lowerBound }
-  /// Where a list that begins with the oldest has it: behind them as well.
+  /// The last instant of the period. Oldest-first lists sort by this, which also puts an inexact time after the exact
+  /// ones.
   var latest: Instant? { span?.upperBound }
 
   private static func span(of text: String) -> ClosedRange<Instant>? {
@@ -36,7 +38,7 @@ struct PartialDateTime: Hashable {
       case 2: CivilDate(year: first.year, month: first.month + 1, day: 1)
       default: CivilDate(daysSince1970: first.daysSince1970 + 1)
       }
-    // Keys hold no time before 1970.
+    // Clamp to 1970, because index keys cannot encode earlier times.
     func instant(_ milliseconds: Int) -> Instant? { Instant(milliseconds: Int64(max(milliseconds, 0))) }
     guard let next, let start = instant(first.daysSince1970 * 86_400_000),
       let end = instant(next.daysSince1970 * 86_400_000 - 1)

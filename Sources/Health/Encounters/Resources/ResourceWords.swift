@@ -1,25 +1,25 @@
 package import QuartetJSON
 
-/// These read parts of resources as words for people.
+/// Renders parts of FHIR resources as human-readable text.
 extension JSONValue {
   package static func text(_ text: String?) -> JSONValue? { text.map { .string($0) } }
 
-  /// The elements of a member that is a list.
+  /// Returns the elements of an array field, or an empty array if there is no such field.
   package func elements(_ member: String) -> [JSONValue] { self[member]?.array ?? [] }
 
-  /// A CodeableConcept in words, or else its code.
+  /// A CodeableConcept's text or display name, or else its code.
   package var conceptText: String? {
     let codings = elements("coding")
     return ([self["text"]] + codings.map { $0["display"] } + codings.map { $0["code"] }).compactMap { $0?.string }.first
   }
 
-  /// Why an Encounter was opened. It is empty if nothing is recorded.
+  /// The reasons why an Encounter was opened, or an empty string if none is recorded.
   package var complaint: String {
     let reasons = elements("reasonCode").map(\.conceptText) + elements("reasonReference").map { $0["display"]?.string }
     return reasons.compactMap(\.self).joined(separator: "; ")
   }
 
-  /// A HumanName in the order in which it is spoken.
+  /// A HumanName as text, with the given names before the family name.
   package var nameText: String? {
     let parts = (elements("given") + [self["family"] ?? .null]).compactMap(\.string)
     return self["text"]?.string ?? (parts.isEmpty ? nil : parts.joined(separator: " "))
@@ -31,26 +31,28 @@ extension JSONValue {
       .compactMap { $0["value"]?.string }
   }
 
-  /// A Quantity such as `21 capsules`.
+  /// A Quantity as text, such as `21 capsules`.
   package var quantityText: String? {
     self["value"]?.number.map { [$0.text, self["unit"]?.string].compactMap(\.self).joined(separator: " ") }
   }
 
-  /// The dosages of an item or a statement. A structured one is only mentioned, because a partial rendering could mislead.
+  /// The dosages of a prescription item or medication statement, as text. A structured dosage without text gets a
+  /// placeholder, because rendering only part of it could mislead.
   package var dosageText: String? {
     let dosages: [JSONValue] = elements("dosageInstruction") + elements("dosage")
     return dosages.map { $0["text"]?.string ?? "structured dosage: read the resource" }.joined(separator: "; ")
       .unlessBlank
   }
 
-  /// The medicine of an item or a statement as a CodeableConcept, unless it refers to a stored Medication.
+  /// The medicine of a prescription item or medication statement, as a CodeableConcept. Nil if it refers to a
+  /// separately stored Medication.
   var medicine: JSONValue? {
     let reference: String? = self["medicationReference"]?["reference"]?.string
     return self["medicationCodeableConcept"]
       ?? elements("contained").first { "#\($0["id"]?.string ?? "")" == reference }?["code"]
   }
 
-  /// An AllergyIntolerance with its reactions.
+  /// An AllergyIntolerance as text: its substances, followed by any high risk and its reactions.
   package var allergyText: String {
     let reactions = elements("reaction")
     let substances = ([self["code"]] + reactions.map { $0["substance"] }).compactMap { $0?.conceptText }

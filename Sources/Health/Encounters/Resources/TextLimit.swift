@@ -1,15 +1,15 @@
 /// How many bytes of a stored text are shown in lists, feeds and errors. The resource keeps the whole text.
 package enum TextLimit {
-  /// For a code, a status, a date or a postcode.
+  /// The limit for a code, status, date or postcode.
   package static let code: Int = 64
-  /// For the holder of a claim, or the name of a resource or a row.
+  /// The limit for the name of a claim's holder, a resource or a row.
   package static let name: Int = 255
-  /// For the words that describe a place.
+  /// The limit for the description of a location.
   package static let place: Int = 300
 }
 
 extension String {
-  /// An empty value erases nothing, so it counts as none.
+  /// The string, or nil if it is blank. A blank input counts as absent, so that it does not erase a stored value.
   package var unlessBlank: String? { allSatisfy(\.isWhitespace) ? nil : self }
 
   /// Returns the text, or its beginning and an ellipsis if it has more bytes than `bytesMax`.

@@ -1,4 +1,4 @@
-/// A property that takes no part in its owner's equality or its description, so that adding it changes neither.
+/// Wraps a property to exclude its value from the containing type's equality, hash and description.
 package struct Uncompared<Value: Sendable>: Hashable, Sendable, CustomStringConvertible {
   package var value: Value?
 

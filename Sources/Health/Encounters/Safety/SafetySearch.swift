@@ -4,7 +4,8 @@ import QuartetJSON
 import QuartetModel
 
 extension EncounterStore {
-  /// Returns the safety summary of a call. A part that is forbidden, corrupt or late is named in its `gaps`.
+  /// Returns the safety summary of a call. Its `gaps` list the parts that could not be read because of missing
+  /// permissions, corruption or a timeout.
   ///
   /// - Throws: if the call itself cannot be read.
   public func safetySummary(of encounter: ResourceID, timeout: Interval = .seconds(5)) async throws(EncounterError)
@@ -15,7 +16,7 @@ extension EncounterStore {
     return await safetySummary(about: .call(call.id), adding: SafetySearch<Store>.Extra.allCases, clock)
   }
 
-  /// The same for the call of a prescription item, or for its patient if it has no call.
+  /// Returns the safety summary for the call of a prescription item, or for the item's patient if it has no call.
   public func safetySummary(ofItem item: ResourceID, timeout: Interval = .seconds(5)) async throws(EncounterError)
     -> PatientRecord.SafetySummary
   {
@@ -25,8 +26,8 @@ extension EncounterStore {
     return await safetySummary(about: subject, adding: SafetySearch<Store>.Extra.allCases, clock)
   }
 
-  /// The one search behind summaries, pharmacy lists and the operations' allergy warnings. It cannot fail, and it
-  /// follows index rows only, so it never waits for a scan.
+  /// Runs the search that safety summaries, pharmacy lists and the operations' allergy warnings all share. Failures
+  /// become gaps in the summary. The search uses only the indexes, so it never waits for a full scan.
   func safetySummary(about subject: SafetySubject, adding extras: [SafetySearch<Store>.Extra], _ clock: Deadline) async
     -> SafetySummary
   {
@@ -35,19 +36,20 @@ extension EncounterStore {
     return search.summary
   }
 
-  /// An order is for the patient to whom its call was linked, even if it still names another.
+  /// Returns the patient and call to check for an order. If the call was relinked, this is the call's new patient, even
+  /// if the order still refers to the old one.
   func subject(ofOrder order: JSONValue, in home: Nation, _ clock: Deadline) async -> SafetySubject {
     let standing: LinkStanding = await standings(of: [(order, home)], clock)[0]
     return SafetySubject(ofOrder: standing.subject.map(order.naming) ?? order, in: home)
   }
 }
 
-/// Whom a safety summary is about.
+/// The patient and call that a safety summary is about.
 struct SafetySubject: Hashable, Sendable {
   var home: Nation
-  /// The patients of its duplicates are possible records.
+  /// The call, if any. The patients of calls that were cancelled as its duplicates count as possible matches.
   var call: ResourceID?
-  /// Nil for the call's patient.
+  /// The patient, or nil to use the call's patient.
   var patient: ResourceID?
 
   static func call(_ id: ResourceID) -> SafetySubject { SafetySubject(home: id.home ?? .england, call: id) }
@@ -56,15 +58,16 @@ struct SafetySubject: Hashable, Sendable {
 extension SafetySubject {
   init(ofOrder order: JSONValue, in home: Nation) {
     let patient: ResourceID? = order["subject"]?.referenced(R4.Patient.type)
-    // An order that names no stored patient must not be checked against a call's, who may be somebody else.
+    // Ignore the call if the order refers to no stored patient. Otherwise the order would be checked against the call's
+    // patient, who may be somebody else.
     self.init(home: home, call: patient == nil ? nil : order.encounterReferred, patient: patient)
   }
 }
 
-/// Reads a ``SafetySummary``: first the related records and their allergies, and then each further type by itself, so
-/// that one which fails costs only its own part.
+/// Builds a ``SafetySummary``. The search first reads the patient's related records and their allergies. It then reads
+/// each further resource type separately, so that a failure leaves a gap in that part only.
 struct SafetySearch<Store: KeyValueStore> {
-  /// What is read besides allergies.
+  /// The resource types that can be read in addition to allergies.
   enum Extra: String, CaseIterable {
     case flags = "Flag"
     case calls = "Encounter"
@@ -102,7 +105,7 @@ struct SafetySearch<Store: KeyValueStore> {
     error.code == .unauthorised ? "your roles may not read them" : "the read failed or took too long"
   }
 
-  /// Notes something that may hide any part.
+  /// Records a gap in the allergies and in every other requested part, for a failure that may affect any of them.
   private mutating func noteGap(_ reason: String, about: [String] = []) {
     noteAllergyGap(reason, about: about)
     for extra in extras { noteGap(reason, in: extra.part) }
@@ -132,7 +135,8 @@ struct SafetySearch<Store: KeyValueStore> {
       noteGap(error.code == .unauthorised ? "your roles may not read '\(nation)'" : "'\(nation)' does not answer")
     }
     for (nation, hasGaps) in indexes.heard where hasGaps { noteGap("'\(nation)' needs 'quartet encounters rebuild'") }
-    // An allergy in an old copy is worth showing. If that copy fails, the other nations' allergies still count.
+    // Try stale reads of unreachable nations first, because even an outdated allergy is worth showing. If that fails,
+    // search again without those nations.
     if !indexes.stale.isEmpty {
       let old = store.without(summary.silent, lastKnown: indexes.stale.map(\.nation))
       if (try? await read(patient, from: old, Deadline(clock.rest / 2))) != nil { return }
@@ -140,7 +144,8 @@ struct SafetySearch<Store: KeyValueStore> {
     try await read(patient, from: store.without(summary.silent), clock)
   }
 
-  /// Returns the call, and the body and head of its first version. Nil if they could not be read.
+  /// Returns three rows: the call's current body, and the body and head (metadata) of its first version. Returns nil if
+  /// the read fails.
   private static func rows(ofCallIn subject: SafetySubject, from store: EncounterStore<Store>, _ clock: Deadline) async
     -> [KeyValue?]?
   {
@@ -165,7 +170,8 @@ struct SafetySearch<Store: KeyValueStore> {
     summary.caller = first
   }
 
-  /// Changes nothing if it throws.
+  /// Reads the patient's allergies and the other requested parts into `summary`. If this throws, `summary` is
+  /// unchanged.
   private mutating func read(_ id: ResourceID, from source: EncounterStore<AnsweringKeyspace<Store>>, _ clock: Deadline)
     async throws(EncounterError)
   {
@@ -223,7 +229,7 @@ struct SafetySearch<Store: KeyValueStore> {
     } catch {
       noteGap(Self.reason(for: error), in: extra.part)
       guard extra == .items else { return }
-      // Every role may read the index, so it learns that there are items.
+      // A caller without permission to read the items can still list their ids, because every role may read the index.
       if error.code == .unauthorised, let names = try? await records.candidates() {
         summary.unreadableItems = names.map(\.description)
       } else {

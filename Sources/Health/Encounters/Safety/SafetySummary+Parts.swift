@@ -14,7 +14,8 @@ extension SafetySummary {
     }
   }
 
-  /// Another record's "no known allergy" is left out, because it must not reassure anybody about this patient.
+  /// Sets the summary's allergies, active ones first. A record that is only a possible match contributes only active
+  /// allergies, because its "no known allergy" must not reassure anybody about this patient.
   mutating func take(allergies found: [RecordEntry]) {
     func order(_ entry: RecordEntry) -> Int {
       guard entry.activeAllergy != nil else { return 2 }
@@ -34,7 +35,7 @@ extension SafetySummary {
     }
   }
 
-  /// A call that is still open, or has no date, counts as recent.
+  /// Sets the summary's recent calls, latest first. A call that is still open, or has no date, counts as recent.
   mutating func take(calls found: [RecordEntry], since: Instant) {
     calls = found.filter(\.isCertain).compactMap { entry in
       guard let call = R4.Encounter(json: entry.resource.json),
@@ -91,19 +92,20 @@ extension SafetySummary.Entry {
 }
 
 extension SceneSafety {
-  /// Nil if the scene is safe.
+  /// A description of the danger, or nil if the scene is safe.
   var danger: String? { isSafe ? nil : text?.shortened(to: AmendEncounter.textBytesMax) ?? "no details" }
 }
 
 extension JSONValue {
-  /// Whether a prescription item or a medication statement is in force, or the item was dispensed since then.
+  /// Returns true for a current medication statement, and for a prescription item that is open or was dispensed after
+  /// `since`.
   func isMedicine(takenSince since: Instant) -> Bool {
     R4.MedicationRequest(json: self)?.isOpenOrDispensed(since: since)
       ?? ["active", "intended", "on-hold", "unknown"].contains(self["status"]?.string)
   }
 
-  /// Returns a Flag in words. An imported flag of a scene describes one place of one call, so "the scene is safe" gives
-  /// nil anywhere else.
+  /// Returns a Flag as text, or nil if it should not be shown. An imported scene safety flag applies to one location of
+  /// one call, so "the scene is safe" is not shown for any other call or location.
   package func flagText(in call: R4.Encounter?, hasMoved: Bool) -> String? {
     guard let code = self["code"], code.code(in: SceneSafety.system) != nil else {
       return self["code"]?.conceptText ?? "A flag has no text."

@@ -6,15 +6,17 @@ package typealias SafetySummary = PatientRecord.SafetySummary
 extension PatientRecord {
   /// What is recorded about a call's patient, to be read before prescribing, dispensing or sending a unit.
   ///
-  /// The summary holds facts and no verdicts. An empty list means that nothing is recorded here, or that ``gaps`` names
-  /// that part. It never means that the patient has none. **This is patient data**: show it, but never log it.
+  /// The summary lists recorded facts and makes no clinical judgement. An empty list means that nothing is recorded in
+  /// Quartet, or that the part could not be read (see ``gaps``). It never proves that the patient has, say, no
+  /// allergies. **This is patient data**: show it, but never log it.
   public struct SafetySummary: Hashable, Sendable {
     /// How far back ``medicines`` and ``calls`` reach.
     public static let recentDays: Int64 = 90
-    /// Warnings are part of a request's record, which has a size limit.
+    /// The maximum number of allergies or items that warnings list. Warnings are stored in the request record, which
+    /// has a size limit.
     static let namedMax: Int = 100
 
-    /// The record that the call names. Nil if it could not be found.
+    /// The id of the call's patient record, or nil if it could not be found.
     public internal(set) var patient: ResourceID?
     /// The alerts of all records that are certainly the patient's.
     public internal(set) var alerts: [PatientAlert] = []
@@ -28,26 +30,28 @@ extension PatientRecord {
     public package(set) var danger: String?
     /// The records that are only possibly the patient's. They contribute nothing but ``allergies``.
     public package(set) var possibleRecords: [ResourceID] = []
-    /// What could not be read. Show these as prominently as an allergy.
+    /// The parts that could not be read completely. Show these as prominently as an allergy.
     public package(set) var gaps: [Gap] = []
 
     /// The allergies of all related records, in the order of ``allergies``.
     var allergyEntries: [RecordEntry] = []
-    /// The prescription items of all related records, for the operations' hints.
+    /// The prescription items of all related records. Operations compare them with allergies and new items to produce
+    /// warnings.
     var items: [RecordEntry] = []
     /// The items that the caller's roles may not read, as `Type/id`.
     var unreadableItems: [String] = []
     var silent: [Nation] = []
-    /// The warnings of an operation: `unchecked` for an incomplete search, and the alerts of unmerged records.
+    /// The warnings for an operation to return: `unchecked` for an incomplete search, and the alerts of unmerged
+    /// records.
     package var warnings: [EncounterWarning] = []
     /// The unmerged records that are the patient's, or may be.
     package var related: [RelatedRecord] = []
-    /// The record that was made with the call, if a link has replaced it.
+    /// The patient record that was created with the call, if the call has since been linked to another patient.
     package var caller: ResourceID?
     package var hasPossibleFlags: Bool = false
 
-    /// Every allergy that was not entered in error, and the active ones of possible records. Active ones come first,
-    /// and among those the ones that are recorded as of high criticality.
+    /// The patient's allergies, except those entered in error, plus the active allergies of ``possibleRecords``. Active
+    /// allergies come first, starting with those of high criticality.
     public var allergies: [Allergy] { allergyEntries.compactMap { Allergy($0) } }
 
     public var allergyStatus: AllergyStatus {
@@ -64,7 +68,8 @@ extension PatientRecord {
 
     var activeAllergies: [RecordEntry] { allergyEntries.filter { $0.activeAllergy != nil } }
 
-    /// Removes all but the allergies, the alerts and this call's danger, and names what it removes.
+    /// Removes everything except the allergies, the alerts and this call's danger, and records a gap for each removed
+    /// part.
     package mutating func withholdDetails(because reason: String) {
       flags = []
       medicines = []
@@ -77,10 +82,10 @@ extension PatientRecord {
 }
 
 extension PatientRecord.SafetySummary {
-  /// What is recorded about allergies. Later versions may add values.
+  /// The status of one allergy, or of a patient's allergies overall. Later versions may add values.
   public struct AllergyStatus: Hashable, Sendable, CustomStringConvertible {
     public let name: String
-    /// The status of a whole summary as a sentence for people.
+    /// A sentence to display when this is the status of a whole summary.
     public let text: String
 
     public static let active: Self = Self(name: "active", text: "Active allergies are recorded.")
@@ -101,7 +106,7 @@ extension PatientRecord.SafetySummary {
 
   public struct Allergy: Hashable, Sendable {
     public var resource: StoredJSON
-    /// The patient record that has it.
+    /// The patient record that the allergy belongs to.
     public var record: ResourceID
     /// `active`, `possible`, `no-known-allergy` or `ended`.
     public var status: AllergyStatus
@@ -129,7 +134,7 @@ extension PatientRecord.SafetySummary {
   /// A flag, a medicine or a call.
   public struct Entry: Hashable, Sendable {
     public var resource: StoredJSON
-    /// The patient record that has it.
+    /// The patient record that the resource belongs to.
     public var record: ResourceID
     /// A flag's text, a medicine with its dosage and status, or a call's complaint and whether it is still open.
     public var text: String
@@ -144,7 +149,7 @@ extension PatientRecord.SafetySummary {
     }
   }
 
-  /// Later versions may add parts.
+  /// A section of the summary. Later versions may add more.
   public struct Part: Hashable, Sendable, CustomStringConvertible {
     public let name: String
 
@@ -157,7 +162,7 @@ extension PatientRecord.SafetySummary {
     public var description: String { name }
   }
 
-  /// Says that a part may be incomplete. It holds no patient data.
+  /// A notice that one part of the summary may be incomplete. It contains no patient data.
   public struct Gap: Hashable, Sendable, CustomStringConvertible {
     public var part: Part
     public var reason: String

@@ -2,9 +2,10 @@ import QuartetBase
 import QuartetIdentifiers
 import QuartetJSON
 
-/// What ``ReceiveResources`` requires of each resource.
+/// The validation that ``ReceiveResources`` applies to each resource.
 extension DecisionView {
-  /// Returns a sender's new version, with what the store has added to the one before.
+  /// Returns the version to store when a sender replaces a resource. It keeps what Quartet has added to the previous
+  /// version, such as alerts and Quartet's own extensions.
   mutating func version(received entry: ReceiveResources.Entry, after before: JSONValue) throws(DecisionStop)
     -> JSONValue
   {
@@ -12,7 +13,8 @@ extension DecisionView {
     if var patient = R4.Patient(json: json), let earlier = R4.Patient(json: before) {
       try require(
         patient.isActive == earlier.isActive, "Patient.active", "'active' cannot be changed: use $mergePatients")
-      // Many systems send `deceasedBoolean: false` by default, and the alert may have come from another source.
+      // Keep stored alerts even if the sender denies them. Many systems send `deceasedBoolean: false` by default, and
+      // the alert may have come from another source.
       for alert in patient.takeAlerts(from: earlier) {
         let text: String = "the record still says '\(alert)': if that is wrong, \(ReceiveResources.amendingAdvice)"
         warnings.append(EncounterWarning(.alertChanged, text, about: [entry.reference]))
@@ -37,7 +39,7 @@ extension DecisionView {
 
   mutating func storedBody(of entry: ReceiveResources.Entry) throws(DecisionStop) -> JSONValue {
     let key: Key = Keys.body(entry.type, entry.record)
-    // Two entries may mean one new patient.
+    // The resource may not be stored yet, because two entries of this transaction can resolve to the same new patient.
     guard case .row(let bytes?) = try elsewhere(entry.record.home ?? home, key, mustAnswer: true) else {
       return staged.first { $0.type == entry.type && $0.id == entry.record }?.body ?? entry.json
     }
@@ -47,7 +49,7 @@ extension DecisionView {
     return stored
   }
 
-  /// A stored resource of one patient must not be replaced by, or stand in for, what was sent about another.
+  /// Refuses an entry that would replace, or be matched to, a stored resource about a different patient.
   mutating func requireSamePatient(_ entry: ReceiveResources.Entry, as stored: JSONValue) throws(DecisionStop) {
     let old: PatientReference? = PatientReference(in: stored)
     let new: PatientReference? = PatientReference(in: entry.json)
@@ -61,7 +63,8 @@ extension DecisionView {
     }
     guard let old else { return }
     if let new, try isSamePatient(new, in: entry.json, as: old) { return }
-    // It follows its encounter after a link. `check(received:)` compares the patients of the two.
+    // Allow a different patient if the resource stays in its encounter, which may have been relinked.
+    // `check(received:)` verifies that the resource and the encounter have the same patient.
     if entry.action == .replace, !entry.json.isEnteredInError, let encounter = stored.contextEncounters.first,
       entry.json.contextEncounters.contains(encounter), try evidence(R4.Encounter.self, encounter).patient != nil
     {
@@ -105,12 +108,13 @@ extension DecisionView {
     let subject: PatientReference? = PatientReference(in: body)
     if type == R4.AllergyIntolerance.type {
       try requireSubstance(in: body)
-      // No prescriber would be warned of an allergy that is in nobody's record.
+      // An allergy must refer to a stored patient, or no prescriber would be warned about it.
       _ = try namedPatient(in: body)
     }
     var own: JSONValue? = subject?.record.map { .reference(R4.Patient.type, $0) }
     if let record = subject?.record { try requireExists(R4.Patient.type, record) }
-    // Only a patient's record can be restricted, so content that names none would escape the guard.
+    // A Binary must refer to a patient. Restrictions are set on patient records, so content without a patient would
+    // bypass the access check.
     try require(
       type != "Binary" || subject?.record != nil, "Binary.securityContext",
       "name the patient in 'securityContext', or send the Binary in one transaction with its DocumentReference")
@@ -120,7 +124,8 @@ extension DecisionView {
       own = try self.subject(of: encounter, gaining: type, isRevision: staged.before != nil) ?? own
     }
     if let own, var stated = subject?.json {
-      // An invalid national number is nobody's, so it contradicts no record. The caller is warned of it.
+      // Ignore an invalid national number in this comparison, because it identifies nobody and so contradicts no
+      // record. The caller gets a separate warning about it.
       if subject?.record != nil, let identifier = stated["identifier"], PatientNumber(identifier: identifier) == nil,
         PatientNumber.Scheme(system: identifier["system"]?.string ?? "") != nil
       {
@@ -140,7 +145,8 @@ extension DecisionView {
     guard encounter.repeatCaller == nil, let subject = encounter.patient else { return }
     let patient: R4.Patient = try evidence(R4.Patient.self, subject)
     warn(ofAlertsIn: patient, subject)
-    // The import has only counted it. A call that is still going on also needs the repeat caller check.
+    // `StoreResources` has counted this call, but has not run the repeat caller check that a call in progress needs.
+    // Undo the count, and redo it with that check.
     _ = try forgetCall(staged.id)
     var judged: Staged = staged
     judged.body = try counting(encounter, staged.id, of: subject, patient).json
@@ -149,7 +155,8 @@ extension DecisionView {
 }
 
 extension R4.Patient {
-  /// Other callers find the patient by these, and a feed may leave a number or its verification out.
+  /// Carries over the national numbers, and their verification status, that the new version omits. A sender's feed may
+  /// leave them out, but other callers need them to find the patient.
   fileprivate mutating func keepNumbers(of earlier: R4.Patient) {
     var identifiers: [JSONValue] = json.identifiers
     for old in earlier.json.identifiers {
@@ -167,7 +174,7 @@ extension R4.Patient {
 extension JSONValue {
   fileprivate var isQuartetExtension: Bool { self["url"]?.string?.hasPrefix(Vocabulary.extensionBase) == true }
 
-  /// Compares two versions without their times, and without what the store has added.
+  /// Compares two versions, ignoring `meta.lastUpdated`, Quartet's own extensions and the order of fields.
   func hasSameContent(as other: JSONValue) -> Bool {
     let contents: [JSONValue] = [self, other].map { resource in
       var content: JSONValue = resource

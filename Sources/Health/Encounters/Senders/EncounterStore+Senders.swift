@@ -3,17 +3,17 @@ import QuartetClient
 package import QuartetJSON
 import QuartetModel
 
-/// What an id or identifier means to one sender.
+/// The stored resources that one sender's id or identifier resolves to.
 package struct SenderLookup: Sendable {
   package struct Match: Sendable {
     package let record: ResourceID
-    /// The record itself, or the patient into whom it was merged.
+    /// The same as `record`, or the surviving patient record if that one was merged.
     package var survivor: ResourceID
-    /// See ``SenderRow/Target/isOwn``.
+    /// False for a patient who had a record before the sender referred to them. See ``SenderRow/Target/isOwn``.
     package let isOwn: Bool
-    /// Whether the id is the one under which everybody knows the resource.
+    /// True if the match is by Quartet's own id, which all callers share, rather than by an id of the sender's.
     package let isByStoreID: Bool
-    /// It is nil if the row is damaged.
+    /// The resource, or nil if its row is corrupt.
     package var json: JSONValue?
 
     package init(_ record: ResourceID, isOwn: Bool = false, isByStoreID: Bool = false) {
@@ -24,25 +24,26 @@ package struct SenderLookup: Sendable {
     }
   }
 
-  /// The most names in the references of one request. Each costs reads in all nations.
+  /// The maximum number of ids and identifiers that one request may refer to. Each needs reads in all nations.
   package static let namesMax: Int = 512
   package static let tooMany: EncounterError = EncounterError(
     .tooMuch, "a transaction refers to \(namesMax) different resources at most: divide it")
 
-  /// More than one makes the name ambiguous.
+  /// The matching resources. If there are several, the id or identifier is ambiguous.
   package var matches: [Match] = []
-  /// All that the name has led to. A write that finds another has lost a race.
+  /// Every resource that the mapping rows listed during the lookup. If the later write finds an additional one, a
+  /// concurrent request has created it first.
   package var seen: Set<ResourceID> = []
 
   package init() {}
 }
 
 extension EncounterStore {
-  /// Looks up a sender's ids and identifiers. An id that a stored resource has means that resource.
+  /// Resolves a sender's ids and identifiers to stored resources. An id also matches a resource that is stored under
+  /// that id.
   ///
-  /// A nation without a quorum answers from its last copy, so that it stops no other nation's writes.
-  ///
-  /// - Parameter needsAllNations: whether to fail if not even a copy of a nation answers.
+  /// For a nation without a quorum, falls back to a stale read, so that it does not block writes in other nations.
+  /// - Parameter needsAllNations: if true, throws when even the stale read of a nation fails.
   package func lookUp(_ names: [SourceID], of sender: Sender, needsAllNations: Bool, timeout: Interval)
     async throws(EncounterError) -> [SenderLookup]
   {
@@ -107,10 +108,12 @@ extension SenderLookup {
         kept.append(match)
       }
     }
-    // Withdrawing a duplicate makes its name unambiguous again.
+    // Prefer resources that are neither inactive nor entered in error, so that withdrawing a duplicate makes its
+    // identifier unambiguous again.
     let inUse: [Match] = kept.filter { $0.json?.isEnteredInError != true && $0.json?["active"] != false }
     matches = kept.contains(where: \.isByStoreID) ? kept : inUse.isEmpty ? kept.suffix(1) : inUse
-    // Transactions in two nations may each have created the staff that they brought along. One copy counts.
+    // Transactions in two nations may each have created a copy of a resource that is about no patient, such as a member
+    // of staff. Use the first copy instead of treating this as ambiguous.
     let isImpersonal: Bool = matches.allSatisfy { $0.isOwn && $0.json.map { PatientReference(in: $0) == nil } == true }
     if name.type != R4.Patient.type, isImpersonal, Set(matches.map(\.record.home)).count == matches.count {
       matches = Array(matches.prefix(1))

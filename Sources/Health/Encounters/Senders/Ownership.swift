@@ -1,22 +1,26 @@
 import QuartetBase
 import QuartetJSON
 
-/// What the history of a stored resource allows a sender to do with it.
+/// Whether a sender may replace a stored resource, as determined from who wrote its versions.
 enum Ownership {
   case replaceable
-  /// The sender created it, and somebody else's change would be lost. `sent` is the sender's last version, if known.
+  /// The sender created the resource, but replacing it would lose somebody else's later change. `sent` is the sender's
+  /// last version, if known.
   case changed(sent: JSONValue?)
-  /// The sender's POST opened it as a call, which has a life cycle here.
+  /// The resource is an encounter that the sender's POST opened as a call, so Quartet's operations manage its status.
   case call
+  /// The sender did not create the resource.
   case foreign
 }
 
 extension DecisionView {
-  /// A sender's next version keeps what these wrote, or is refused for contradicting it.
+  /// Operations that do not prevent a sender from replacing a resource. The sender's next version either keeps their
+  /// changes, or is refused for contradicting them.
   private static let preserved: Set<String> = [
     MergePatients.name, AnnounceMerge.name, CorrectNumber.name, LinkPatient.name, MovePart.name,
   ]
-  /// These start from the stored version. They do not show that the sender's own copy has others' changes too.
+  /// Operations that edit the stored version. If the sender made such an edit, the ownership check continues with
+  /// earlier versions, because the edit does not prove that the sender's own copy includes other callers' changes.
   private static let amendments: Set<String> = [AmendPatient.name, ReviseFinding.name]
   private static let versionsMax: UInt64 = 16
 

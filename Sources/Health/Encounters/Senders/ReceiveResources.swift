@@ -1,10 +1,10 @@
 package import QuartetBase
 package import QuartetJSON
 
-/// Stores a sender's transaction by the rules of ``StoreResources``, with the checks that an import can do without
-/// because it trusts its input.
+/// Stores a FHIR transaction from a sender (a caller of the FHIR server). The operation uses ``StoreResources``, and
+/// adds the checks that an import skips because it trusts its input.
 package struct ReceiveResources: EncounterOperation, Reducible {
-  /// Every release treats what was written under this name as records of another system.
+  /// Shares the name of `StoreResources`, so that every release treats these resources as records of another system.
   package static let name: String = StoreResources.name
   static let amendingAdvice: String = "read it, and PUT it alone under its stored id"
 
@@ -15,7 +15,8 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     package var record: ResourceID
     /// The resource as it would be stored.
     package var json: JSONValue
-    /// The id or identifier that the request gave, if it did not lead to the record yet.
+    /// The sender's id or identifier, if it is not yet mapped to `record`, and the resources that it was mapped to at
+    /// lookup.
     package var newName: (name: SourceID, seen: Set<ResourceID>)?
     package var expectedVersion: UInt64?
     package var isPut: Bool = false
@@ -30,11 +31,13 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     package var reference: String { "\(type)/\(record)" }
   }
 
-  /// Only what was sent is an argument. What was looked up for it may differ when the request is repeated.
+  /// The resources as sent. These are encoded as the request's arguments instead of `entries`, which depend on lookups
+  /// that may give different results on a retry.
   private let sent: [JSONValue]
   private let sender: Sender
   package let home: Nation?
-  /// It is empty for a known repeat, which only the request's record may answer.
+  /// The resolved entries. Empty if the request is known to have run before, in which case only its stored result may
+  /// be returned.
   package var entries: [Entry] = []
   package var warnings: [EncounterWarning] = []
 
@@ -48,7 +51,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
 
   func isReduced(after error: EncounterError) -> Bool { error.code == .tooMuch }
 
-  /// The result names the resources in the order of the entries.
+  /// Stores the resources, and returns their ids and versions in the order of the entries.
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     guard !entries.isEmpty else { throw .refused(.requestRecordGone) }
     try needRows(&view)
@@ -76,14 +79,14 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     return Written(names.map { name in written.first { $0.reference == name.reference } ?? name })
   }
 
-  /// The patients whom the entries are about. The request's record names only the first.
+  /// The patients that the entries are about. The request's audit record stores only the first.
   package var patients: [ResourceID] {
     var seen: Set<ResourceID> = []
     return entries.compactMap { $0.type == R4.Patient.type ? $0.record : PatientReference(in: $0.json)?.record }
       .filter { seen.insert($0).inserted }
   }
 
-  /// Asks at once for what would otherwise take a round trip for each entry.
+  /// Prefetches the rows of all entries in one batch, to avoid a round trip for each entry.
   private func needRows(_ view: inout DecisionView) throws(DecisionStop) {
     var rows: [RowAddress] = []
     for entry in entries {
@@ -111,17 +114,19 @@ package struct ReceiveResources: EncounterOperation, Reducible {
 
   private func keep(patient entry: Entry, _ stored: JSONValue, _ view: inout DecisionView) throws(DecisionStop) {
     guard let sent = R4.Patient(json: entry.json), let record = R4.Patient(json: stored) else { return }
-    // Stock clients show no warnings, and with a single entry a refusal holds nothing else up.
+    // Refuse a single PUT whose alert would be dropped, rather than warn. Standard FHIR clients do not show warnings,
+    // and the refusal blocks no other entry.
     if entries.count == 1, entry.isPut, let alert = sent.alerts(missingIn: record).first {
       let text: String = "'\(alert)' is not stored, because others have written the record: \(Self.amendingAdvice)"
       throw .refused(EncounterError(.notOwner, text, about: [entry.reference]))
     }
     view.warnings += sent.warnings(ofAlertsNotIn: record, VersionedID(type: entry.type, id: entry.record, version: 1))
-    // The record does not gain the sender's identifiers, but later references will use them.
+    // Map the sender's identifiers to this patient. They are not added to the record, but the sender's later references
+    // will use them.
     try view.relink(sender.names(ofIdentifiersIn: entry.json), to: entry.record, stored, of: sender)
   }
 
-  /// Returns the version before this request, or 0.
+  /// Returns the resource's version number before this request, or 0 if it does not exist.
   private func version(of entry: Entry, _ view: inout DecisionView) throws(DecisionStop) -> UInt64 {
     let key: Key = Keys.head(entry.type, entry.record)
     var version: UInt64 = 0
@@ -129,7 +134,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
       guard let head = ResourceHead(bytes) else { throw .refused(.unreadable(entry.type, entry.record, row: key)) }
       version = head.version
     }
-    // The sender's id has outlived the resource.
+    // The sender's id still maps to a resource that no longer exists, so report the resource as archived.
     if version == 0, entry.action != .create, ArchivedParts.types.contains(entry.type),
       !entries.contains(where: { $0.action == .create && $0.reference == entry.reference })
     {
@@ -141,7 +146,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     return version
   }
 
-  /// Returns nil if the stored resource stays as it is.
+  /// Returns the JSON to store for an entry, or nil to leave the stored resource unchanged.
   private func body(of entry: Entry, _ view: inout DecisionView) throws(DecisionStop) -> JSONValue? {
     guard entry.action == .replace else { return entry.action == .create ? entry.json : Optional.none }
     guard let before = try view.stored(entry.type, entry.record) else {
@@ -153,7 +158,8 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     let cause: String
     switch try view.ownership(of: entry.type, entry.record, before.head, by: sender) {
     case .replaceable: return try view.version(received: entry, after: before.body)
-    // Somebody's correction must not stop all else that the sender has to tell.
+    // Keep the stored patient and only warn, so that somebody else's correction of the record does not block the rest
+    // of the transaction.
     case _ where entry.type == R4.Patient.type && entry.expectedVersion == nil:
       view.warnings.append(.patientKept(entry.record))
       return Optional.none
@@ -171,7 +177,8 @@ package struct ReceiveResources: EncounterOperation, Reducible {
 }
 
 extension ReceiveResources: PatientRecording {
-  /// The numbers of a new patient have been looked up already.
+  /// The patient entry whose national numbers must be checked. Only a replaced patient needs this, because a new
+  /// patient's numbers have already been looked up.
   private var replacedPatient: Entry? { entries.first { $0.action == .replace && $0.type == R4.Patient.type } }
 
   var recorded: R4.Patient? { replacedPatient.flatMap { R4.Patient(json: $0.json) } }
@@ -179,7 +186,8 @@ extension ReceiveResources: PatientRecording {
 }
 
 extension EncounterWarning {
-  /// It does not say which details differ, because that would confirm guesses about a restricted patient.
+  /// Warns that the submitted details did not change the stored patient. The warning does not say which details differ,
+  /// because that would let a caller confirm guesses about a restricted patient.
   package static func patientKept(_ id: ResourceID) -> EncounterWarning {
     EncounterWarning(
       .factsLeftOut,

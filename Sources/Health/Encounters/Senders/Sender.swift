@@ -2,17 +2,18 @@ import QuartetBase
 import QuartetIdentifiers
 package import QuartetJSON
 
-/// A caller of the FHIR server as a source. Its ids and identifiers mean nothing to any other caller.
+/// A caller of the FHIR server that sends resources. Each sender has its own namespace of ids and identifiers.
 package struct Sender: Hashable, Sendable, Encodable {
-  /// The software of all callers in a cluster without TLS.
+  /// The software name that is recorded for all callers in a cluster without TLS.
   package static let unauthenticated: String = "quartet serve"
 
   private let name: String
 
-  /// The server records the authenticated name as the software.
+  /// Identifies the sender by the request's `software` field, in which the server records the caller's authenticated
+  /// name.
   package init(software: String) { name = software }
 
-  /// No source of an import has this form.
+  /// The source name under which this sender's ids are stored. It cannot collide with the source name of an import.
   package var source: String { "sender/" + (name == Self.unauthenticated ? "anonymous" : name) }
 
   package func name(_ type: String, id: String) -> SourceID { SourceID(source: source, type: type, id: id) }
@@ -21,7 +22,8 @@ package struct Sender: Hashable, Sendable, Encodable {
     name(type, id: "?identifier=\(system)|\(value)")
   }
 
-  /// A patient's national number is left out, because it is the same for all senders and has its own index.
+  /// Returns the resource's identifiers as ids in this sender's namespace. A patient's national number is omitted,
+  /// because it is the same for all senders and has its own index.
   package func names(ofIdentifiersIn resource: JSONValue) -> [SourceID] {
     let type: String = resource.resourceType ?? ""
     return resource.identifiers.compactMap { identifier in
@@ -39,7 +41,8 @@ package struct Sender: Hashable, Sendable, Encodable {
 
   func hasMade(_ record: RequestRecord) -> Bool { record.agent.software == name }
 
-  /// Whether the request brought this sender's own copy of a resource. What its operations made is no such copy.
+  /// Returns true if the request stored resources as this sender supplied them. Resources that the sender created
+  /// through other operations do not count.
   func hasSent(_ record: RequestRecord) -> Bool {
     hasMade(record) && [StoreResources.name, SaveResources.name].contains(record.operation)
   }
@@ -47,11 +50,11 @@ package struct Sender: Hashable, Sendable, Encodable {
 
 extension SourceID {
   package var isIdentifier: Bool { id.hasPrefix("?") }
-  /// Equal for identifiers of one system.
+  /// The part of the id before `|`, which is the same for all identifiers of one system.
   var system: Substring { id.prefix { $0 != "|" } }
 }
 
 extension JSONValue {
-  /// A few types have a single identifier instead of a list.
+  /// The resource's identifiers as an array, even for the few resource types that have a single identifier.
   var identifiers: [JSONValue] { self["identifier"].map { $0.array ?? [$0] } ?? [] }
 }

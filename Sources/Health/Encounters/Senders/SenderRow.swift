@@ -1,18 +1,19 @@
 package import QuartetBase
 import QuartetJSON
 
-/// The resources that a sender has given one id or identifier.
+/// A row that maps one of a sender's ids or identifiers to the resources that have it.
 ///
-/// It is a ``SourceRow`` with a further member, so earlier releases accept it. Amendments do not update it, so
-/// the reader checks whether a resource still has the identifier.
+/// The stored format is that of ``SourceRow`` with an extra field, so earlier releases accept it. Amending a resource
+/// does not update the row, so readers must check that the resource still has the identifier.
 struct SenderRow: Hashable {
   struct Target: Hashable {
     var record: ResourceID
-    /// False for a patient who was on record before the sender named them.
+    /// False for a patient who already had a record before the sender referred to them.
     var isOwn: Bool
   }
 
-  /// Two are enough to show that an identifier is ambiguous. The others matter once duplicates are withdrawn.
+  /// The maximum number of resources in a row. Two would be enough to detect an ambiguous identifier, but more are
+  /// needed to find the remaining resource after duplicates are withdrawn.
   fileprivate static let targetsMax: Int = 8
   fileprivate static let namesMax: Int = 32
 
@@ -39,7 +40,7 @@ extension DecisionView {
     do { return try SenderRow(bytes) } catch { throw .refused(error) }
   }
 
-  /// Lets the sender find a resource by each of these names.
+  /// Maps each of these sender ids or identifiers to its target resource.
   mutating func link(_ names: [(name: SourceID, target: SenderRow.Target)]) throws(DecisionStop) {
     try need(names.map { secrets.key(of: $0.name) })
     for (name, target) in names {
@@ -49,8 +50,10 @@ extension DecisionView {
     }
   }
 
-  /// Links a patient whose record stays as it is. A corrected identifier stops leading there, which the record cannot
-  /// show. So one more row lists the identifiers that the sender gave last.
+  /// Maps a sender's identifiers to a patient without changing the patient's record.
+  ///
+  /// When the sender corrects an identifier, the old one must stop resolving to this patient. The unchanged record
+  /// cannot show which identifiers are current, so an additional row lists those that the sender supplied last.
   mutating func relink(_ names: [SourceID], to record: ResourceID, _ stored: JSONValue, of sender: Sender)
     throws(DecisionStop)
   {
@@ -86,7 +89,8 @@ extension DecisionView {
     put(secrets.key(of: name), json.serialized())
   }
 
-  /// Indexes the identifiers that the staged resources gain. A full transaction does without that, and says so.
+  /// Indexes the new identifiers of the resources that this transaction writes. If the request is being retried in its
+  /// minimal form, for lack of room or permission, this only adds a warning.
   mutating func linkIdentifiers() throws(DecisionStop) {
     let sender: Sender = Sender(software: request.agent.software)
     var names: [(name: SourceID, target: SenderRow.Target)] = []
@@ -104,7 +108,7 @@ extension DecisionView {
 }
 
 extension Key {
-  /// Whether it is a key of the map from sources' ids to records.
+  /// True if this key belongs to the mapping from source systems' ids to resources.
   package var isOfSourceID: Bool {
     bytes.starts(with: "un/pid/".utf8) && bytes.count { $0 == UInt8(ascii: "/") } == 3
   }

@@ -1,13 +1,15 @@
 import QuartetBase
 import QuartetJSON
 
-// An operation may fill in what a caller left out. It never replaces in silence what the caller stated.
+// An operation may fill in fields that the caller omitted, but never silently overwrites a value that the caller
+// supplied. In this file, "stated" means supplied by the caller.
 
 extension JSONValue {
-  /// Each changed element of a list is compared with all others. A list with more counts as replaced.
+  /// Limits the work of comparing arrays, where each changed element is compared with all others. An array with more
+  /// changed elements than this counts as replaced.
   private static let changedElementsMax: Int = 32
 
-  /// Whether this value says everything that `stated` says. The order of members and elements does not count.
+  /// Returns true if this value contains everything in `stated`, ignoring the order of fields and array elements.
   func covers(_ stated: JSONValue) -> Bool {
     if self == stated { return true }
     switch stated {
@@ -21,10 +23,11 @@ extension JSONValue {
     }
   }
 
-  /// Returns the paths of the members of `stated` that this value lacks, or in which it differs.
+  /// Returns the paths of the fields of `stated` that are missing or different in this value.
   fileprivate func replacedMembers(of stated: JSONValue, at path: String) -> [String] {
     guard !covers(stated) else { return [] }
-    // A name that FHIR could not have may be a patient's data, so it stays out of the warning.
+    // A field name that does not look like a FHIR name could be patient data, so the code below reports its parent's
+    // path instead.
     guard members != nil, let statedMembers = stated.members else { return [path] }
     return statedMembers.flatMap { member -> [String] in
       let isPlainName =
@@ -35,18 +38,20 @@ extension JSONValue {
     }
   }
 
-  /// Returns this Reference with the caller's words, such as its `display`. A stated Reference that has a target of its
-  /// own is left out whole, because its words describe that target.
+  /// Returns this Reference with the caller's descriptive fields, such as `display`, added. If the caller's Reference
+  /// has its own target, it is ignored entirely, because its fields describe that target.
   func keepingWords(of stated: JSONValue?) -> JSONValue {
     guard let stated, stated["reference"] == nil, stated["identifier"] == nil else { return self }
     return stated.completed(by: self)
   }
 
-  /// Returns this stated Reference with the target of `own`.
+  /// Returns this caller-supplied Reference, redirected to the target of `own`, and with missing fields copied from
+  /// `own`.
   func completed(by own: JSONValue) -> JSONValue {
     var completed = self
     guard completed.setMember("reference", to: nil), !completed.localReferences.contains(where: \.mustExist) else {
-      // Nobody has checked that the resources exist which it names beside its target.
+      // Discard the caller's Reference if it has nested references, because their targets have not been checked to
+      // exist.
       return own
     }
     completed = self
@@ -56,12 +61,12 @@ extension JSONValue {
     return completed
   }
 
-  /// Sets a member unless the caller has stated it.
+  /// Sets a field unless it already has a value.
   mutating func fillMember(_ name: String, with value: JSONValue) {
     if self[name] == nil { setMember(name, to: value) }
   }
 
-  /// Whether this Identifier has a system that `others` know, and a value that they do not.
+  /// Returns true if `others` has identifiers of this Identifier's system, but none with its value.
   func contradicts(identifiers others: [JSONValue]) -> Bool {
     guard let system = self["system"]?.string, let value = self["value"]?.string else { return false }
     let values = others.filter { isSameSystem($0["system"]?.string, system) }.compactMap { $0["value"]?.string }
@@ -69,16 +74,17 @@ extension JSONValue {
   }
 }
 
-/// The resource at which a stated Reference points.
+/// The resource that a caller-supplied Reference points to.
 struct StatedTarget {
   let type: String
   let id: ResourceID
-  /// False for any other form than `Type/id`, such as an address of a server of this store or of another system.
+  /// True if the reference has the form `Type/id`. False for any other form, such as the URL of a Quartet server or of
+  /// another system.
   let isRelative: Bool
 
   /// Returns nil unless the reference's path ends with a type and an id.
   ///
-  /// - Parameter expected: the type of a reference that is an id alone.
+  /// - Parameter expected: the resource type to assume if the reference is a bare id.
   init?(_ reference: JSONValue, expected: String? = nil) {
     guard let text = reference["reference"]?.string else { return nil }
     var parts = text.prefix { $0 != "?" && $0 != "#" }.filter { !$0.isWhitespace }.split(separator: "/")
@@ -92,12 +98,12 @@ struct StatedTarget {
 }
 
 extension DecisionView {
-  /// A warning names this many members of one resource.
+  /// The maximum number of overwritten fields to warn about for one resource.
   private static let replacedMax: Int = 16
-  /// Clocks that the network sets are less far apart.
+  /// The tolerated clock skew. Clocks that are synchronised over the network differ by less.
   static let clockSlackSeconds: Int64 = 60
 
-  /// Warns of each member of a caller's resource that the stored resource does not have as it was stated.
+  /// Adds a warning for each field of the caller's resource that was dropped or overwritten in the stored resource.
   mutating func warnOfReplaced(in stated: JSONValue, by stored: JSONValue, at path: String, of made: VersionedID) {
     var stored = stored
     stored.setMember("id", to: .string(made.id.text))
@@ -106,8 +112,8 @@ extension DecisionView {
     }
   }
 
-  /// Returns the stated time of an event, or else the request's. Lists are ordered by these times, so a stated one
-  /// counts only if it lies in the day before the request.
+  /// Returns the caller-supplied time of an event if it is within the 24 hours before the request, allowing for clock
+  /// skew. Otherwise returns the request's time. Lists are sorted by these times, so implausible ones are not accepted.
   func time(stated: JSONValue?) -> JSONValue {
     let time = PartialDateTime(stated?.string)
     guard let stated, let earliest = time.earliest, let latest = time.latest else { return .instant(at) }
@@ -115,7 +121,8 @@ extension DecisionView {
     return isPlausible ? stated : .instant(at)
   }
 
-  /// Returns what is stored as a resource's encounter. It refuses a stated Reference to another one.
+  /// Returns the encounter Reference to store in a resource. Refuses a caller-supplied Reference to a different
+  /// encounter.
   func encounter(stated: JSONValue?, is id: ResourceID, _ encounter: R4.Encounter, at path: String)
     throws(DecisionStop) -> JSONValue
   {
@@ -131,7 +138,8 @@ extension DecisionView {
     return stated.completed(by: ["reference": reference])
   }
 
-  /// Returns a resource with the patient and the encounter for which an operation stores it. It refuses others.
+  /// Returns the resource with its `subject` and `encounter` set to match this encounter. Refuses a resource that
+  /// refers to a different patient or encounter.
   mutating func filing(_ resource: JSONValue, under encounter: Loaded<R4.Encounter>, at path: String)
     throws(DecisionStop) -> JSONValue
   {
@@ -156,12 +164,12 @@ extension EncounterWarning {
 }
 
 extension EncounterError {
-  /// A member of a caller's resource contradicts the request.
+  /// The error for a field of the caller's resource that contradicts the request.
   static func contradicting(_ path: String, _ what: String) -> EncounterError {
     .invalid(path, "'\(path)' \(what): correct the one that is wrong")
   }
 
-  /// An order says in its own words that it must not be carried out.
+  /// The error for a prescription item or booking with a field which says that it must not be carried out.
   static func forbidding(_ path: String) -> EncounterError {
     .invalid(path, "'\(path)' says that this must not be carried out: leave it out if the order is meant")
   }

@@ -2,29 +2,30 @@ import QuartetBase
 import QuartetIdentifiers
 import QuartetJSON
 
-/// What a caller's Reference says about the patient of a resource.
+/// A caller-supplied patient Reference, parsed so that it can be compared with the patient that the request is about.
 struct StatedPatient {
   enum Agreement {
     case same
-    /// It gives a number that the person's records neither have nor contradict.
+    /// The reference has a national number that the person's records neither confirm nor contradict.
     case unconfirmed
     case other
   }
 
   let json: JSONValue
   let target: StatedTarget?
-  /// What its identifier, and the patient that it contains, say of the person.
+  /// The personal details from the reference's identifier, and from a contained Patient that it points to.
   private let identities: [PersonIdentity]
-  /// Whether it means a patient, in a place where it could mean a clinician or a service too.
+  /// True if the reference evidently points to a patient. This matters in fields that can also refer to a clinician or
+  /// a service.
   let meansPatient: Bool
-  /// Whether its `reference` is one that this store cannot follow, such as a search or another system's address.
+  /// True if Quartet cannot resolve the `reference`, such as a search URL or another system's URL.
   let isForeign: Bool
 
   init(_ reference: JSONValue, in resource: JSONValue) {
     json = reference
     let text = reference["reference"]?.string ?? ""
     target = StatedTarget(reference, expected: R4.Patient.type)
-    // These two forms point into the caller's own resource or bundle, and name nobody by themselves.
+    // `#` and `urn:` references point into the caller's own resource or bundle, so they identify nobody by themselves.
     let isInternal = text.isEmpty || text.hasPrefix("#") || text.hasPrefix("urn:")
     isForeign = !isInternal && target?.isRelative != true && target?.id.isMadeHere != true
     var described: [JSONValue] = []
@@ -42,7 +43,8 @@ struct StatedPatient {
     meansPatient = types.contains(R4.Patient.type) || isContained || identities.contains { !$0.numbers.isEmpty }
   }
 
-  /// The range of a number tells its scheme, so an identifier without a system may be one.
+  /// Adds the system to an identifier that has none, if its value is a valid national number. The number's range
+  /// determines its scheme.
   private static func withScheme(_ identifier: JSONValue) -> JSONValue {
     guard identifier["system"] == nil, let number = try? PatientNumber(identifier["value"]?.string ?? "") else {
       return identifier
@@ -50,7 +52,8 @@ struct StatedPatient {
     return .identifier(number.scheme.system, number.digits)
   }
 
-  /// A search by identifier ends with the patient's number, and so does an address of the national register.
+  /// Extracts a national number from the end of a reference. Both a search by identifier and a URL of the national
+  /// patient register end with the number.
   private static func number(ending text: String) -> JSONValue? {
     guard let number = try? PatientNumber(String(text.suffix(10))), text.dropLast(10).last?.isNumber != true else {
       return .none
@@ -60,19 +63,21 @@ struct StatedPatient {
 
   var numbers: [PatientNumber] { identities.flatMap(\.numbers) }
 
-  /// Whether a patient's record must be read to judge it.
+  /// True if the reference has personal details, so that checking it requires reading the patient's record.
   var givesFacts: Bool { !identities.isEmpty }
 
+  /// Compares the reference with one person's patient records.
   /// - Parameters:
-  ///   - ids: the person's records.
-  ///   - records: those of them that were read.
+  /// - ids: the ids of the person's records.
+  /// - records: the contents of those records, as far as they have been read.
   func agreement(with ids: Set<ResourceID>, _ records: [R4.Patient]) -> Agreement {
     if let type = json["type"]?.string, !type.hasSuffix(R4.Patient.type) { return .other }
     let facts = agreementOfFacts(with: records)
     if let target, target.type != R4.Patient.type { return .other }
     if let target, ids.contains(target.id) { return facts }
     guard isForeign else { return target == nil ? facts : .other }
-    // Another system has ids of its own. Its patient is known by a number alone.
+    // Another system's ids cannot be compared with ours, so a reference to such a system matches only by national
+    // number.
     return !numbers.isEmpty && facts == .same ? .same : .other
   }
 
@@ -92,7 +97,7 @@ struct StatedPatient {
     return isOtherLocalID ? .other : agreement
   }
 
-  /// Returns what is stored once it is known to mean the patient `own`.
+  /// Returns the Reference to store, once this one is known to mean the patient `own`.
   func stored(for own: ResourceID) -> JSONValue {
     guard target?.isRelative == true, let reference = json["reference"] else {
       return json.completed(by: .reference(R4.Patient.type, own))
@@ -102,16 +107,18 @@ struct StatedPatient {
 }
 
 extension DecisionView {
-  /// Returns what is stored as a resource's patient. It refuses a stated Reference to another person than `own`.
+  /// Returns the patient Reference to store in a resource. Refuses a caller-supplied Reference to a person other than
+  /// `own`.
   ///
-  /// It reads nothing if the caller names the same record, or none.
+  /// No rows are read if the caller supplied no Reference, or just a reference to the same record.
   mutating func patient(stated: JSONValue?, in resource: JSONValue, is own: JSONValue, at path: String)
     throws(DecisionStop) -> JSONValue
   {
     guard let stated else { return own }
     let refusal = EncounterError.contradicting(path, "names another patient than the request is about")
     guard let id = own.referenced(R4.Patient.type) else {
-      // An imported encounter may describe its patient without a record, so only the words can be compared.
+      // An imported encounter may describe its patient without referring to a record, so compare the References' fields
+      // literally.
       for member in ["reference", "identifier"] {
         if let value = stated[member], own[member]?.covers(value) != true { throw .refused(refusal) }
       }
@@ -135,14 +142,16 @@ extension DecisionView {
     return patient.stored(for: id)
   }
 
-  /// Returns the records of one person after all merges. `target` is among them if it was merged into one of them.
+  /// Returns all of a person's patient records, following merges in both directions. Includes `target` if it was merged
+  /// into one of them.
   private mutating func records(ofPerson id: ResourceID, mayInclude target: StatedTarget?)
     throws(DecisionStop) -> [ResourceID: R4.Patient]
   {
     var chain = try successors(of: id)
     guard let last = chain.last else { return [:] }
     chain += try merged(into: last.patient, last.id).records
-    // The record that stays does not name a placeholder that a link has replaced.
+    // Also follow merges forward from `target`. When linking a call replaces a placeholder patient, the surviving
+    // record gets no link back to it.
     if let target, target.type == R4.Patient.type, target.isRelative || target.id.isMadeHere,
       !chain.contains(where: { $0.id == target.id })
     {
@@ -152,7 +161,8 @@ extension DecisionView {
     return Dictionary(chain.map { ($0.id, $0.patient) }) { first, _ in first }
   }
 
-  /// Returns a record and those that took its place one after the other. It ends before one that is not stored.
+  /// Returns a patient record, followed by the chain of records that it was merged into. Stops at the first missing
+  /// record.
   private mutating func successors(of first: ResourceID) throws(DecisionStop) -> [(id: ResourceID, patient: R4.Patient)]
   {
     var chain: [(id: ResourceID, patient: R4.Patient)] = []
