@@ -26,7 +26,7 @@ struct TruncatedCommands {
     let count = "\(records.count) command\(records.count == 1 ? "" : "s")"
     let time = records.last.map { "proposed until \(UTCText.time($0.time)), " } ?? ""
     return "\(name.id): \(count) of '\(name.keyspace)' (\(name.from) to \(name.through)), \(Self.mark), \(time)"
-      + (isDamaged ? "damaged, " : "") + (export == nil ? "not exported" : "exported")
+      + (isDamaged ? "corrupt, " : "") + (export == nil ? "not exported" : "exported")
   }
 
   var json: JSONValue {

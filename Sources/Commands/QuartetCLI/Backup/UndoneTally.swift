@@ -49,7 +49,8 @@ final class UndoneTally {
     if operation.name == UndoneOperation.unreadableName {
       guard hasKeyFile else {
         throw CommandFailure.usage(
-          "the requests after the recovery point are encrypted, and must be listed: give --index-keys with all data keys, including retired ones"
+          "the requests after the recovery point are encrypted, and must be listed: "
+            + "give --index-keys with all data keys, including retired ones"
         )
       }
       unreadable += 1

@@ -97,7 +97,8 @@ struct Issuing {
     guard isSame(present) else {
       throw CommandFailure(
         .notApplied, "exists",
-        "'\(folder.files.certificate)' exists and was issued to \(present.uris.first ?? "another name"): choose another --out"
+        "'\(folder.files.certificate)' exists and was issued to \(present.uris.first ?? "another name"): "
+          + "choose another --out"
       )
     }
     return present

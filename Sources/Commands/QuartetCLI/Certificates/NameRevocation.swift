@@ -42,7 +42,8 @@ enum NameRevocation {
       }
       if successor != nil, row != nil {
         invocation.console.say(
-          "warning: a certificate made without --new-key has the old key. If the accepted certificate was made that way, repeat this command without --accept"
+          "warning: a certificate made without --new-key has the old key. "
+            + "If the accepted certificate was made that way, repeat this command without --accept"
         )
       }
       if row != nil, successor == nil {
@@ -78,7 +79,8 @@ enum NameRevocation {
     let issued = editor.rows.access.tokens.filter { issuers[$0.key] == name.description }
     for token in Set(issued.values.map(\.principal.description)).sorted() {
       invocation.console.say(
-        "\(name) issued a token that is still valid, and has seen its secret: run 'quartet token renew \(token) --overlap 0s'"
+        "\(name) issued a token that is still valid, and has seen its secret: "
+          + "run 'quartet token renew \(token) --overlap 0s'"
       )
     }
   }

@@ -47,7 +47,8 @@ enum CredentialsCommand {
     }
     for prefix in list.overflowed {
       invocation.console.say(
-        "warning: the list for \(prefix) is incomplete: a node tracks only the \(SeenCertificates.holdersMax) certificates that expire first"
+        "warning: the list for \(prefix) is incomplete: "
+          + "a node tracks only the \(SeenCertificates.holdersMax) certificates that expire first"
       )
     }
     return exit

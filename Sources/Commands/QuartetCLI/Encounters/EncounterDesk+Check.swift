@@ -120,7 +120,8 @@ extension EncounterDesk {
       }
       if rebuilt.left > 0 {
         console.line(
-          "\(rebuilt.left) index rows are claimed by two resources: list them with 'quartet encounters check', and resolve them by hand"
+          "\(rebuilt.left) index rows are claimed by two resources: list them with 'quartet encounters check', "
+            + "and resolve them by hand"
         )
       }
     }

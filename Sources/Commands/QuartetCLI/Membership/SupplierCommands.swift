@@ -129,7 +129,8 @@ enum SupplierCommands {
       json.setMember("keyspaces_without_writes", to: .array(outcome.stuck.map { .string($0) }))
       for node in outcome.unaware {
         console.say(
-          "warning: \(node) has not confirmed the isolation. If it is running, the supplier can read from it until the isolation reaches it"
+          "warning: \(node) has not confirmed the isolation. "
+            + "If it is running, the supplier can read from it until the isolation reaches it"
         )
       }
       for keyspace in outcome.stuck {

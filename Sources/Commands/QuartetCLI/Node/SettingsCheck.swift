@@ -20,7 +20,7 @@ enum SettingsCheck {
       warnings.append("the backup directory '\(directory)' is missing: mount its storage, or make it")
     }
     if let history = configuration.history, history < .seconds(86_400) {
-      warnings.append("[retention] keeps only \(Quantities.text(history)) of history. The unit m is minutes")
+      warnings.append("[retention] keeps only \(Quantities.text(history)) of history. The unit m means minutes")
     }
     if !invocation.isJSON {
       for warning in warnings { invocation.console.say("warning: \(warning)") }

@@ -20,7 +20,7 @@ extension ArchiveReport {
     restoredCopies.map { "'\($0)' was missing, and was copied from the other directory" }
       + Nation.allCases.compactMap { nation in
         longHistories[nation].map {
-          "\(nation) keeps its history since \($0.shown), and later calls cannot be archived until it is compacted: see [retention] history"
+          "\(nation) has history since \($0.shown); later calls are archived after compaction: see [retention] history"
         }
       }
   }

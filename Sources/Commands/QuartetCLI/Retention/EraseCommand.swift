@@ -109,11 +109,12 @@ private struct Remains {
   var lines: [String] {
     guard let days else {
       return [
-        "A nation's history was never compacted. It holds the erased data until it is compacted, and backups hold it for 65 days more."
+        "A nation's history was never compacted. Erased data stays in it until it is, and in backups 65 days longer."
       ]
     }
     return [
-      "The history holds erased data until about \(days.history), assuming that it is kept for 35 days, or for its current length if that is longer.",
+      "The history holds erased data until about \(days.history), "
+        + "assuming that it is kept for 35 days, or for its current length if that is longer.",
       "Backups hold it until about \(days.backups) if they are pruned with --keep 35d, and longer under an object lock.",
     ]
   }

@@ -41,7 +41,8 @@ struct RevertReport {
     ]
     lines += writerLines(plan.undone)
     lines.append(
-      "  transactions skipped because of later changes: \(plan.conflicts.count); skipped operations: \(plan.operations.count)"
+      "  transactions skipped because of later changes: \(plan.conflicts.count); "
+        + "skipped operations: \(plan.operations.count)"
     )
     lines += tallyLines(revert)
     if let span = revert.span {
