@@ -9,8 +9,8 @@ import QuartetSystem
 /// `quartet restore`
 enum RestoreCommand {
   private static let reportName = "report.txt"
-  /// How often to delete the temporary files after a signal. The restore keeps running during the deletion, and may
-  /// create another file.
+  /// The number of attempts to delete the temporary files after a signal. The restore keeps running during the
+  /// deletion, and may create another file.
   private static let removalAttempts = 3
   /// By shell convention, a process killed by a signal exits with this value plus the signal's number.
   private static let signalExitBase: Int32 = 128
