@@ -6,7 +6,9 @@ import QuartetNetwork
 import QuartetRights
 import QuartetWire
 
-/// A keyspace as one HTTP caller may use it. The gateway asks with its node's certificate, so it checks the caller itself.
+/// Wraps a keyspace and checks each read and write against one HTTP caller's permissions.
+///
+/// The gateway sends requests to the cluster with its node's certificate, so the cluster cannot check the caller.
 struct CallersKeyspace: KeyValueStore {
   let store: any KeyValueStore
   let caller: Caller
@@ -46,7 +48,8 @@ struct CallersKeyspace: KeyValueStore {
 }
 
 extension Gateway.TLSState {
-  /// Identifies the sender of a request over TLS. A token counts before a certificate, which may be that of a proxy.
+  /// Identifies the sender of a request over TLS. A token takes precedence over a certificate, because the certificate
+  /// may belong to a proxy.
   func caller(of request: HTTPRequest, at now: WallTime) throws(GatewayError) -> Caller {
     guard let header = request.headers["authorization"] else {
       guard let name = request.identity?.name else { throw .noCertificate() }
@@ -60,9 +63,11 @@ extension Gateway.TLSState {
       }
       return Caller(token.principal, via: node)
     }
-    // A caller with a certificate may send this header for a proxy of its own.
+    // The header holds no known token. Fall back to the certificate unless the header looks like a Quartet token,
+    // because a caller with a certificate may send this header for a proxy of its own.
     guard let name = request.identity?.name, !secret.hasPrefix(AccessRules.Token.secretPrefix) else {
-      // The token may have been made while this node was down.
+      // A node that has not caught up since its start reports itself unavailable instead of rejecting the token, which
+      // may have been created while the node was down.
       throw !knowsRevocations ? .unknownRevocations() : .badToken("the token is unknown or revoked")
     }
     return Caller(name.principal, via: node)

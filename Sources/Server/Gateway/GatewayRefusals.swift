@@ -3,7 +3,7 @@ import QuartetRights
 package import QuartetWire
 import Synchronization
 
-/// Remembers whom a gateway has refused a watch because of its share, so that the node's status can name them.
+/// Records the callers that recently exceeded their quota of watches at the gateway, for the node's status.
 package final class GatewayRefusals: Sendable {
   private let recent = Mutex<[(use: CallerUse, at: Moment)]>([])
 

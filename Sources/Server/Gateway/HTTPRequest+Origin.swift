@@ -15,7 +15,8 @@ extension HTTPRequest {
     }
     // With TLS the browser has checked the name against the node's certificate.
     if isEncrypted { return true }
-    // Without it, a page's owner can point the page's own name at this machine (DNS rebinding).
+    // Without TLS, accept only local host names. An attacker could point their own name at this machine (DNS
+    // rebinding).
     guard let local else { return false }
     return ["\(local)", "localhost:\(local.port)", "127.0.0.1:\(local.port)"].contains(host)
   }

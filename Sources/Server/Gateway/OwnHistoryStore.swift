@@ -3,10 +3,11 @@ import QuartetClient
 import QuartetModel
 import QuartetWire
 
-/// Keeps a gateway's linearizable reads in the history of its own node.
+/// Protects a gateway's linearizable reads from a split brain.
 ///
-/// The client asks other nodes while this one has no leader. After a change of voters, those may be old copies with a
-/// leader of their own, and only a replica can tell that.
+/// While the gateway's node knows no leader, its client asks other nodes. After a membership change, those may run from
+/// old disk copies and have a leader of their own, which only a replica can detect. So if another node answers from an
+/// earlier era than this node knows, the read is repeated at this node.
 struct OwnHistoryStore: KeyValueStore {
   let store: any KeyValueStore
   let node: String
@@ -36,7 +37,8 @@ struct OwnHistoryStore: KeyValueStore {
 }
 
 extension NodeStatus {
-  /// Whether this node knows a later era than that of the term.
+  /// True if this node is in a later era than `term`. The era is the high bits of a Raft term, and each membership
+  /// change raises it.
   fileprivate func doubts(term: UInt64, of keyspace: String) -> Bool {
     groups.contains { $0.keyspace == keyspace && Term($0.term).era > Term(term).era }
   }

@@ -6,9 +6,10 @@ extension Gateway {
   public struct TLSState: Hashable, Sendable {
     /// When the node's certificate, its authority or its root expires.
     public var expires: WallTime
-    /// Until the node knows what is revoked, nothing is passed on: other nodes see only this node's certificate.
+    /// False until the node has caught up with the revocations. The gateway forwards no request until then, because
+    /// other nodes see only this node's certificate and cannot check the caller's.
     public var knowsRevocations: Bool
-    /// Why clients refuse the node's certificate now, by its dates; nil if they accept it.
+    /// Describes why the node's certificate is expired or not yet valid. Nil while it is valid.
     public var dateProblem: String?
     package var rules = AccessRules()
     /// The name in the node's certificate.

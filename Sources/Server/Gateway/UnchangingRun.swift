@@ -2,18 +2,20 @@ import QuartetBase
 import QuartetClient
 import QuartetModel
 
-/// Answers a transaction that changes nothing out of reads, all as of one revision. It then has no entry in the log, so the
-/// revision that headers tell stays what it was, as in etcd.
+/// Evaluates a transaction that changes nothing using only reads, all at one revision.
+///
+/// Such a transaction then adds no entry to the Raft log, so the revision in response headers does not advance. etcd
+/// behaves the same way.
 struct UnchangingRun {
   private let store: any KeyValueStore
   private let deadline: Deadline
-  /// Of the first read of the present; the others are as of its revision.
+  /// The origin of the first read of current data. Later reads are pinned to its revision.
   private var origin: Origin?
   private var bytes = 0
 
-  /// Why there is no such answer: the store has to run the transaction.
+  /// The reason why reads alone could not answer the transaction.
   private enum Stop: Error {
-    /// It changes something, or only the store can say why it refuses it.
+    /// The cluster must run the transaction, because it changes something or may exceed a size limit.
     case changes
     case failed(QuartetError)
   }
@@ -23,7 +25,7 @@ struct UnchangingRun {
     self.deadline = deadline
   }
 
-  /// Nil if `transaction` may change something.
+  /// Returns the result of `transaction`, or nil if it may change something and must be sent as a write.
   mutating func answer(_ transaction: Transaction) async throws(QuartetError) -> Reply<TransactionResult>? {
     let canFail = !transaction.compares.isEmpty
     guard !transaction.success.contains(where: \.isPut) || canFail && !transaction.failure.contains(where: \.isPut)
@@ -42,7 +44,7 @@ struct UnchangingRun {
     } catch {
       switch error {
       case .changes: return nil
-      // Either the revision that the caller names is gone, or the one that the reads were fixed to.
+      // The compacted revision may be the caller's or the one that these reads are pinned to. Fall back to a write.
       case .failed(let error) where error.code == .compacted: return nil
       case .failed(let error): throw error
       }
@@ -73,7 +75,8 @@ struct UnchangingRun {
     case .range(let query):
       let result = try await read(query)
       bytes += result.items.reduce(0) { $0 + $1.encodedBytes }
-      // A read ends early where a transaction is refused for its size.
+      // An oversized read is truncated, whereas an oversized transaction is refused. So if the result is too large or
+      // incomplete, let the cluster run the transaction.
       let wanted = query.countOnly ? 0 : min(result.count, query.limit > 0 ? query.limit : .max, Limits.rangeKeysMax)
       guard bytes <= Limits.rangeBytesMax, result.items.count == wanted else { throw .changes }
       return .range(result)
@@ -99,7 +102,8 @@ extension Operation {
 }
 
 extension Compare {
-  /// What the state machine finds of the same row. Of an absent key every number is 0, and no compare with its value holds.
+  /// Evaluates the compare as the state machine would. For a missing key, the version and revisions count as 0, and
+  /// every comparison of its value fails.
   fileprivate func holds(for row: KeyValue?) -> Bool {
     switch target {
     case .version(let version): relation.holds(row?.version ?? 0, version)

@@ -4,7 +4,7 @@ import QuartetJSON
 import QuartetModel
 
 extension LeaseID {
-  /// Returns nil for zero, which is etcd's word for no lease.
+  /// Returns nil for zero, which means "no lease" in etcd.
   init?(etcd number: Int64?) {
     guard let number, number != 0 else { return nil }
     self.init(UInt64(bitPattern: number))
@@ -13,7 +13,7 @@ extension LeaseID {
   var json: JSONValue { .protobuf(Int64(bitPattern: rawValue)) }
 }
 
-/// Carries out the requests of etcd's service Lease.
+/// Implements etcd's Lease service.
 extension EtcdCalls {
   func grant(_ reader: inout MessageReader) async throws(GatewayError) -> JSONValue {
     let (seconds, chosen) = (try reader.int64("TTL") ?? 0, try reader.int64("ID") ?? 0)
@@ -24,13 +24,13 @@ extension EtcdCalls {
       throw GatewayError(
         .outOfRange, reason: "invalidArgument", error: EtcdText.leaseTooLong, "a lease lives for 7 days at most")
     }
-    // As in etcd, a time that is too short is raised, and the answer says so.
+    // As in etcd, a TTL below the minimum is raised to it, and the response reports the granted TTL.
     let step = LeaseStep.grant(timeToLive: max(.seconds(max(seconds, 0)), allowed.lowerBound))
     guard let reply = try await lease(step, writeOptions) else { throw .mismatch(.applied) }
     return ["header": EtcdAnswer.header(reply.origin), "ID": reply.value.id.json, "TTL": whole(reply.value.timeToLive)]
   }
 
-  /// Returns one line for each message of the body.
+  /// Renews the lease in each message of the body, and returns one line of JSON for each.
   func keepAlive(body: [UInt8]) async throws(GatewayError) -> [UInt8] {
     var ids: [LeaseID] = []
     for var reader in try MessageReader.stream(body: body) { ids.append(try Self.id(&reader)) }
@@ -58,7 +58,7 @@ extension EtcdCalls {
     let id = try Self.id(&reader)
     guard let reply = try await lease(.inspect(id), unnamedOptions) else { return ["ID": id.json, "TTL": "-1"] }
     let keys = wantsKeys ? reply.value.keys.map { JSONValue.base64($0.bytes) } : []
-    // Clients read `TTL` without looking whether it is there, so zero is written too.
+    // Include `TTL` even if it is zero, because clients read it without checking that it is present.
     return .object(present: [
       "header": EtcdAnswer.header(reply.origin), "ID": id.json, "TTL": whole(reply.value.remaining),
       "grantedTTL": whole(reply.value.timeToLive), "keys": keys.isEmpty ? nil : .array(keys),
@@ -76,7 +76,8 @@ extension EtcdCalls {
     }
   }
 
-  /// The store has one code for all that is too large, so the leases are asked whether one of them is the reason.
+  /// Returns an error if the transaction would attach too many keys to a lease, and nil otherwise. The cluster reports
+  /// all size limits with one code, so this inspects the leases to find out whether one is the cause.
   func fullLease(in transaction: Transaction) async -> GatewayError? {
     for id in Set(transaction.leases.values).sorted() {
       guard let held = try? await lease(.inspect(id), unnamedOptions)?.value.keys else { continue }
@@ -90,7 +91,8 @@ extension EtcdCalls {
     return nil
   }
 
-  /// A renewal that was answered from the memory of an earlier one would promise time that the lease does not have.
+  /// Write options without the caller's request id, so that the request is not deduplicated. A renewal that returned
+  /// the stored result of an earlier one would promise time that the lease does not have.
   private var unnamedOptions: WriteOptions { WriteOptions(actor: writeOptions.actor, timeout: deadline.remaining) }
 
   /// Returns nil if the lease has ended.

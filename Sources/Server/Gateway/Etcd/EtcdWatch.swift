@@ -8,7 +8,7 @@ import QuartetWire
 /// Serves one `create_request` of etcd's WatchRequest.
 struct EtcdWatch: Sendable {
   let range: KeyRange
-  /// Zero stands for now.
+  /// The first revision to deliver. Zero means that the watch starts after the current revision.
   private let start: UInt64
   private let wantsMarks: Bool
   private let wantsPrevious: Bool
@@ -58,7 +58,8 @@ struct EtcdWatch: Sendable {
     return watches
   }
 
-  /// Fixes the start. What is refused here is an ordinary error, because no stream has begun.
+  /// Determines the revision after which the watch starts. A failure here becomes an ordinary HTTP error, because the
+  /// stream has not begun yet.
   func begin(on source: any ChangeSource, timeout: Interval) async throws(GatewayError) -> WatchStart {
     do {
       let origin = try await bounds(source, timeout).origin
@@ -78,8 +79,8 @@ struct EtcdWatch: Sendable {
     message(["created": true], from: start.origin, delivered: start.after)
   }
 
-  /// Sends all that follows `created`.
-  /// - Parameter admit: throws if the caller has lost its right. It is asked before each message.
+  /// Streams the messages that follow the initial `created` message, until the client disconnects or the watch fails.
+  /// - Parameter admit: is called for each update, and throws if the caller no longer has permission.
   func serve(
     _ source: MeteredSource, from start: WatchStart, to stream: WatchStream, admit: () throws(GatewayError) -> Void
   ) async {
@@ -92,11 +93,11 @@ struct EtcdWatch: Sendable {
         try admit()
         let isRevisionWhole = update.through > delivered
         defer { if isRevisionWhole { source.release() } }
-        // This may throw, so it comes before the position moves.
+        // Encode the events before advancing `delivered`, because encoding may throw.
         let events = try update.changes.filter { $0.isDeletion ? !skipsDeletions : !skipsPuts }.map(event)
         if let newer = update.origin, newer.revision >= origin.revision { origin = newer }
         delivered = update.through
-        // A stream of changes that are all filtered out must not silence the marks.
+        // Send a progress notification each second even if changes keep arriving and are all filtered out.
         let isMarkDue = wantsMarks && (update.changes.isEmpty || Clock.now() - sentAt >= .seconds(1))
         guard !events.isEmpty || isMarkDue else { continue }
         sentAt = Clock.now()
@@ -121,10 +122,11 @@ struct EtcdWatch: Sendable {
     }
   }
 
-  /// A watch cannot start at the compacted revision itself, because compaction has removed that revision's deletions.
+  /// Returns the oldest revision from which a new watch can start. That is one past the compacted revision, because
+  /// compaction has removed that revision's deletions.
   private func oldestStart(_ source: MeteredSource, after delivered: Revision) async -> UInt64 {
     let now = try? await bounds(source, .seconds(2))
-    // A revision that is refused though it is not compacted was skipped by a restore.
+    // If the refused revision is not in fact compacted, a restore skipped it. Start after the current revision then.
     let known = now.map { $0.page.compacted > delivered ? $0.page.compacted : $0.origin.revision } ?? .zero
     return max(known.rawValue, delivered.rawValue + 1) + 1
   }
@@ -136,13 +138,14 @@ struct EtcdWatch: Sendable {
     ])
   }
 
-  /// Clients resume after the header's revision, so it must not pass a change that they have not got.
+  /// Builds a watch response. Clients resume after the revision in its header, so that revision must not be later than
+  /// the last change that was delivered.
   private func message(
     _ fields: KeyValuePairs<String, JSONValue?>, from origin: Origin, delivered: Revision, age: Staleness? = nil
   ) -> JSONValue {
     var origin = origin
-    // Zero would be left out, and means "now" to a client. Revision 1 founds the keyspace and changes no key.
-    // A watch may start at a revision that the keyspace has not reached.
+    // Cap the revision at the keyspace's current one, because a watch may start in the future. Report at least 1: zero
+    // would be omitted, and means "now" to a client. Revision 1 creates the keyspace and changes no key.
     origin.revision = max(min(delivered, origin.revision), Revision(1))
     var result = JSONValue.object(present: [
       "header": EtcdAnswer.header(origin, age: age), "watch_id": id == 0 ? nil : .protobuf(id),
@@ -155,6 +158,6 @@ struct EtcdWatch: Sendable {
 /// Where a watch begins.
 struct WatchStart: Sendable {
   let origin: Origin
-  /// The changes through this revision are not wanted.
+  /// The watch delivers only changes after this revision.
   let after: Revision
 }

@@ -5,9 +5,10 @@ import QuartetModel
 import QuartetWire
 import Synchronization
 
-/// Counts the rows that one watch holds. Each of many watches gathers its own copy of a large revision.
+/// Charges the rows that one watch buffers to the gateway's memory limit. Each watch buffers its own copy of a
+/// revision, so a large revision with many watches needs a bound.
 final class MeteredSource: ChangeSource {
-  /// A row stands in the page, in Base64 and in the output.
+  /// The memory that a row needs, as a multiple of its size. It is held in the page, in Base64 and in the output.
   private static let copies: Int = 4
 
   private let source: any ChangeSource
@@ -21,7 +22,7 @@ final class MeteredSource: ChangeSource {
 
   var name: String { source.name }
 
-  /// Call it when the rows so far have been sent.
+  /// Returns the charged bytes to the limit. Call this once the buffered rows have been sent.
   func release() { ticket.release(held.withLock { exchange(&$0, with: 0) }) }
 
   func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {

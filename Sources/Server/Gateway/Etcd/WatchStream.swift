@@ -1,7 +1,8 @@
 import QuartetHTTP
 import QuartetJSON
 
-/// The answer that the watches of one request share. Each message is one chunk, because clients parse chunk by chunk.
+/// The response stream that all watches of one request share. Each message is sent as one HTTP chunk, because clients
+/// parse chunk by chunk.
 actor WatchStream {
   private let stream: HTTPStream
   private var lastSending: Task<Bool, Never>?
@@ -13,7 +14,7 @@ actor WatchStream {
     await enqueue(message.serialized() + [UInt8(ascii: "\n")]).value
   }
 
-  /// An `HTTPStream` takes one piece at a time, so each waits for the one before it.
+  /// Sends a line after the previous send has finished, because `HTTPStream` accepts only one chunk at a time.
   private func enqueue(_ line: [UInt8]) -> Task<Bool, Never> {
     let sending = Task { [stream, earlier = lastSending] in
       _ = await earlier?.value
