@@ -1,7 +1,8 @@
 import QuartetNetwork
 import Synchronization
 
-/// Where the node's three listeners listen, or why they do not yet. They report from two threads.
+/// Collects and logs the problems of the node's three listeners, such as an address that cannot be bound yet. The
+/// listeners report from two threads.
 final class ListenStates: Sendable {
   enum Port: String, CaseIterable {
     case client, peer
@@ -30,7 +31,8 @@ final class ListenStates: Sendable {
       case .success(let bound):
         if address.isName {
           log.info("listens at \(bound.map(\.description).joined(separator: ", ")) for \(address)")
-          // Debian's installer writes this line, and then no other machine reaches the node.
+          // Debian's installer maps the host name to 127.0.1.1 in /etc/hosts, where no other machine can reach the
+          // node.
           if hasTLS, bound.map(\.host) == ["127.0.1.1"] {
             log.warning("\(address.host) resolves to 127.0.1.1 here, which is loopback: take it out of /etc/hosts")
           }

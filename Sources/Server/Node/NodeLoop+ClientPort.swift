@@ -4,9 +4,10 @@ import QuartetNetwork
 import QuartetReplica
 import QuartetTopology
 
-/// Tells the replicas whether this node can take new clients, and how far its probes have come.
+/// Reports to the replicas whether this node can accept new clients, and which of its health probes have connected.
 extension NodeLoop {
-  /// How long a refused connection counts. Peers' probes connect more often, so a full node keeps reporting itself.
+  /// How long the node reports that it is at its connection limit after it has refused a connection. Peers' probes
+  /// connect more often than this, so the report lasts as long as the node stays full.
   private var refusalLifetime: Interval { context.configuration.raft.electionMin * 16 }
 
   func checkClientPorts(at now: Moment) {

@@ -3,7 +3,7 @@ import QuartetNetwork
 import QuartetReplica
 import QuartetWire
 
-/// What the control rows ask of the node's connections and files.
+/// Applies changes in the cluster metadata to the node's connections and files.
 extension NodeLoop {
   func follow(_ view: ControlView) {
     let wanted = view.peers.map { peer in
@@ -25,7 +25,7 @@ extension NodeLoop {
     }
   }
 
-  /// Makes this blank node a member of a cluster that runs already.
+  /// Joins this new node, which belongs to no cluster yet, to a running cluster.
   func join(_ genesis: Genesis, _ control: ControlCopy) {
     guard !isFounding, record.genesis == nil else { return }
     isFounding = true

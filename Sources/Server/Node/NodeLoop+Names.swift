@@ -3,7 +3,7 @@ import QuartetNetwork
 import QuartetTopology
 import QuartetWire
 
-/// What a node says about addresses that it cannot use, and what it tells programs that know no host names.
+/// Warns about addresses that the node cannot use, and resolves host names for older clients that do not support them.
 extension NodeLoop {
   func cannotDial(_ connection: ConnectionID, problem: AddressProblem) {
     if let event = probes.ended(connection, reason: "\(problem)") { events.append(event) }
@@ -16,7 +16,8 @@ extension NodeLoop {
       + [context.certificateWarning].compactMap { $0 }
   }
 
-  /// Clients of protocols 1 and 2 cannot dial a host name. They are told the address at which this node reaches it.
+  /// Replaces the host names in a cluster map with the IP addresses that this node uses for them. Clients of protocol
+  /// versions 1 and 2 cannot dial a host name.
   func withoutHostNames(_ reply: ClientReply) -> ClientReply {
     guard case .cluster(var map) = reply.body else { return reply }
     for place in map.nodes.indices {

@@ -7,13 +7,14 @@ import QuartetWire
 
 /// Counts the relayed connections that pass through this node or end here.
 struct RelayTable {
-  /// The holder is nil in plaintext.
+  /// The certificate holder of each relayed connection, or nil without TLS.
   private var holders: [ConnectionID: Principal?] = [:]
 
   private var tunnels: Set<ConnectionID> = []
   private var lastTunnel: Moment?
 
-  /// Commands connect only for a moment, so a tunnel counts for a while after it began.
+  /// True if a relayed client is connected, or one connected in the last ten seconds. The grace period covers
+  /// command-line clients, which connect only briefly.
   func hasRelayedClients(at now: Moment) -> Bool {
     guard let lastTunnel else { return false }
     return !tunnels.isEmpty || now - lastTunnel < .seconds(10)
@@ -24,11 +25,13 @@ struct RelayTable {
     lastTunnel = now
   }
 
-  /// Each needs up to two descriptors more than a direct connection.
+  /// The extra file descriptors to allow for. A relayed connection needs up to two more than a direct one.
   var extraDescriptors: Int { 2 * holders.count }
 
-  /// Relays get an eighth of `maxConnections`. A node gets half of that, and any other certificate a quarter, so that one
-  /// caller cannot use up what the leader allows its relay.
+  /// Registers a relayed connection, or returns false if it would exceed a limit.
+  ///
+  /// Relays may use an eighth of `maxConnections`. One node may use half of that, and any other certificate a quarter,
+  /// so that a single client cannot use up the relaying node's quota at the leader.
   mutating func admit(_ connection: ConnectionID, of holder: Principal?, maxConnections: Int) -> Bool {
     let limit = maxConnections / 8
     let quota = max(limit / (holder?.kind == .node ? 2 : 4), 1)
@@ -55,7 +58,7 @@ extension NodeLoop {
       replicas.mayRelay(to: leader, at: reactor.now), let address = peers.address(of: leader), admitRelay(connection)
     else { return reactor.close(connection) }
     var tls = tlsOptions(toReach: leader)
-    // The handshakes of Raft's own links go first.
+    // Give this handshake a lower priority than those of Raft's own links.
     tls?.isUrgent = false
     let options = Reactor.spliceOptions.loopbackOnly(if: tls == nil)
     let tunnel = reactor.connect(to: try Address(parsing: address), options: options, tls: tls)

@@ -6,7 +6,7 @@ import QuartetWire
 
 /// Sends frames to peers. Large ones go in fragments, and only as fast as the link delivers them.
 extension NodeLoop {
-  /// For one peer in one turn.
+  /// The maximum number of fragments to send to one peer in one iteration of the event loop.
   private static let fragmentsMax: Int = 64
 
   func send(_ frame: PeerFrame, to node: NodeID) {
@@ -30,7 +30,8 @@ extension NodeLoop {
     PeerFrame.appendFrames(of: immediate, knowing: starts, to: &scratch)
   }
 
-  /// Returns when to call it again. The kernel does not report acknowledgements, so they are polled.
+  /// Sends queued fragments as far as each link's send window allows, and returns when to call this again. The kernel
+  /// does not signal TCP acknowledgements, so they are polled.
   func sendFragments(at now: Moment) -> Moment {
     let busy = bulk.compactMap { $0.value.isEmpty ? nil : $0.key }
     for connection in busy {
@@ -44,7 +45,7 @@ extension NodeLoop {
         window.noteSent(scratch.count)
         reactor.send(connection, scratch.bytes)
       }
-      // The link may be slower the next time.
+      // Discard the window once the queue is empty, because the link may be slower at the next transfer.
       bulkWindows[connection] = bulk[connection]?.isEmpty == false ? window : nil
     }
     return busy.isEmpty ? .never : now + .milliseconds(1)

@@ -5,7 +5,7 @@ public import QuartetTopology
 
 /// Where a node keeps its data.
 public struct NodeStorage: Sendable {
-  /// Opens the stores of a node that starts. `warn` takes what its log is to say.
+  /// Opens a node's storage at start-up. `warn` receives warnings for the node's log.
   public typealias Open =
     @Sendable (
       _ configuration: NodeConfiguration, _ warn: @escaping @Sendable (String) -> Void
@@ -15,10 +15,10 @@ public struct NodeStorage: Sendable {
 
   public init(_ open: @escaping Open) { self.open = open }
 
-  /// Files in the configured directory.
+  /// Storage in files in the configured data directory.
   public static let disk = NodeStorage { try openStores($0, on: PosixFiles(), warn: $1) }
 
-  /// Opens what is in the configured directory through `files`.
+  /// Opens the configured data directory on the file system `files`.
   public static func openStores(
     _ configuration: NodeConfiguration, on files: any Files, warn: @escaping @Sendable (String) -> Void = { _ in }
   ) throws -> (record: NodeRecord, stores: any NodeStore) {

@@ -4,20 +4,22 @@ import QuartetReplica
 import QuartetTopology
 import QuartetWire
 
-/// What an administrator should look at on a node that serves all the same, a plain sentence each.
+/// The warnings in a node's status and log. They describe problems that need an administrator's attention, although the
+/// node keeps running.
 enum NodeWarnings {
   static func lostBackups(noticed: WallTime) -> String {
     "its backup repository was wiped or replaced, or has lost files, as it noticed at \(UTCText.time(noticed)). "
       + "Earlier moments may not be restorable from it: see 'The storage was replaced' in BACKUP.md"
   }
 
-  /// Of a listener that others than this machine can reach.
+  /// Warns of a plaintext HTTP listener that other machines can reach. Returns nil for a loopback address.
   static func plaintext(_ http: Address) -> String? {
     guard !http.isLoopback else { return nil }
     return "HTTP has no TLS: on other addresses than loopback \(http) serves /livez, /readyz and /metrics alone"
   }
 
-  /// For settings without TLS that list a node elsewhere. What a host name resolves to shows when it is dialled.
+  /// Warns if settings without TLS list a node on another machine. Host names are skipped here, and checked when they
+  /// are dialled.
   static func missingTLS(_ configuration: NodeConfiguration) -> String? {
     let addresses = configuration.listedNodes.flatMap { [$0.clientAddress, $0.peerAddress] }
     guard let remote = addresses.compactMap(HostAndPort.init).first(where: { !$0.isLoopback && !$0.isName })
@@ -30,15 +32,18 @@ enum NodeWarnings {
     return "cannot dial \(node): \(problem); add a [tls] table to the settings"
   }
 
-  /// Nodes and Swift clients check a certificate by the node's name, so nothing else shows an outdated address in it.
-  /// - Parameter certified: its IP addresses and DNS names. If there are none, it is not meant for HTTP clients.
+  /// Warns if the node's certificate does not cover its HTTP address. Nodes and Swift clients verify a certificate by
+  /// node name, so only HTTP clients would notice an outdated address.
+  /// - Parameter certified: the certificate's IP addresses and DNS names. If there are none, it is not meant for HTTP
+  ///   clients.
   static func certificate(having certified: [String], lacks http: HostAndPort) -> String? {
     let host = http.host.lowercased().split(separator: ".").joined(separator: ".")
     let wildcard = "*" + host.drop { $0 != "." }
-    // Spellings of an IPv6 address differ.
+    // Compare the canonical form too, because an IPv6 address has several spellings.
     let literal = try? Address(host: host, port: 0).canonical.host
     guard !http.isWildcard, !certified.contains(where: { [host, wildcard, literal].contains($0.lowercased()) }),
-      // A node that has an IP address may be reached by a name that it does not know.
+      // Do not warn if the node has an IP address and the certificate lists only DNS names. Clients may reach the node
+      // by a name that it does not know.
       certified.contains(where: { http.isName || !HostAndPort.isName($0) })
     else { return nil }
     return "its certificate is for \(certified.joined(separator: ", ")), so HTTP clients refuse it at \(host): "
@@ -76,7 +81,7 @@ enum NodeWarnings {
     ]
   }
 
-  /// Returns one warning for each node that has another history.
+  /// Returns one warning for each node that may have a divergent history (split brain).
   static func rivals(_ rivals: [(node: NodeID, keyspace: String)]) -> [String] {
     Dictionary(grouping: rivals, by: \.node).sorted { $0.key < $1.key }.map { node, led in
       "\(node) is refused, and may have a divergent history of "
@@ -85,7 +90,7 @@ enum NodeWarnings {
     }
   }
 
-  /// Returns one warning for each name that has met a share lately, for the first few names.
+  /// Returns one warning for each caller that has recently exceeded a quota, for up to eight callers.
   static func shares(_ uses: [CallerUse]) -> [String] {
     let byName = Dictionary(grouping: uses.filter { !$0.met.isEmpty }, by: \.name)
     return byName.sorted { $0.key < $1.key }.prefix(8).map { name, uses in
@@ -102,15 +107,17 @@ enum NodeWarnings {
       + "and in the end new clients too: 'quartet cluster callers' shows who holds them"
   }
 
-  /// A history that changed no key has nothing to recover. It matters only once a second one has taken the keyspace's
-  /// last place.
+  /// Returns warnings for the divergent histories that the node has set aside after a split brain.
+  ///
+  /// A history that changed no key has nothing to recover. It is reported only once its keyspace has a second one,
+  /// because there is then no room to set aside another.
   static func setAside(_ histories: [SetAside]) -> [String] {
     histories.filter { history in history.keys != 0 || histories.count { $0.group == history.group } > 1 }.map {
       "keeps \($0) that no other node has: 'quartet aside' lists, exports and discards them"
     }
   }
 
-  /// From half full on: there is time then to ask callers for less.
+  /// Warns once a keyspace holds half its maximum of idempotency keys, which leaves time to have callers keep fewer.
   static func memory(
     of keyspace: String, remembered: UInt64, max: UInt64 = UInt64(Limits.rememberedRequestsMax)
   ) -> String? {

@@ -4,7 +4,8 @@ import QuartetNetwork
 import QuartetReplica
 import QuartetWire
 
-/// Carries out probes. It keeps one connection open to each peer's client port, until a new one has echoed.
+/// Runs the health probes of the peers' client ports. A probe sends a message that the peer must echo. One connection
+/// to each peer stays open until a newer connection has returned an echo.
 struct ProbeConnections {
   private struct Target {
     let node: NodeID
@@ -16,18 +17,18 @@ struct ProbeConnections {
   private static let options = ConnectionOptions(outputBytesMax: 64 << 10, inputBytesMax: 64 << 10)
 
   private var targets: [ConnectionID: Target] = [:]
-  /// Random, so that a tunnel that compresses still needs full packets for it.
+  /// The probe's payload. It is random, so that it fills whole packets even in a network tunnel that compresses.
   private let message: [UInt8] = (0..<ClientProbe.byteCount).map { _ in UInt8.random(in: 0...255) }
 
   func owns(_ connection: ConnectionID) -> Bool { targets[connection] != nil }
 
-  /// The unanswered probes whose TCP connection stands.
+  /// Returns the unanswered probes whose TCP connection is established.
   func accepted(_ reactor: Reactor) -> [ClientProbe] {
     targets.compactMap { reactor.hasTCPConnection($0) ? $1.pending : nil }
   }
 
   mutating func begin(_ probe: ClientProbe, _ reactor: Reactor, tls: TLSOptions?) throws(NetworkError) {
-    // The earlier probe of this kind has timed out.
+    // An earlier probe of this kind that is still pending has timed out, so close its connection.
     close(reactor) { $0.node == probe.node && $0.pending?.needsNewConnection == probe.needsNewConnection }
     if !probe.needsNewConnection, let open = targets.first(where: { $1.node == probe.node && $1.hasEchoed })?.key {
       targets[open]?.pending = probe
@@ -43,7 +44,7 @@ struct ProbeConnections {
 
   mutating func received(_ connection: ConnectionID, _ bytes: inout InputBuffer, _ reactor: Reactor) -> [ReplicaEvent] {
     guard bytes.count >= message.count, let target = targets[connection], let probe = target.pending else { return [] }
-    // An echo that is under way on the replaced connection gets this one's result.
+    // The first echo on a new connection closes the old one. A probe that was pending there gets this probe's result.
     let replaced = target.hasEchoed ? [] : close(reactor) { $0.node == probe.node && $0.hasEchoed }
     targets[connection]?.pending = nil
     targets[connection]?.hasEchoed = true
@@ -51,7 +52,7 @@ struct ProbeConnections {
     return (replaced + [probe]).map { .probed($0, failure: failure) }
   }
 
-  /// Returns the probes that were under way on those connections.
+  /// Closes the matching connections, and returns the probes that were pending on them.
   @discardableResult
   private mutating func close(_ reactor: Reactor, where isObsolete: (Target) -> Bool) -> [ClientProbe] {
     let obsolete = targets.filter { isObsolete($1) }
@@ -62,8 +63,10 @@ struct ProbeConnections {
     return obsolete.values.compactMap(\.pending)
   }
 
-  /// A node that accepts the connection and then ends it passes. It has too many clients, which it reports itself, or
-  /// refuses this node's certificate. If it has crashed, the next probe fails.
+  /// Returns the result of the probe that was pending on a closed connection, if any.
+  ///
+  /// The probe passes if the peer accepted the connection before closing it. Such a peer has too many clients, which it
+  /// reports itself, or refuses this node's certificate. If it has crashed, the next probe fails.
   mutating func ended(_ connection: ConnectionID, reason: String) -> ReplicaEvent? {
     guard let target = targets.removeValue(forKey: connection), let probe = target.pending else { return nil }
     return .probed(probe, failure: target.isEstablished ? nil : reason)

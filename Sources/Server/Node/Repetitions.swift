@@ -1,13 +1,15 @@
 import QuartetBase
 
-/// Which lines a log writes when the same fact is told again and again: the first at once, then one after 10 s, after 20 s more
-/// and so on, up to one an hour. What was not told for two minutes is news again.
+/// Throttles repeated log messages with exponential backoff.
+///
+/// The first occurrence is logged at once, the next after 10 s, the next after a further 20 s, and so on, down to one
+/// an hour. A message that has not occurred for two minutes starts afresh.
 struct Repetitions {
   private struct Fact {
     var lastSeen: Moment
     var nextLine: Moment
     var pause = Repetitions.pauseMin
-    /// Since the last line.
+    /// The number of occurrences that were suppressed since the message was last logged.
     var silent = 0
   }
 
@@ -15,14 +17,15 @@ struct Repetitions {
 
   private static let pauseMin = Interval.seconds(10)
   private static let pauseMax = Interval.seconds(3_600)
-  /// What was not told for so long is news.
+  /// A message that has not occurred for this long is treated as new.
   private static let memory = Interval.seconds(120)
-  /// Facts that are remembered: beyond it the one that was not told for longest is forgotten.
+  /// The maximum number of distinct messages to track. Beyond it, the least recently seen one is evicted.
   private static let factsMax = 256
 
   var count: Int { facts.count }
 
-  /// - Returns: how often it was told since its last line; nil if there is to be no line now.
+  /// Records an occurrence of a message.
+  /// - Returns: nil if it should be suppressed, or else the number of occurrences suppressed since it was last logged.
   mutating func tell(_ fact: String, at now: Moment) -> Int? {
     guard var known = facts[fact], now - known.lastSeen <= Self.memory else {
       if facts[fact] == nil, facts.count >= Self.factsMax {

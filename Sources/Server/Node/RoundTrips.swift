@@ -2,8 +2,8 @@ import QuartetBase
 import QuartetRaft
 import QuartetWire
 
-/// How long it takes to other nodes and back, as heartbeats experience it: one of them a second is timed to each node, and the
-/// answer to its round ends the measurement. Only leaders send heartbeats, so a node that leads nothing measures nothing.
+/// Measures the round-trip time to other nodes, by timing one Raft heartbeat per node and second until its reply
+/// arrives. Only leaders send heartbeats, so a node that leads no keyspace measures nothing.
 struct RoundTrips {
   private struct Beat {
     let node: NodeID
@@ -14,12 +14,12 @@ struct RoundTrips {
     var isAnswered = false
   }
 
-  /// The one that was timed last, for each node.
+  /// The most recently timed heartbeat for each node.
   private var beats: [Beat] = []
   private var latest: [(node: NodeID, took: Interval, at: Moment)] = []
 
   private static let pause = Interval.seconds(1)
-  /// What was measured before that says nothing of now.
+  /// Measurements older than this are ignored as out of date.
   private static let ageMax = Interval.seconds(60)
 
   mutating func sent(_ messages: [GroupMessage], to node: NodeID, at now: Moment) {
@@ -48,7 +48,7 @@ struct RoundTrips {
     }
   }
 
-  /// The last one measured; zero when there is none of late.
+  /// Returns the latest round-trip time to the node, or zero if there is no recent measurement.
   func to(_ node: String, at now: Moment) -> Interval {
     latest.first { $0.node.name == node && now - $0.at <= Self.ageMax }?.took ?? .zero
   }

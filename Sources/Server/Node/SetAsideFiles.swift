@@ -4,7 +4,8 @@ import QuartetReplica
 import QuartetStorage
 public import QuartetWire
 
-/// Histories that a node has set aside, for commands that work on its data directory while it runs or not.
+/// Gives commands access to the divergent histories that a node has set aside in its data directory after a split
+/// brain. The node may be running or stopped.
 public struct SetAsideFiles: Sendable {
   private let directory: AsideDirectory
 

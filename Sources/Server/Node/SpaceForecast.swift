@@ -1,29 +1,30 @@
 import QuartetBase
 
-/// Tells how long the free space lasts at the pace of the last day.
+/// Estimates how long the free disk space will last, from the rate of growth over the last day.
 struct SpaceForecast {
   private static let pause = Interval.seconds(600)
-  /// A whole day holds the peak hours and the night.
+  /// The period over which growth is measured. A whole day covers both the peak hours and the night.
   private static let window = Interval.seconds(24 * 3_600)
-  /// Over a shorter time the log's growing and shrinking would decide.
+  /// The minimum period for a forecast. Over a shorter one, fluctuations in the Raft log's size would dominate.
   private static let shortestWindow = Interval.seconds(3_600)
   private static let horizon = Interval.seconds(365 * 24 * 3_600)
 
-  /// New data is refused when less is free.
+  /// The amount of free space below which the node refuses new data.
   private let lowSpaceBytes: UInt64
   private var samples: [(at: Moment, free: UInt64)] = []
   private var due: Moment
 
-  /// The first sample waits, because a node takes its reserve at the start.
+  /// Delays the first sample, because a node allocates its disk reserve at start-up, which would look like growth.
   init(lowSpaceBytes: UInt64, at now: Moment) {
     self.lowSpaceBytes = lowSpaceBytes
     due = now + Self.pause
   }
 
-  /// Takes a measurement. Returns nil if too little is known, or if the space lasts for more than a year.
+  /// Records the free space, and returns the estimated time until it is low. Returns nil if there are too few samples,
+  /// or if the space will last for more than a year.
   mutating func timeLeft(free: UInt64, at now: Moment) -> Interval? {
     if now >= due {
-      // Space was added or freed, which would hide the growth until that sample is a day old.
+      // Start afresh if space was added or freed. Otherwise the older samples would hide the growth for up to a day.
       if let oldest = samples.first, free > oldest.free { samples = [] }
       samples.removeAll { now - $0.at > Self.window }
       samples.append((now, free))

@@ -5,7 +5,8 @@ import QuartetReplica
 import QuartetStorage
 import QuartetTopology
 
-/// The thread that writes backups. Its storage may hang for ever, so nothing waits for it, not even a stop.
+/// The thread that writes backups. Backup storage may hang indefinitely, so nothing waits for this thread, even at
+/// shutdown.
 struct BackupThread {
   struct Job: Sendable {
     let cluster: Identifier
@@ -14,7 +15,7 @@ struct BackupThread {
 
   let settings: NodeConfiguration.Backup
   let name: String
-  /// The writer's memory is kept here.
+  /// The node's data directory, where the backup writer's state (`WriterMemory`) is saved across restarts.
   let dataDirectory: String
   let queue: BlockingQueue<Job>
   let mailbox: Mailbox<ReactorMessage>
@@ -29,7 +30,7 @@ struct BackupThread {
       let present = writer ?? BackupWriter(setting(job.cluster), files: files, memory: saved)
       writer = present
       let (progress, problem) = present.step(job.tasks) { readers.spare(of: $0) as? any RowExporter }
-      // A full disk must not stop the backups. The next step tries again.
+      // Ignore a failure to save the writer's state, so that a full disk does not stop backups. The next step retries.
       if present.memory != saved, (try? present.memory.write(to: dataDirectory, files)) != nil {
         saved = present.memory
       }

@@ -4,20 +4,20 @@ import QuartetNetwork
 import QuartetReplica
 import QuartetWire
 
-/// What the reactor knows of this node's backups.
+/// The event loop's state for this node's backups.
 struct BackupWork {
   var pace: BackupPace
-  /// What the state thread was told last about the rows that it must keep.
+  /// For each group, the revision after which compaction must keep rows, as last sent to the state thread.
   var kept: [GroupID: Revision]?
   var wasLow = false
   var problem = ""
-  /// It is set while the storage is known to have lost files.
+  /// The warning to show while the backup storage is known to have lost files.
   var lossWarning: String?
   var isLastStepBegun = false
 }
 
 extension NodeLoop {
-  /// No client's connection has this number.
+  /// Identifies the node's own compaction requests. No real client connection has this number.
   private static let retentionToken = ClientToken(connection: .max, number: 1)
 
   func tendBackups(at now: Moment) {
@@ -46,7 +46,8 @@ extension NodeLoop {
     keepRowsForBackups()
   }
 
-  /// Compaction deletes no row that is not backed up, unless the disk is low. Then a new full copy follows.
+  /// Tells the state thread not to compact away rows that are not backed up yet. If disk space is low, the rows are not
+  /// protected, and a new full backup makes up for them.
   private func keepRowsForBackups() {
     guard let pace = backups?.pace else { return }
     let isLow = replicas.isLowOnSpace
@@ -62,7 +63,7 @@ extension NodeLoop {
     answer(token, .done)
   }
 
-  /// Begins a last step for a node that stops. Returns whether it is done.
+  /// Starts a final backup step at shutdown, unless it has already started. Returns true once it has finished.
   func finishBackups(at now: Moment) -> Bool {
     guard record.genesis != nil, backups != nil else { return true }
     if backups?.isLastStepBegun == false { backups?.pace.hurry() }
@@ -71,7 +72,7 @@ extension NodeLoop {
     return backups?.pace.isSettled == true
   }
 
-  /// A refusal needs no answer, because the rule is applied again.
+  /// Proposes a compaction for the retention policy. A refusal is ignored, because the policy runs periodically.
   func compactByRule(_ keyspace: String, through revision: Revision) {
     context.log.info("compacts '\(keyspace)' through revision \(revision), as [retention] history says")
     let command = Command(envelope: Envelope(), body: .compact(revision))

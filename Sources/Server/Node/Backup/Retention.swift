@@ -4,7 +4,8 @@ import QuartetModel
 import QuartetNetwork
 import QuartetWire
 
-/// Compacts the nations' keyspaces that this node leads, as `[retention] history` says. It asks as a client does.
+/// Applies the setting `[retention] history`: periodically compacts old revisions of the national keyspaces that this
+/// node leads, as far as they are backed up. It queries the cluster through an ordinary client.
 struct Retention: Sendable {
   let history: Interval
   let node: String
@@ -46,12 +47,16 @@ struct Retention: Sendable {
     }
   }
 
-  /// One supplier's storage may be lost, so the second of several writers decides. A silent node may be that writer.
+  /// Returns the revision through which the data is safely backed up, given each backup writer's progress.
+  ///
+  /// With several writers that is the second highest revision, because one supplier's storage may be lost. An
+  /// unreachable node may be a writer too, so it counts as one that has backed up nothing.
   static func backedUp(_ revisions: [Revision], isAnyNodeSilent: Bool) -> Revision {
     (revisions + (isAnyNodeSilent ? [.zero] : [])).sorted().suffix(2).first ?? .zero
   }
 
-  /// Finds the last change that is old enough, by bisection. Returns nil if it is compacted already, or has no time.
+  /// Finds the newest revision that is older than the retention period, by binary search. Returns nil if there is none,
+  /// or if it is already compacted or has no timestamp.
   private func lastOldRevision(of keyspace: String, through end: Revision) async throws(QuartetError) -> Revision? {
     var query = ChangeQuery(after: .zero, through: end)
     (query.keysOnly, query.takesCompacted, query.limit) = (true, true, 1)

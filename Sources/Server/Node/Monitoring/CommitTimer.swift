@@ -2,14 +2,15 @@ import QuartetBase
 
 /// Times a leader's batches of entries from their append until they are committed.
 struct CommitTimer {
-  /// Without a quorum nothing is committed, so the queue needs a bound. Later batches then join the next one.
+  /// Bounds the queue, which would keep growing while there is no quorum. Entries that are appended while it is full
+  /// are timed with the next batch that fits.
   private static let batchesMax: Int = 1_024
 
   private var term: Term?
   private var batches: [(last: LogIndex, appended: Moment)] = []
 
   mutating func observe(term: Term, last: LogIndex, commit: LogIndex, at now: Moment, record: (Interval) -> Void) {
-    // Another leader has committed or replaced the batches of an earlier term, at an unknown time.
+    // Discard the batches of an earlier term. Another leader has committed or replaced them, at an unknown time.
     if term != self.term {
       self.term = term
       batches.removeAll()

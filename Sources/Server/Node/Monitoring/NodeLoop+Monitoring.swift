@@ -11,12 +11,13 @@ struct MonitoringState {
   var lastReview: Moment?
   var outages: NodeOutages = NodeOutages()
   var lastHeard: [String: Moment] = [:]
-  /// The peers whose connections were open but silent at the last review.
+  /// The peers that were connected at the last check, but had sent nothing for too long.
   var silentPeers: [String] = []
   var closeReasons: [String: String] = [:]
   var leaders: [GroupID: (name: String, changes: Int)] = [:]
   var commitTimers: [GroupID: CommitTimer] = [:]
-  /// When this node got its cluster. While it is blank: when it first met a node that has one.
+  /// When this node joined its cluster or, if it has not joined yet, when it first contacted a node that has. Peers'
+  /// refusals are expected for a few seconds after this, and are not logged.
   var foundingStart: Moment?
 }
 
@@ -29,7 +30,8 @@ extension NodeLoop {
   var hasNetworkFault: Bool { replicas.hasNetworkFault(silentPeers: monitoring.silentPeers) }
   var healthWarnings: [String] { replicas.healthWarnings(silentPeers: monitoring.silentPeers) }
 
-  /// Runs at the end of every turn.
+  /// Records commit latencies, and periodically updates the metrics and logs outages. Runs at the end of every
+  /// iteration of the event loop.
   func monitor(at now: Moment) {
     replicas.forEachLedGroup { group, term, last, commit in
       monitoring.commitTimers[group, default: CommitTimer()].observe(term: term, last: last, commit: commit, at: now) {
@@ -41,7 +43,7 @@ extension NodeLoop {
     monitoring.lastReview = now
     if pause >= Self.reviewInterval + .seconds(2) {
       context.log.warning("did not run for \(Quantities.text(pause)): its process or machine was frozen or overloaded")
-      // The peers are not to blame for that silence.
+      // This process was paused, so do not count the pause as time in which the peers sent nothing.
       monitoring.lastHeard = monitoring.lastHeard.mapValues { min($0 + pause, now) }
     }
     review(at: now)
@@ -102,7 +104,8 @@ extension NodeLoop {
 
   private func isPartOfFounding(_ refusal: PeerRefusal, at now: Moment) -> Bool {
     switch refusal {
-    // Blank nodes wait for `cluster init`. A member that stays blank is logged as a lost peer, with this reason.
+    // This is normal while new nodes wait for `cluster init`. A member that never joins is still logged, as a lost peer
+    // with this reason.
     case .noGenesis: return true
     case .otherCluster, .notAMember:
       if record.genesis == nil, monitoring.foundingStart == nil { monitoring.foundingStart = now }

@@ -7,7 +7,7 @@ struct NodeOutages {
   struct Peer {
     let name: String
     let supplier: String
-    /// It is nil while the peer responds.
+    /// Why the peer is unreachable, or nil while it responds.
     var problem: String?
     var silentSince: Moment?
   }
@@ -24,7 +24,8 @@ struct NodeOutages {
 
   private var tracker: OutageTracker<Subject> = OutageTracker()
 
-  /// Causes come before their effects.
+  /// Returns the log lines for outages and recoveries. Causes, such as a lost peer, come before their effects, such as
+  /// a lost quorum.
   mutating func review(_ status: NodeStatus, peers: [Peer], isReady: Bool, at now: Moment) -> [LogLine] {
     for peer in peers {
       let title: String = "\(peer.name) (supplier \(peer.supplier))"
@@ -67,13 +68,13 @@ struct NodeOutages {
     let problem: String =
       "lacks a quorum in \(Self.names(affected, of: status)), because it has lost \(lost.joined(separator: ", ")): "
       + "see 'Quorum loss' in RECOVERY.md"
-    // Silence is noticed seconds late, so the outage is dated back to when the last of these peers was heard.
+    // An unresponsive peer is detected seconds late, so backdate the outage to the last message from these peers.
     let start: Moment? = lostPeers.map { $0.silentSince ?? now }.max()
     tracker.observe(
       .quorum, problem: affected.isEmpty ? nil : problem, recovery: "has a quorum again", since: start, at: now)
   }
 
-  /// A missing leader has its own line, so this is about leaders that refuse writes, as with full disks.
+  /// Tracks leaders that refuse writes, for example because of full disks. A missing leader is logged separately.
   private mutating func reviewWrites(_ status: NodeStatus, at now: Moment) {
     guard status.groups.allSatisfy({ !$0.leader.isEmpty }) else { return }
     let refusing = zip(status.groups, status.detail?.groups ?? []).filter { !$1.writeRefusal.isEmpty }

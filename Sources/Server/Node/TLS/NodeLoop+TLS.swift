@@ -6,7 +6,7 @@ import QuartetRights
 import QuartetTopology
 import QuartetWire
 
-/// What certificates decide on a node's connections. In plaintext nothing here refuses anything.
+/// Checks the certificates and permissions of a node's peers and clients. Without TLS, these checks refuse nothing.
 extension NodeLoop {
   func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) {
     if let listener {
@@ -26,7 +26,8 @@ extension NodeLoop {
     context.tls.map { context.peerCertificates.options($0.credentials, callee: node) }
   }
 
-  /// Whether the holder of a certificate may send this frame. If it greets under a false name, its link is closed.
+  /// Returns whether the peer with this certificate may send the frame. If a greeting does not match the certificate,
+  /// this also closes the link.
   func accepts(_ frame: PeerFrame, from name: TLSName, on link: LinkID, at now: Moment) -> Bool {
     switch frame {
     case .hello(let hello), .welcome(let hello), .timedWelcome(let hello, _):
@@ -39,20 +40,21 @@ extension NodeLoop {
       if let connection = peers.connection(link) { reactor.close(connection) }
       return false
     case .admission(_, let copy):
-      // A node that hears the leader of `system` needs no control rows from a node that it does not know as a member.
-      // Nor does it let a peer lift a revocation: the peer may have its rows from the revoked node.
+      // This frame carries a copy of the cluster metadata. Accept it from a known member if it lifts no revocation: a
+      // peer may have got its copy from the revoked node. Accept any other copy only while this node has no contact
+      // with the leader of `system`, which otherwise supplies the metadata.
       let keepsRevocations = Set(copy.rows.map(\.key)).isSuperset(of: replicas.controlView.revokingRows)
       if keepsRevocations, replicas.controlView.peers.contains(where: { $0.node.name == name.name }) { return true }
       return !replicas.groupStatus(at: now).contains {
         $0.keyspace == ControlKey.keyspace && !$0.leader.isEmpty
           && $0.lastContact <= context.configuration.raft.electionMax
       }
-    // The replicas take all other frames only after a hello, or from the node that was dialled.
+    // Other frames need no check here. The replicas accept them only after a hello, or from the node that was dialled.
     default: return true
     }
   }
 
-  /// Brings the checks of handshakes in line with the control rows.
+  /// Updates the revocations, permissions and expected peer certificates from the current cluster metadata.
   func expectCertificates() {
     guard let tls = context.tls else { return }
     certificatesAsOf = replicas.controlRevision
@@ -64,11 +66,11 @@ extension NodeLoop {
 
   // MARK: Clients
 
-  /// Returns nil in plaintext.
+  /// Returns the caller that the connection's certificate identifies, or nil without TLS.
   func caller(on connection: ConnectionID) -> Caller? {
     guard let holder = reactor.identity(of: connection) else { return nil }
     if holder.name.kind != .node {
-      // The log may be the only place that still has the hash of a lost certificate's key.
+      // Log the key's hash. If the certificate is lost, the log may be the only record of it.
       let role = holder.isAdministrator ? "an administrator" : "a client"
       context.log.info("\(role) connects: \(holder.name), key SHA-256 \(holder.keyHash)")
     }
@@ -77,7 +79,8 @@ extension NodeLoop {
       keys: [holder.keyHash] + holder.authorityHashes)
   }
 
-  /// What the node refuses before its replicas see a request. They check the rights to all others.
+  /// Returns why the node refuses a request before it reaches the replicas, or nil. This checks the permissions for
+  /// bootstrap, backup and status requests; the replicas check those for the rest.
   func refusal(of request: ClientRequest.Body, by caller: Caller?) -> (code: FailureCode, message: String)? {
     guard let tls = context.tls else { return nil }
     guard let caller else { return (.unauthorised, "the connection has no certificate") }
@@ -96,7 +99,8 @@ extension NodeLoop {
     return (refusal.code, refusal.message)
   }
 
-  /// The list is long, so it goes only to those who have a use for it.
+  /// Returns the certificates that this node has seen. The list is long, so this returns nil unless the client's
+  /// protocol version supports it and the caller may see credentials.
   func certificateReport(for token: ClientToken) -> CertificateReport? {
     guard let tls = context.tls, clients.version(token.connection) >= 5,
       let caller = clients.connection(token.connection).flatMap({ clients.caller($0) }),
@@ -105,7 +109,7 @@ extension NodeLoop {
     return CertificateReport(tls.seen, revocations: replicas.controlView.revocations, at: Clock.wall())
   }
 
-  // MARK: Each turn
+  // MARK: Periodic work
 
   func tendCertificates(at now: Moment) {
     guard context.tls != nil, record.genesis != nil else { return }
@@ -113,7 +117,7 @@ extension NodeLoop {
       connectedNoted = now
       context.tls?.seen.noteConnected(clients.names, at: Clock.wall())
     }
-    // A member's supplier can change while the view stays the same.
+    // Refresh at every metadata revision, because a member's supplier can change without a change in `controlView`.
     if certificatesAsOf != replicas.controlRevision { expectCertificates() }
     if let revision = revocationWait?.revision, replicas.followsControl(through: revision) { endRevocationWait() }
     if revocationWait?.isOverdue(at: now) == true {

@@ -6,7 +6,7 @@ import QuartetRights
 import QuartetTopology
 import Synchronization
 
-/// A node's own certificate: its check at the start, its renewal, and what an administrator is told of it.
+/// Manages a node's own certificate: validates it at start-up, reloads it after a renewal, and warns of problems.
 final class NodeTLS: Sendable {
   let credentials: TLSCredentials
   let gatewayRefusals = GatewayRefusals()
@@ -16,9 +16,9 @@ final class NodeTLS: Sendable {
   private let state: Mutex<State>
 
   private struct State {
-    /// Up to and with the root.
+    /// The certificate chain, up to and including the root.
     var chain: [Part]
-    /// Why the files on disk are not in force.
+    /// Why changed TLS files could not be loaded, or nil if the last reload succeeded.
     var fault: String?
     var knowsRevocations = false
     var rules = AccessRules()
@@ -44,20 +44,22 @@ final class NodeTLS: Sendable {
     noteOwnCertificate()
   }
 
-  /// A node without peers makes no handshake that would show its renewal.
+  /// Adds the node's own certificate to those it has seen. In a cluster of one node, no peer handshake would record a
+  /// renewal.
   private func noteOwnCertificate() {
     let context = credentials.context
     if let own = context.roots.holder(of: context.chain) { seen.note(own, at: Clock.wall()) }
   }
 
-  /// Dates do not keep a node from starting: its clock may not be set yet, and a renewal needs no restart.
+  /// Verifies and returns the certificate chain, ignoring validity dates. They must not prevent a start, because the
+  /// clock may not be set yet and a renewal needs no restart.
   private static func chain(of context: TLSContext) throws(TLSError) -> [Part] {
     try context.roots.verify(context.chain, checksDates: false).map {
       Part(title: $0.title, validity: $0.validity, keyHash: $0.keyHash)
     }
   }
 
-  /// Takes up renewed files and logs the warnings. It reads the disk, so it must not run on the reactor.
+  /// Loads renewed TLS files and logs any warnings. This reads the disk, so it must not run on the event loop.
   func reloadCertificates() {
     do {
       if try credentials.reload() {
@@ -94,13 +96,13 @@ final class NodeTLS: Sendable {
 
   func noteRevocationsKnown() { state.withLock { $0.knowsRevocations = true } }
 
-  /// Gives handshakes and the gateway what the control rows say.
+  /// Passes the cluster metadata's revocations to the TLS handshakes, and its access rules to the gateway.
   func follow(_ view: ControlView) {
     credentials.revocations = view.revocations
     state.withLock { $0.rules = view.access }
   }
 
-  /// The requests that were refused for lack of rights, on the client port and over HTTP.
+  /// The number of requests refused for lack of permission, on the client port and over HTTP.
   var refusals: UInt64 { state.withLock { $0.refusals } }
 
   func noteRefusal(_ reason: String) {
@@ -123,11 +125,12 @@ final class NodeTLS: Sendable {
 }
 
 extension NodeLog {
-  /// - Parameter what: the kind of connection, to be followed by the address.
+  /// Logs a connection that was closed because of a TLS error.
+  /// - Parameter what: the text before the peer's address, such as "a client connection from".
   func failure(_ what: String, _ peer: Address, _ error: TLSError) {
-    // Without the port, so that repeats are recognised.
+    // Omit the port, so that the log recognises and throttles repeats.
     let text = "\(what) \(peer.host) is closed: \(error)"
-    // Commands break off handshakes whenever they end before all nodes have answered.
+    // Warn only of refusals. Aborted handshakes are normal: a command may exit before all nodes have answered.
     if error.isRefusal { warning(text) } else { info(text) }
   }
 }

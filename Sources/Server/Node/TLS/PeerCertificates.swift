@@ -2,7 +2,8 @@ import QuartetBase
 import QuartetNetwork
 import Synchronization
 
-/// Which certificates peers must show. The thread of handshakes asks, so that a refused peer gets an alert.
+/// Checks peers' certificates against the cluster's members. The check runs on the handshake thread, so that a refused
+/// peer gets a TLS alert.
 final class PeerCertificates: Sendable {
   typealias Standing = (nation: Nation, supplier: String)
 
@@ -18,7 +19,8 @@ final class PeerCertificates: Sendable {
     }
   }
 
-  /// A node that is not known here passes. It may have joined while this one was away; its hello is judged later.
+  /// Returns why a peer's certificate is refused, or nil. An unknown node is accepted, because it may have joined while
+  /// this node was unreachable. Its hello message is checked later.
   static func objection(to name: TLSName, member: Standing?) -> String? {
     guard name.kind == .node else { return "the certificate is of \(name), not of a node" }
     return member.flatMap { name.mismatch(node: name.name, nation: "\($0.nation)", supplier: $0.supplier) }

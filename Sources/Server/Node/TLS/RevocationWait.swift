@@ -4,21 +4,24 @@ import QuartetModel
 import QuartetReplica
 import QuartetWire
 
-/// Keys and grants may have been revoked while a node was down. So after a start it serves no data until it follows the
-/// control rows of a revision that a linearizable read has given.
+/// Keeps a node that has just started from serving data until its revocations are up to date.
+///
+/// Keys and grants may have been revoked while the node was down. So it gets the current revision of `system` with a
+/// linearizable read, and waits until it has applied the cluster metadata through that revision, or until a timeout.
 struct RevocationWait {
-  /// No client's connection has this number.
+  /// Identifies the node's own read of `system`. No real client connection has this number.
   static let token = ClientToken(connection: .max, number: 0)
-  /// Then the node goes by what it knew. Trouble in `system` must not stop the other keyspaces.
+  /// After this timeout the node uses the revocations that it already has, so that an outage of `system` does not stop
+  /// the other keyspaces.
   static let patience = Interval.seconds(10)
   private static let pause = Interval.milliseconds(50)
 
   private var begun: Moment?
   private var nextQuestion = Moment.zero
-  /// The revision of `system` that the node must follow; nil until a read has told it.
+  /// The revision of `system` that the node must apply, or nil until the read has succeeded.
   private(set) var revision: Revision?
 
-  /// The read to make now, if one is due. The wait counts from the first.
+  /// Returns the read of `system` to send, if one is due. The timeout starts with the first read.
   mutating func question(at now: Moment) -> ClientRequest.Body? {
     guard now >= nextQuestion else { return nil }
     begun = begun ?? now
@@ -33,11 +36,12 @@ struct RevocationWait {
 
   func isOverdue(at now: Moment) -> Bool { begun.map { now - $0 >= Self.patience } ?? false }
 
-  /// Status and routing are answered meanwhile, so that an administrator sees the node.
+  /// True if the request is refused until the revocations are known. Status and routing requests are still answered, so
+  /// that an administrator can see the node.
   static func holdsBack(_ request: ClientRequest.Body) -> Bool {
     switch request {
     case .propose, .read, .changes, .digest, .transfer, .backup: true
-    // A cut must not wait for `system`, which the supplier may hold up.
+    // `.cut` disconnects a supplier. It must not wait for `system`, which that supplier may be blocking.
     case .hello, .cluster, .status, .identity, .genesis, .cut: false
     }
   }

@@ -1,10 +1,13 @@
 import QuartetBase
 import QuartetNetwork
 
-/// The keys and authorities that each supplier has shown to this node since its start. After an isolation they are
-/// refused for ever, and by then the supplier's own machines may be gone or lying.
+/// The key hashes of the certificates and authorities that each supplier has presented to this node since it started.
+///
+/// Isolating a supplier revokes these keys permanently. They are collected in advance, because by then the supplier's
+/// own machines may be gone or compromised.
 struct ShownKeys {
-  /// A supplier can make any number of certificates. Those of its nodes and authorities have room of their own.
+  /// Limits the client keys recorded per supplier, which can issue any number of certificates. Keys of nodes and
+  /// authorities are recorded up to twice this total, so that clients cannot crowd them out.
   private static let clientsMax = 200
 
   private var bySupplier: [String: Set<Digest>] = [:]
