@@ -25,7 +25,8 @@ extension VersionedID {
 }
 
 extension StoredVersion {
-  /// The store keeps the version and its time beside the body. FHIR wants them inside.
+  /// The resource with `meta.versionId` and `meta.lastUpdated` filled in, as FHIR requires. They are stored separately
+  /// from its body.
   var served: JSONValue {
     var (resource, meta) = (json, json["meta"] ?? [:])
     meta.setMember("versionId", to: .string("\(name.version)"))
@@ -54,7 +55,8 @@ extension JSONValue {
     ]
   }
 
-  /// The warning must have passed ``Call/disclosing(_:isForCare:)``.
+  /// Adds the allergy warning's substance as an extension. Pass the warning through ``Call/disclosing(_:isForCare:)``
+  /// first, which checks and logs the access.
   func naming(substanceOf warning: EncounterWarning) -> JSONValue {
     guard let substance = warning.substance else { return self }
     var named = self
@@ -64,7 +66,7 @@ extension JSONValue {
     return named
   }
 
-  /// FHIR allows no empty list.
+  /// Returns a JSON array, or nil if there are no elements, because FHIR forbids empty arrays.
   static func list(_ elements: [JSONValue]) -> JSONValue? { elements.isEmpty ? nil : .array(elements) }
 
   /// Returns an OperationOutcome that reports a success and its warnings.
@@ -80,7 +82,7 @@ extension JSONValue {
     setMember("meta", to: meta)
   }
 
-  /// Returns the resource without what the server adds on the way out.
+  /// The resource without the version, time and tags that the server adds to `meta` in its responses.
   var unserved: JSONValue {
     guard var meta = self["meta"], meta.members != nil else { return self }
     meta.setMember("versionId", to: nil)

@@ -10,7 +10,7 @@ import Synchronization
 
 typealias QueryItem = (name: String, value: String)
 
-/// One request of an admitted caller.
+/// One HTTP request from an authenticated caller, with the context needed to answer it.
 struct Call: Sendable {
   let request: HTTPRequest
   var pass: Pass?
@@ -22,12 +22,12 @@ struct Call: Sendable {
   var queues: QueueCache?
   var scheduler: ReadScheduler?
 
-  /// A nation that has not answered by then counts as silent, if the caller has asked for an answer without it.
+  /// How long to wait for a nation before treating it as unreachable, if the caller accepts a partial or stale result.
   private static let patience: Interval = .seconds(1)
 
   // MARK: Input
 
-  /// Returns the query without the parameters that only say how the answer is written.
+  /// Returns the query without the parameters that only format the response, such as `_pretty`.
   func query() throws(Problem) -> [QueryItem] {
     try request.decodedQuery().filter { !Presentation.parameters.contains($0.name) }
   }
@@ -40,7 +40,7 @@ struct Call: Sendable {
 
   // MARK: Reading
 
-  /// Runs a read that has pages. If the caller asks for it, it leaves out the nations that are silent.
+  /// Runs a paged read. With `_partial=true`, it leaves out the nations that are unreachable.
   func reading(_ page: Page, _ read: (Reader) async throws -> Reader.Answer) async throws -> HTTPResponse {
     let silent =
       page.seeksSilent ? try await cluster.silentNations(within: min(timeout / 2, Self.patience)) : page.silent
@@ -59,7 +59,8 @@ struct Call: Sendable {
     }
   }
 
-  /// Runs a read as of one moment in each nation. With `X-Max-Age-Ms` it falls back to a node's own state.
+  /// Runs a read at a single revision of each nation's keyspace. If no quorum answers and the request has
+  /// `X-Max-Age-Ms`, it falls back to a stale read from one node.
   func reading(
     pins: [String: Revision] = [:], without silent: [Nation] = [], page: Page? = nil,
     _ read: (Reader) async throws -> Reader.Answer
@@ -111,7 +112,8 @@ struct Call: Sendable {
 
   // MARK: Writing
 
-  /// Runs a write. A right that the caller lacks decides the status of a failure.
+  /// Runs a write. If it fails as unavailable after the caller was denied a permission, the response reports that
+  /// denial instead.
   func writing(needsID: Bool, _ write: (Writer) async throws -> HTTPResponse) async throws -> HTTPResponse {
     let given = try requestID()
     guard given != nil || !needsID else {
@@ -159,7 +161,7 @@ struct Call: Sendable {
   }
 }
 
-/// The written forms of services, units and references.
+/// Parses services, units and references from their text forms, such as `england/RX6`.
 enum Notation {
   static func service(_ text: String) -> Service? {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
@@ -171,7 +173,8 @@ enum Notation {
     return Unit(String(text[cut...].dropFirst()), of: service)
   }
 
-  /// Reads `ID` or `TYPE/ID`, also behind the server's own address. An id that was made here may stand behind any.
+  /// Parses `ID`, `TYPE/ID` or an absolute URL of this server. An id that Quartet generated is accepted with any
+  /// server's URL.
   static func reference(_ text: String, to type: String, base: String) -> ResourceID? {
     switch ReferenceText(text) {
     case .relative(type, let id): ResourceID(id)

@@ -6,7 +6,10 @@ import QuartetRights
 import QuartetWire
 import Synchronization
 
-/// Serves the access log. It holds nothing of a record, so it is not guarded. Its readers are logged as a list's are.
+/// Serves the access log as FHIR AuditEvent resources.
+///
+/// The log holds no content of a patient's record, so restrictions do not apply to it. Reading it is itself logged,
+/// like a read of a list, rather than against one patient.
 struct AuditEvents {
   let reader: Reader
 
@@ -30,14 +33,16 @@ struct AuditEvents {
     return search
   }
 
-  /// Every desk may read the rows, because it writes them. Who has looked is still not every desk's business.
+  /// Refuses callers that may not read all keys of every nation. Permission for the log's own rows is not enough: every
+  /// service has that, because it writes them, but not every service should see who accessed a record.
   private var refusal: Problem? {
     Nation.allCases.lazy.compactMap {
       reader.ledger.pass?.refusal(of: .read(.range(RangeQuery(range: .all))), in: "\($0)")
     }.first
   }
 
-  /// Returns nil unless the id is that of an entry which the caller may see. An imported event may have it too.
+  /// Returns the access log entry with this id, or nil if there is none or the caller may not read the log. Nil is not
+  /// an error, because the id may belong to an imported AuditEvent.
   func event(_ id: ResourceID) async throws -> JSONValue? {
     guard refusal == nil, let request = Identifier(id.text) else { return nil }
     try await noteRead(about: nil)
@@ -77,7 +82,7 @@ struct AuditEvents {
         matching: query, after: cursor, limit: min(limit, Page.rowsMax), without: reader.silent, timeout: reader.timeout
       )
     }
-    // The links of earlier releases have an offset.
+    // Honour an offset too, because the `next` links of earlier releases have one.
     let found = try await read(page.offset + page.count, after: cursor)
     await reader.warn(of: found.warnings)
     let whole = page.isCounted ? try await read(Page.rowsMax, after: nil) : cursor == nil ? found : nil

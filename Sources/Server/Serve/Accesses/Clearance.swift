@@ -5,29 +5,34 @@ import QuartetModel
 import QuartetRights
 import QuartetWire
 
-/// The guard's decision for one request. Whatever shows a person's data asks it first, and is logged through it.
+/// Decides for one request whether the caller may see the data of certain patients.
+///
+/// If the server guards restricted records, a caller needs a break-glass reason to see a record that is restricted or
+/// could not be checked. Code that returns a person's data consults this first, and builds its access log entries here.
 struct Clearance: Sendable {
   private let call: Call
   private var restrictions: [Access.Subject: Restriction] = [:]
 
   static let advice: String = "give your reason in 'X-Break-Glass'. It is recorded with your name"
 
-  /// - Parameter store: it has the server's own rights, and is as fresh as the answer.
+  /// Looks up which of the subjects are restricted.
+  /// - Parameter store: must use the server's own permissions, and be as up to date as the data in the response.
   init(for call: Call, about subjects: Set<Access.Subject>, in store: GuardedStore, timeout: Interval) async {
     self.call = call
     guard call.isGuarded else { return }
-    // With a reason the check only decides what the log says, which is not worth a long wait.
+    // Use a short timeout if the caller gave a break-glass reason, because the result then only affects the access log.
     restrictions = await store.restrictions(
       of: subjects, timeout: call.breakGlass == nil ? timeout : Oversight.patience)
   }
 
-  /// - Parameter subjects: nil if nobody can tell whose the data is.
+  /// Returns the combined restriction of the subjects.
+  /// - Parameter subjects: nil if the data's patient could not be determined, which counts as unchecked.
   func restriction(of subjects: [Access.Subject]?) -> Restriction {
     guard call.isGuarded else { return .unrestricted }
     return subjects.map { Restriction($0.map { restrictions[$0] ?? .unchecked }) } ?? .unchecked
   }
 
-  /// Returns nil if the caller may see such data.
+  /// Returns the error for data with this restriction, or nil if the caller may see it.
   func refusal(_ restriction: Restriction) -> Problem? {
     guard call.isGuarded, call.breakGlass == nil else { return nil }
     return switch restriction {
@@ -39,7 +44,8 @@ struct Clearance: Sendable {
     }
   }
 
-  /// Returns the log's entries for data that was shown. They include the records whose restriction was overridden.
+  /// Returns the access log entries for data that was shown: one for each subject, and one for each patient record
+  /// whose restriction was overridden.
   func accesses(to subjects: [Access.Subject], _ restriction: Restriction, shown: String, types: Set<String> = [])
     throws(Problem) -> [Access]
   {
@@ -69,7 +75,8 @@ extension Restriction {
 }
 
 extension Pass {
-  /// Whether the caller has this type for its work. An auditor reads it only by its right to read everything.
+  /// True if the caller uses this resource type in its work, as opposed to auditing it. A caller that may read all
+  /// keys, as an auditor may, qualifies only if it may also write the type.
   func works(on type: String, in nation: Nation) -> Bool {
     func may(_ act: AccessRules.Act) -> Bool { refusal(of: act, in: "\(nation)") == nil }
     let key = Key("r/\(type)/any")
@@ -81,9 +88,9 @@ extension Pass {
 extension Call {
   var isGuarded: Bool { oversight?.guardsRestricted == true }
 
-  /// Returns warnings as the caller may see them. To be told a substance is a read of that allergy.
-  ///
-  /// - Parameter isForCare: an operation's warnings are never withheld.
+  /// Returns the warnings, hiding the allergy substances that the caller may not see. Each substance that is shown is
+  /// logged as a read of that allergy.
+  /// - Parameter isForCare: true if nothing may be hidden, as with the warnings of an operation.
   func disclosing(_ warnings: [EncounterWarning], isForCare: Bool) async -> [EncounterWarning] {
     let subjects = warnings.map { $0.owner.value.map { Access.Subject.patient($0, near: $0.home ?? .england) } }
     let clearance = await Clearance(
@@ -107,8 +114,7 @@ extension Call {
     return warnings
   }
 
-  /// Requires and logs a reason before a change after which a restricted person's data may be unguarded.
-  ///
+  /// Requires and logs a reason before a change that may remove the protection of a restricted patient's data.
   /// - Parameters:
   ///   - successor: the patient to whom a link or merge gives the data. That is care, so a failed check does not stop it.
   ///   - reason: one that the operation itself states.
@@ -120,7 +126,7 @@ extension Call {
     let restriction = clearance.restriction(of: [subject])
     guard restriction != .unrestricted else { return }
     if let successor, clearance.restriction(of: [successor]).isRestricted { return }
-    // A merge carries a record's own label over.
+    // A merge copies a record's own restriction label to the surviving record, so it lifts nothing.
     if successor != nil, case .patient(let id, _) = subject, restriction == .restricted(by: [id]) { return }
     let reason = breakGlass ?? reason?.unlessBlank
     if reason == nil, restriction.isRestricted || successor == nil, var refusal = clearance.refusal(restriction) {

@@ -3,51 +3,55 @@ import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 
-/// What one FHIR answer tells about people. Every stored resource passes through this before it is sent.
+/// Collects the personal data that one FHIR response reveals.
+///
+/// Every stored resource passes through this before it is sent. It decides which entries to mask, or whether to refuse
+/// the whole response, and records the rest in the access log.
 struct Disclosure: Sendable {
   /// A service's list of many people, such as a queue.
   struct List: Sendable {
     let name: String
     let type: String
     let nation: Nation
-    /// Whether a filter would confirm a guess of what a masked entry hides.
+    /// True if the search filters on content, so that a match would confirm a guess about a masked entry.
     var isFilteredByContent: Bool = false
 
-    /// A queue is polled all day, so it is logged as a whole.
+    /// True for task and message queues. They are polled all day, so the access log names the queue, not each entry.
     var isQueue: Bool { [R4.Task.type, R4.Communication.type].contains(type) }
   }
 
   private struct Item {
     let version: StoredVersion
-    /// Nil if nobody can tell whose it is.
+    /// The patients or encounters that the resource is about, or nil if they could not be determined.
     var subjects: [Access.Subject]?
     var restriction: Restriction = .unrestricted
   }
 
   /// The resources in the answer.
   var shown: [StoredVersion] = []
-  /// The patient or encounter that a search names. Even an empty answer tells something about it.
+  /// The patient or encounter that a search names. Even an empty result reveals something about it.
   var asked: Access.Subject?
-  /// Those whose resources a search has narrowed by their content. What is left of them tells that content.
+  /// The patients or encounters whose resources a search has filtered or sorted by content. The result reveals that
+  /// content even if its entries are masked.
   var narrowed: Set<Access.Subject> = []
   var list: List?
-  /// Whether the answer shows an earlier moment, at which a task was open that may have ended since.
+  /// True if the response shows an earlier revision. A task that was open then may have ended since.
   var isOfPast: Bool = false
 
-  /// Returns the answer as the caller may see it, and records that.
-  ///
-  /// - Parameter store: it has the server's own rights, and is as fresh as the answer.
+  /// Masks what the caller may not see in the response, and records the rest in the access log.
+  /// - Parameter store: must use the server's own permissions, and be as up to date as the data in the response.
   func apply(to answer: JSONValue, of call: Call, in store: GuardedStore) async throws -> JSONValue {
     answer.masking(try await withheld(from: call, in: store, isSearch: answer.isSearchResult))
   }
 
-  /// Forgets what nobody who works on a queue is checked or logged for.
+  /// Removes the resources that the caller needs for its work, such as open tasks. They need no restriction check and
+  /// no access log entry of their own when a queue is polled.
   mutating func removeWork(of call: Call, in store: GuardedStore) async throws {
     let work = try await work(of: call, in: store)
     shown.removeAll { work.contains($0.name.reference) }
   }
 
-  /// The same as ``apply(to:of:in:)``, but it only names the entries to mask.
+  /// Checks and logs like ``apply(to:of:in:)``, but returns the references of the entries to mask.
   func withheld(from call: Call, in store: GuardedStore, isSearch: Bool) async throws -> [String: Restriction] {
     guard let oversight = call.oversight else { return [:] }
     if let list, shown.isEmpty, asked == nil, narrowed.isEmpty {
@@ -62,12 +66,14 @@ struct Disclosure: Sendable {
     let guarded = items.indices.filter { call.isGuarded && !work.contains(items[$0].version.name.reference) }
     let isListKept =
       list.map { !$0.isFilteredByContent || call.pass?.works(on: $0.type, in: $0.nation) != false } ?? false
-    // A long record must not use up the time for the check.
+    // If the search names a patient or encounter, check only that one instead of the subject of every filtered
+    // resource. Otherwise the check of a long record could time out.
     let narrowed = isListKept || narrowed.isEmpty ? [] : asked.map { [$0] } ?? Array(narrowed)
     let subjects = guarded.flatMap { items[$0].subjects ?? [] } + narrowed + [asked].compactMap(\.self)
     let clearance = await Clearance(for: call, about: Set(subjects), in: store, timeout: call.timeout)
     for index in guarded { items[index].restriction = await restriction(of: items[index], clearance, call, store) }
-    // An imported place may not tell whose it is, so one that comes along may be that of any entry.
+    // An imported Location may not name its patient, and could then belong to any entry. Give it the strictest
+    // restriction in the response.
     let strictest = Restriction(items.map(\.restriction))
     for index in guarded where items[index].version.name.type == R4.Location.type && items[index].subjects == [] {
       items[index].restriction = strictest
@@ -82,10 +88,11 @@ struct Disclosure: Sendable {
     return Dictionary(withheld.map { ($0.version.name.reference, $0.restriction) }) { first, _ in first }
   }
 
-  // MARK: Work in hand
+  // MARK: Resources needed for current work
 
-  /// Returns what the caller needs for its work, whoever the patient is: open tasks with their requests and places,
-  /// and the orders and messages on a service's list. No check can delay or withhold these.
+  /// Returns the references of the resources that the caller needs for its work, even if the patient is restricted:
+  /// open tasks with their requests and locations, and the orders and messages on a service's list. These skip the
+  /// restriction check, so that it cannot delay or withhold them.
   private func work(of call: Call, in store: GuardedStore) async throws -> Set<String> {
     guard call.isGuarded else { return Set(shown.filter { !Self.describesPerson($0.name.type) }.map(\.name.reference)) }
     func isWorked(_ version: StoredVersion) -> Bool {
@@ -110,16 +117,16 @@ struct Disclosure: Sendable {
   {
     let (name, json) = (item.version.name, item.version.json)
     let restriction = clearance.restriction(of: item.subjects)
-    // A label in the answer itself needs no check that could fail.
+    // A resource that itself contains a patient's restriction label is restricted, even if the lookup failed.
     if json.holdsRestrictedPatient { return Restriction([restriction, .restricted(by: [])]) }
-    // A Binary may be anybody's letter, so it is guarded unless all its patients are known.
+    // A Binary may be a letter about anybody, so treat it as restricted unless all its patients are known.
     if name.type == "Binary", item.subjects?.contains(.everybody(name.id.home ?? .england)) == true {
       return Restriction([restriction, .restricted(by: [])])
     }
     guard restriction != .unrestricted, [R4.ServiceRequest.type, R4.Location.type].contains(name.type) else {
       return restriction
     }
-    // A dispatch system may follow an open task's references one by one.
+    // Exempt the request and location of an open task, because a dispatch system may fetch them separately.
     for case .encounter(let id, let nation) in item.subjects ?? [] {
       for task in await store.openTasks(of: ResourceID(id.text, at: nation) ?? id, timeout: call.timeout)
       where name.type == R4.Location.type ? task.kind == .dispatch : task.focus == name.id {
@@ -129,7 +136,7 @@ struct Disclosure: Sendable {
     return restriction
   }
 
-  // MARK: The log
+  // MARK: The access log
 
   private func accesses(for items: [Item], _ clearance: Clearance, _ call: Call) throws(Problem) -> [Access] {
     var accesses: [Access] = []
@@ -145,7 +152,7 @@ struct Disclosure: Sendable {
     for (owner, items) in Dictionary(grouping: logged, by: { asked ?? $0.subjects?.first }) {
       var (items, subjects) = (items, items.flatMap { $0.subjects ?? [] })
       if owner == nil {
-        // These may be somebody's, but name no record.
+        // These resources name no patient record. Log those that may still be personal data under `everybody`.
         items = items.filter {
           [R4.Location.type, "Binary"].contains($0.version.name.type) || PatientReference(in: $0.version.json) != nil
         }
@@ -159,7 +166,8 @@ struct Disclosure: Sendable {
     return accesses
   }
 
-  /// An entry of the log has room for only a few ids.
+  /// Lists up to three resources by reference, and counts more by type. An access log entry has room for only a few
+  /// ids.
   private static func summary(of names: [VersionedID]) -> String {
     let references = Set(names.map(\.reference)).sorted()
     let counts = Dictionary(grouping: names, by: \.type).sorted { $0.key < $1.key }.map { "\($1.count) \($0)" }
@@ -168,7 +176,8 @@ struct Disclosure: Sendable {
 }
 
 extension Call {
-  /// Returns a resource that a write has found and not made. To be shown it is a read.
+  /// Returns an existing resource that a write has matched, masked if necessary. Showing it counts as a read, so it is
+  /// checked and logged.
   func disclosing(_ version: StoredVersion) async -> JSONValue {
     do { return try await Disclosure(shown: [version]).apply(to: version.served, of: self, in: cluster) } catch {
       return version.json.masked(for: Problem(error).status == .forbidden ? .restricted(by: []) : .unchecked)

@@ -4,7 +4,7 @@ import QuartetFHIR
 import QuartetJSON
 
 extension JSONValue {
-  /// A stored Bundle has an id.
+  /// True for a search result that this server has built. A stored Bundle of the same type differs by having an id.
   var isSearchResult: Bool { self["type"] == "searchset" && self["id"] == nil }
 
   func masked(for restriction: Restriction) -> JSONValue {
@@ -25,7 +25,7 @@ extension JSONValue {
       guard let resource = entry["resource"],
         let restriction = withheld["\(resource["resourceType"]?.string ?? "")/\(resource["id"]?.string ?? "")"]
       else { return entry }
-      // The grade and the score of a match would confirm guessed details.
+      // Drop the grade and score of a `$match` result, which would confirm guesses about the masked patient.
       let search: JSONValue? = entry["search"]?["score"] == nil ? entry["search"] : ["mode": "match"]
       return JSONValue.object(present: [
         "fullUrl": entry["fullUrl"], "resource": resource.masked(for: restriction), "search": search,

@@ -4,9 +4,9 @@ import QuartetHTTP
 import QuartetJSON
 import Synchronization
 
-/// Records what callers are shown, and keeps restricted records from those who give no reason.
+/// Records reads and refusals in the access log, and says whether restricted records need a break-glass reason.
 final class Oversight: Sendable {
-  /// It writes with the server's own rights, because a reader may have no right to write.
+  /// The access log. It is written with the server's own permissions, because a reader may have no permission to write.
   let log: AccessLog<GuardedKeyspace>
   let guardsRestricted: Bool
   private let openings: Atomic<Int> = Atomic(0)
@@ -15,7 +15,7 @@ final class Oversight: Sendable {
   private let report: @Sendable (String) -> Void
 
   private static let refusalsPerMinuteMax: Int = 120
-  /// Neither the check nor the record of a broken glass holds up its answer for longer.
+  /// How long a break-glass read waits for its restriction check, and again for its access log entry to be stored.
   static let patience: Interval = .seconds(1)
 
   init(
@@ -28,19 +28,19 @@ final class Oversight: Sendable {
     self.guardsRestricted = guardsRestricted
   }
 
-  /// How often a restricted record was opened with a reason.
+  /// The number of times that a restricted record was opened with a break-glass reason.
   var breakGlassCount: Int { openings.load(ordering: .relaxed) }
 
-  /// Notes the accesses. Those with a reason are stored before this returns, if their nation answers.
+  /// Queues the accesses for the log. Break-glass accesses are stored before this returns, if their nation answers.
   func record(_ accesses: [Access]) async {
     let opened = accesses.filter { note($0) && $0.breakGlass != nil }
     guard !opened.isEmpty else { return }
     openings.add(opened.count, ordering: .relaxed)
-    // What is not stored by then goes on waiting.
+    // Entries that are not stored within the timeout stay queued, and are written later.
     try? await log.flush(Array(Set(opened.map(\.subject.nation))), timeout: Self.patience)
   }
 
-  /// Logs a caller, user, cause and target once in ten minutes.
+  /// Logs a refused request. The same caller, user, cause and target are logged at most once in ten minutes.
   func noteRefusal(
     of caller: Principal?, user: String? = nil, _ cause: String, for target: String? = nil,
     to subject: Access.Subject = .everybody(.england)
@@ -51,7 +51,8 @@ final class Oversight: Sendable {
     access.isRefused = true
     let count: Int? = refusals.withLock { refusals in
       if .now - refusals.since > .seconds(60) { refusals = (.now, 0) }
-      // A caller can invent users and targets, and must not crowd out the other callers with them.
+      // Omit the user and target once half of this minute's limit is used. A caller can vary them at will, and could
+      // otherwise use up the limit and keep other callers' refusals out of the log.
       if refusals.count < Self.refusalsPerMinuteMax / 2 {
         if let user { access.agent.user = user }
         if let target { access.shown += ", \(target)" }
@@ -67,7 +68,7 @@ final class Oversight: Sendable {
   func noteRefusal(in response: HTTPResponse, to request: HTTPRequest?, of caller: @autoclosure () -> Principal?) {
     if response.status == .unauthorized { noteRefusal(of: caller(), "no valid certificate or token (401)") }
     guard response.status == .forbidden else { return }
-    // The rest of a request may be about a patient.
+    // Log only the method and resource type, because the rest of the request may identify a patient.
     let target = request.flatMap { request in
       request.pathSegments?.last(where: Capabilities.types.contains).map { "\(request.method) \($0)" }
     }
@@ -84,14 +85,15 @@ final class Oversight: Sendable {
 }
 
 extension Call {
-  /// The reason for which the caller may see restricted records. It is nil unless those are guarded.
+  /// The caller's reason for accessing restricted records. Nil if it gave none, or if this server does not guard them.
   var breakGlass: String? { isGuarded ? text(ofHeader: "x-break-glass") : nil }
 
   func access(to subject: Access.Subject, shown: String) throws(Problem) -> Access {
     Access(to: subject, by: try agent(), shown: shown, purpose: text(ofHeader: "x-purpose") ?? "")
   }
 
-  /// A browser can send other letters than ASCII only in percent-encoding.
+  /// Returns a header's percent-decoded value, or nil if it is missing or blank. Browsers can send non-ASCII text in a
+  /// header only if it is percent-encoded.
   private func text(ofHeader name: String) -> String? {
     guard let text = request.headers[name] else { return nil }
     let decoded = HTTPRequest(method: .get, path: "/", query: "text=" + text.replacing("+", with: "%2B")).queryItems

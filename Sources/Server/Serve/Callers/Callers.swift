@@ -8,20 +8,22 @@ import QuartetRights
 import QuartetWire
 import Synchronization
 
-/// A proven caller and the rights that counted when it was proven.
+/// An authenticated caller, with the access rules that were in force when it was authenticated.
 struct Pass: Sendable {
   let caller: Caller
   let rules: AccessRules
 
   func refusal(of act: AccessRules.Act, in keyspace: String) -> Problem? {
-    // Only the leader knows which rows a restore has written. It checks that against this server's own role.
+    // Allow any revision here, because only the leader knows which rows a restore has written. The leader makes that
+    // check, against this server's own role.
     let anyRevision = Revision.zero...Revision(.max)
     let failure = rules.refusal(of: act, in: keyspace, by: caller, restoreRevisions: anyRevision)
     return failure.map { Problem(.forbidden, "unauthorised", $0.message) }
   }
 }
 
-/// Knows the cluster's grants, tokens and revocations. A cluster without TLS has none.
+/// Authenticates callers against a periodically refreshed copy of the cluster's grants, tokens and revocations. It is
+/// not used for a cluster without TLS.
 final class Callers: Sendable {
   private struct Known {
     var rules: AccessRules
@@ -42,7 +44,7 @@ final class Callers: Sendable {
     self.server = server
   }
 
-  /// Says why nobody can be admitted now.
+  /// The reason why no caller can be authenticated at present, or nil.
   var problem: Problem? { known.withLock { if case .failure(let problem) = $0 { problem } else { nil } } }
 
   /// The labels of the suppliers that are isolated.
@@ -50,7 +52,8 @@ final class Callers: Sendable {
 
   private var revocations: Revocations { known.withLock { (try? $0.get().revocations) ?? Revocations() } }
 
-  /// Handshakes here accept revoked certificates, and such a one must not hide its successor.
+  /// Records a caller's certificate for expiry warnings. Revoked certificates pass this server's TLS handshake, and are
+  /// skipped here so that they do not hide their replacements.
   func note(_ identity: TLSIdentity) {
     if identity.revocation(among: revocations) == nil { seen.note(identity, at: Clock.wall()) }
   }
@@ -58,7 +61,7 @@ final class Callers: Sendable {
   /// The callers whose certificates this server watches, the soonest to expire first.
   func certificates(at now: WallTime) -> [SeenCertificates.Holder] { seen.callers(at: now, revocations: revocations) }
 
-  /// Reads the control rows. Without a majority, a node's own rows count if they are no older than those read before.
+  /// Reloads the cluster metadata. Without a quorum it accepts a stale read that is no older than the previous one.
   func refresh() async {
     let before = known.withLock { try? $0.get() }
     let (query, options) = (
@@ -93,24 +96,27 @@ final class Callers: Sendable {
     }
   }
 
-  /// Returns nil if the caller would not be admitted.
+  /// Returns the caller's authenticated name, or nil if the caller would be refused.
   func name(of request: HTTPRequest) -> Principal? { try? admit(request).caller.principal }
 
-  /// Also names a caller that is refused. A revoked token has no name, because the cluster forgets it.
+  /// Returns the name in the request's token or certificate, even if the caller is refused. A revoked token has no
+  /// name, because the cluster deletes it.
   func statedName(of request: HTTPRequest) -> Principal? {
     let secret = request.headers["authorization"]?.split(separator: " ").last ?? ""
     let token = known.withLock { try? $0.get().rules.tokens[Digest(of: Array(secret.utf8))] }
     return token?.principal ?? request.identity?.name.principal
   }
 
-  /// Returns nil if the caller is held to no share. Unproven callers have the empty name together.
+  /// Returns the name that the caller's quota is counted under, or nil if it has no quota. All unauthenticated callers
+  /// share the empty name.
   func nameWithShare(of request: HTTPRequest) -> String? {
     guard let pass = try? admit(request) else { return "" }
     let share = pass.rules.share(of: pass.caller)
     return share.isBounded ? share.name : nil
   }
 
-  /// Refuses nodes. The access rules let a node read what it stores anyway, but this server would decrypt it.
+  /// Authenticates a request for patient data. Nodes' certificates are refused: the access rules let a node read the
+  /// rows that it stores anyway, but this server would decrypt them for it.
   func admit(_ request: HTTPRequest) throws(Problem) -> Pass {
     let pass = try authenticate(request)
     guard pass.caller.principal.kind != .node else {
@@ -120,10 +126,10 @@ final class Callers: Sendable {
     return pass
   }
 
-  /// For answers that hold no patient data, and that any valid certificate or token may get.
+  /// Requires any valid certificate or token, including a node's. Use this only for responses without patient data.
   func requireAuthentication(of request: HTTPRequest) throws(Problem) { _ = try authenticate(request) }
 
-  /// A token counts before a certificate, which may be that of a proxy.
+  /// Identifies the caller. A token takes precedence over a certificate, because the certificate may belong to a proxy.
   private func authenticate(_ request: HTTPRequest) throws(Problem) -> Pass {
     func refusal(_ message: String) -> Problem { Problem(.unauthorized, "unauthenticated", message) }
     let known = try known.withLock { $0 }.get()
@@ -133,7 +139,7 @@ final class Callers: Sendable {
       guard now < identity.expires.milliseconds else {
         let expiry = UTCText.time(identity.expires)
         var problem = refusal("the certificate has expired, at \(expiry): connect with a renewed one")
-        // A caller can show its renewed certificate only on a new connection.
+        // Close the connection, because a caller can present a renewed certificate only in a new handshake.
         problem.headers.set("connection", "close")
         throw problem
       }

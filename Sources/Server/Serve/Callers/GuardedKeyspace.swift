@@ -9,32 +9,38 @@ import Synchronization
 
 typealias GuardedStore = EncounterStore<GuardedKeyspace>
 
-/// Remembers what happened below the library during one request, because the library passes over some failed reads.
+/// Tracks the keyspace reads of one request: their revisions, failures and refusals.
+///
+/// The encounters library ignores some failed reads. Recording them here, below the library, lets the server fail the
+/// request instead of returning an incomplete response.
 final class Ledger: Sendable {
+  /// What has been recorded so far during the request.
   struct Facts {
-    /// Every read of a keyspace is as of the revision of its first.
+    /// The revision of each keyspace's first read. All later reads of that keyspace are pinned to it.
     var pins: [String: Revision] = [:]
     /// The terms of the leaders that answered.
     var terms: Set<UInt64> = []
     var refusal: Problem?
     var failure: Problem?
-    /// The keyspaces that were found to have no leader in reach.
+    /// The keyspaces whose leader was found to be unreachable.
     var away: Set<String> = []
     var clusterTime: WallTime?
     /// The time by which a callback queue was ordered, if its order depends on the time.
     var orderedAt: Instant?
-    /// When that order changes without a write, because a callback becomes due again.
+    /// The time at which the callback queue's order changes without a write, because a callback becomes due again.
     var reorderedAt: Instant?
-    /// They become an outcome entry.
+    /// The warnings for the response's OperationOutcome entry.
     var warnings: [EncounterWarning] = []
-    /// Whether a search by patient has named nobody. Its empty answer must not read as "no allergies".
+    /// True if a search named a patient who does not exist. The response must say so, or its empty result could be
+    /// mistaken for "no allergies".
     var isPatientUnknown = false
     var disclosure = Disclosure()
     var reads: [(keyspace: String, query: ReadRequest.Query)] = []
   }
 
   let pass: Pass?
-  /// A write must see the newest rows at each try.
+  /// True if reads are pinned to one revision per keyspace. False for writes, which need the newest rows at each
+  /// attempt.
   let isPinning: Bool
   let facts: Mutex<Facts>
   let damage = DamageLog()
@@ -51,12 +57,14 @@ final class Ledger: Sendable {
       GuardedKeyspace(store: $0.isOpen ? $0.store : $0, ledger: self, contacts: contacts)
     }
     var guarded = store.sharing(keyspaces, as: pass?.caller.principal)
-    // An answer of one moment takes nothing old, so the guard itself watches for a nation that is away.
+    // Turn off the library's fallback to stale rows of a partitioned nation, which a pinned read must not use.
+    // `GuardedKeyspace` detects the partition itself instead.
     if isPinning { guarded.watchesAbsence = false }
     return guarded.reportingDamage { [damage] in damage.note($0) }
   }
 
-  /// Runs a read. If any part of it failed, the whole fails, so that no answer is given in part.
+  /// Runs `read`, and throws if any keyspace read within it was refused or failed, even if the library ignored that.
+  /// This prevents incomplete responses.
   func whole<Value>(_ read: () async throws -> Value) async throws -> Value {
     let result: Result<Value, any Error>
     do { result = .success(try await read()) } catch { result = .failure(error) }
@@ -70,19 +78,23 @@ final class Ledger: Sendable {
   }
 }
 
-/// A keyspace as one caller may use it. The server asks with its own certificate, so it checks the caller itself.
+/// Wraps a keyspace, checks each read and write against one caller's permissions, and pins reads if `ledger` says so.
+///
+/// The server sends requests to the cluster with its own certificate, so the cluster cannot check the caller.
 struct GuardedKeyspace: ChangeSource {
   let store: any KeyValueStore
   let ledger: Ledger
-  /// It is nil if all answers are old, so that their age shows no nation to be away.
+  /// Used to detect a partitioned nation. Nil if all reads are stale anyway, so that their age is no sign of a
+  /// partition.
   let contacts: RecentContacts?
 
   var name: String { store.name }
-  /// Whether it passes everything on unchanged, so that another guard may leave it out.
+  /// True if this wrapper neither checks permissions nor pins reads, so that an outer wrapper can skip it.
   var isOpen: Bool { ledger.pass == nil && !ledger.isPinning }
 
   func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
-    // Every caller learns that an answer may be incomplete.
+    // Any caller may read the archive horizon, which is needed to warn that archiving may have left a result
+    // incomplete.
     if query != .rows([Keys.archiveHorizon], revision: .zero) { try require(.read(query)) }
     guard ledger.isPinning else { return try await store.read(query, options: options) }
     let pin = ledger.facts.withLock { $0.pins[name] }
@@ -100,7 +112,7 @@ struct GuardedKeyspace: ChangeSource {
       facts.pins[name] = facts.pins[name] ?? reply.revision
       return pin != nil || facts.pins[name] == reply.revision
     }
-    // Two first reads may have been under way together.
+    // If a concurrent read has pinned a different revision meanwhile, read again at that revision.
     return isAtPin ? reply : try await read(query, options: options)
   }
 
@@ -122,7 +134,8 @@ struct GuardedKeyspace: ChangeSource {
   func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
     async throws(QuartetError) -> StaleReply<ReadResult.Value>
   {
-    // The library takes stale rows of other nations for some lists. A read's answer must be whole and of one moment.
+    // The library asks for stale rows of other nations for some lists. A pinned read must be complete and consistent,
+    // so make an ordinary read instead.
     if ledger.isPinning {
       let reply = try await read(query, options: options)
       return StaleReply(reply.value, origin: reply.origin, age: .zero)
@@ -164,7 +177,8 @@ struct GuardedKeyspace: ChangeSource {
 }
 
 extension CommandBody {
-  /// The server keeps a caller's ids for it. The right to write the resources, in the same transaction, covers them.
+  /// The command without its writes to the index of callers' own ids, for the permission check. The server maintains
+  /// that index, and permission to write the resources in the same transaction covers it.
   fileprivate var withoutSourceIDs: CommandBody {
     guard case .transaction(var transaction) = self else { return self }
     transaction.success.removeAll { if case .put(let key, _, _) = $0 { key.isOfSourceID } else { false } }
@@ -186,13 +200,14 @@ extension ReadRequest.Query {
 }
 
 extension EncounterStore {
-  /// The store without a guard, in the one type that the server uses for every kind of keyspace.
+  /// This store, type-erased to `GuardedStore`. It adds no permission checks or pinning.
   var erased: GuardedStore {
     let ledger = Ledger(nil, pins: nil)
     return ledger.guarding(sharing(stores.map { GuardedKeyspace(store: $0, ledger: ledger, contacts: nil) }, as: nil))
   }
 
-  /// The same, but the other nations are read from one node's last copy. A crew needs an address during a cut too.
+  /// Like `erased`, but reads all nations except `home` from one node's last known state. A crew needs an address even
+  /// during a network partition.
   func withLastCopies(outside home: Nation?) -> GuardedStore {
     let ledger = Ledger(nil, pins: nil)
     var store = over { nation, keyspace in

@@ -3,16 +3,17 @@ import QuartetEncounters
 import QuartetHTTP
 import QuartetRights
 
-/// A caller may use the id under which it has PUT a resource wherever the stored id is taken.
+/// Resolves callers' own ids. A caller that has PUT a resource under its own id may use that in place of the stored id.
 extension Call {
   var sender: Sender { Sender(software: pass?.caller.principal.description ?? Sender.unauthenticated) }
 
-  /// The server's own rights apply, because a caller learns only what it has written itself.
+  /// Looks up the caller's own ids and identifiers. This uses the server's permissions, which is safe because the
+  /// caller learns only what it wrote itself.
   func lookUp(_ names: [SourceID]) async throws -> [SenderLookup] {
     try await cluster.lookUp(names, of: sender, needsAllNations: false, timeout: min(timeout / 2, .seconds(1)))
   }
 
-  /// Returns the id itself unless it is one of the caller's own.
+  /// Translates one of the caller's own ids to the stored id. Any other id is returned unchanged.
   func storedID(_ type: String, _ id: ResourceID) async throws -> ResourceID {
     guard id.home == nil else { return id }
     return try await lookUp([sender.name(type, id: id.text)])[0].ownMatch(of: type)?.record ?? id
