@@ -7,7 +7,10 @@ import QuartetNetwork
 import QuartetRights
 import Synchronization
 
-/// Gives the board's page its data. Each event is a whole view, so nothing is resumed and a slow reader gets the newest.
+/// Serves the dispatch board's data.
+///
+/// One task per service reads its queues and streams them to all its viewers as server-sent events. Each event holds
+/// the complete view, so a stream never needs resuming, and a slow viewer simply skips to the newest.
 final class Board: Sendable {
   private struct Viewer {
     let service: Service
@@ -63,7 +66,8 @@ final class Board: Sendable {
     do { return try await CallDetails(call).json(of: task, near: nation) } catch {
       guard Problem(error).status == .serviceUnavailable else { throw error }
     }
-    // A dispatcher without a quorum works by radio and telephone, and needs the call's details all the more.
+    // No quorum answered, so fall back to a stale read. Dispatchers then work by radio and telephone, and still need
+    // the call's details.
     var known: LastKnown<JSONValue> = try await call.cluster.lastKnown(maxAge: AbsenceWatch.staleAgeMax) { copies in
       var stale: Call = call
       stale.cluster = copies.erased
@@ -75,7 +79,7 @@ final class Board: Sendable {
   }
 
   static func queues(_ call: Call) async -> JSONValue {
-    // All nations are asked together, so that silent ones cost one second between them.
+    // Query all nations concurrently, so that unreachable ones delay the response by only one second in total.
     let searches = Nation.allCases.map { nation in
       Task {
         try await Ledger(call.pass, pins: nil).guarding(call.cluster).queues(in: nation, timeout: .seconds(1))
@@ -99,7 +103,7 @@ final class Board: Sendable {
     return ["queues": .array(queues), "silent": .array(silent), "refused": .array(refused)]
   }
 
-  /// Answers `Task/$feed`. It shares the views of the service's boards.
+  /// Answers `Task/$feed`, from the same stream of views that the service's boards receive.
   func feed(_ call: Call, admit: @escaping @Sendable () throws -> Pass?) async throws -> HTTPResponse {
     let start = try await TaskFeed(call)
     return try stream(of: start.service, for: call.pass?.caller.principal) { views, stream in
@@ -116,7 +120,8 @@ final class Board: Sendable {
     }
   }
 
-  /// - Parameter admit: proves the caller again, for each event.
+  /// Streams a service's board as server-sent events.
+  /// - Parameter admit: authenticates the caller again before each event.
   func events(_ call: Call, admit: @escaping @Sendable () throws -> Pass?) throws -> HTTPResponse {
     guard let service = try call.query().first(where: { $0.name == "service" }).flatMap({ Notation.service($0.value) })
     else { throw Problem.badRequest("'service' takes NATION/ODS, as england/RX6") }
@@ -149,7 +154,7 @@ final class Board: Sendable {
       defer { leave(id) }
       await send(views, stream)
     }
-    // Without the last header, nginx holds the events back until its buffer is full.
+    // Without `x-accel-buffering: no`, nginx holds the events back until its buffer is full.
     let headers: HTTPHeaders = [
       "content-type": "text/event-stream", "x-caller": caller?.description ?? "desk", "x-accel-buffering": "no",
     ]
@@ -195,7 +200,7 @@ final class Board: Sendable {
       for feed in [cluster.dispatchFeed(of: service), cluster.callbackFeed(of: service)] {
         group.addTask {
           repeat {
-            // A feed that fails only makes the board slower. The reads of each second report the cause.
+            // Ignore errors: without the feed the board still refreshes each second, and those reads report the cause.
             do { for try await update in feed where update.hasChanges { waker.yield() } } catch {}
           } while (try? await Task.sleep(for: .seconds(2))) != nil
         }

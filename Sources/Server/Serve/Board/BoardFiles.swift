@@ -3,7 +3,8 @@ import QuartetHTTP
 
 /// Serves the files under `Page`, which CQuartetBoard embeds in the program.
 enum BoardFiles {
-  /// With trusted types required, the browser refuses to turn any text into markup.
+  /// Returns the Content-Security-Policy. It requires Trusted Types, so the browser refuses to turn any text into
+  /// markup.
   private static func policy(_ servers: [OtherServer]) -> String {
     let sources = (["'self'"] + servers.map(\.origin)).joined(separator: " ")
     return "default-src 'none'; script-src 'self'; style-src 'self'; connect-src \(sources); base-uri 'none'; "

@@ -10,21 +10,22 @@ import Synchronization
 /// What a board shows of one service at one moment. All its viewers share it.
 struct BoardView: Sendable {
   private var json: JSONValue = [:]
-  /// A viewer must have the right to each of these.
+  /// The reads that produced this view. A viewer must have permission for all of them.
   private var reads: [CallTexts.Read] = []
   private var readAt: Moment?
   private var texts = CallTexts()
   private var queues: Queues?
-  /// It is nil if the server has no guard.
+  /// The tasks whose patients may be restricted, or nil if this server does not guard restricted records.
   var guarded: UnrestrictedCalls.GuardedTasks?
 
-  /// The two queues as of one revision of the nation's keyspace. Each has one item too many if more are waiting.
+  /// The dispatch and callback queues at one revision of the nation's keyspace. A truncated queue has `rowsMax + 1`
+  /// items, which shows that more are waiting.
   struct Queues: Sendable {
     let items: [R4.Task.Kind: [QueueItem]]
     let revision: Revision
   }
 
-  /// It is nil while the cluster does not answer.
+  /// The queues, or nil if the last refresh failed.
   var liveQueues: Queues? { json["problem"] == nil ? queues : nil }
 
   var problem: String? { json["problem"]?.string }
@@ -39,12 +40,12 @@ struct BoardView: Sendable {
   static let rowsMax: Int = 2_000
   private static let patience: Interval = .milliseconds(1_200)
   private static let ageMax: Interval = .seconds(7 * 86_400)
-  /// A nation's desks choose from those of these codes that it has.
+  /// The ambulance categories of all nations. A board offers those that are valid in its own nation.
   private static let categories: [String] = [
     "C1", "C2", "C3", "C4", "C5", "purple", "red", "orange", "amber", "yellow", "green",
   ]
 
-  /// Returns what one viewer is sent. It lacks the places and complaints that the viewer may not read.
+  /// Returns the server-sent event for one viewer, without the locations and other texts that the viewer may not read.
   func event(for pass: Pass?, isolated: [String] = []) throws(Problem) -> [UInt8] {
     if let refusal = pass?.refusal(of: reads) { throw refusal }
     var json = json
@@ -71,7 +72,8 @@ struct BoardView: Sendable {
 
   static func event(_ json: JSONValue) -> [UInt8] { Array("data: ".utf8) + json.serialized() + Array("\n\n".utf8) }
 
-  /// Reads the lists again. Without a majority it takes a node's own state, and without a node it keeps the rows.
+  /// Reads the lists again. Without a quorum it falls back to a stale read, and if no node answers it keeps the old
+  /// lists.
   mutating func refresh(_ service: Service, from cluster: EncounterStore<some KeyValueStore>) async {
     do { return self = try await read(service, from: cluster) } catch {
       json.setMember("problem", to: .string(Problem(error).message))
@@ -88,7 +90,8 @@ struct BoardView: Sendable {
     json.setMember("now", to: .integer(Clock.wall().milliseconds))
   }
 
-  /// Says why operations fail although the lists are live. A view that is not live has a banner already.
+  /// Adds the reason, if any, why operations fail although the lists can be read. A view that could not be refreshed is
+  /// skipped, because it already shows a banner.
   mutating func addTrouble(of nation: Nation, from troubles: StoreTroubles) async {
     guard json["problem"] == nil, let cause = await troubles.cause(in: nation) else { return }
     json.setMember("trouble", to: .string("Operations fail in \(nation): \(cause)."))
@@ -128,7 +131,8 @@ struct BoardView: Sendable {
     json.setMember("damaged", to: .list(ledger.damage.rows.map { .string("\($0)") }))
     let facts = ledger.facts.withLock { $0 }
     json.setMember("now", to: .integer(now.milliseconds))
-    // A call from over a border must not shut out a desk whose roles cover only its own nation.
+    // Require permission only for reads in the service's own nation. Otherwise one call from another nation would lock
+    // out a dispatcher whose roles cover only this one.
     let reads = facts.reads.filter { $0.keyspace == "\(service.nation)" }
     let queues = facts.pins["\(service.nation)"].map {
       Queues(items: [.dispatch: tasks, .callback: callbacks], revision: $0)
@@ -137,7 +141,8 @@ struct BoardView: Sendable {
   }
 
   private static func row(_ item: QueueItem, _ texts: CallTexts, now: WallTime) -> JSONValue {
-    // After its minute, a claim settles the hand-over. So the desks must be offered one.
+    // Show a hand-over only until its one-minute lease expires. After that the board must offer the Claim button,
+    // because claiming the task resolves the unfinished hand-over.
     let isHandedOver = item.isBeingHandedOver && item.lease?.until.milliseconds ?? 0 > now.milliseconds
     let claim = item.lease.flatMap { lease -> JSONValue? in
       guard lease.isHeld else { return nil }
@@ -160,7 +165,7 @@ struct BoardView: Sendable {
   }
 
   private static func row(_ unit: BusyUnit, _ texts: CallTexts, in nation: Nation) -> JSONValue {
-    // A task from over a border keeps the category of its own nation.
+    // Look the category up in the other nations too, because a task from another nation keeps that nation's code.
     let priority = ([nation] + Nation.allCases).lazy.compactMap { Priority($0, unit.priorityCode ?? "") }.first
     return .object(present: [
       "callsign": .string(unit.callsign), "task": .string(unit.task.text), "part": .string(unit.part.rawValue),

@@ -4,8 +4,10 @@ import QuartetHTTP
 import QuartetIdentifiers
 import QuartetJSON
 
-/// What a desk sees when it opens a call. Each part is read by itself with the caller's rights. A part that is missing
-/// says why, so that it never looks like "none".
+/// Builds the details that a dispatcher sees on opening a call.
+///
+/// Each part is read separately, with the caller's permissions. A part that cannot be shown carries the reason, so that
+/// it is never mistaken for "nothing recorded".
 struct CallDetails: Sendable {
   private let call: Call
 
@@ -40,7 +42,8 @@ struct CallDetails: Sendable {
       let isHidden = json["patient"]?["missing"] != nil
       json.setMember("others", to: isHidden ? json["patient"] : overview.lines(besides: current.name.id))
       if !isHidden { json.setMember("earlier", to: await part { try await corrected(in: encounter, overview, $0) }) }
-      // A warning of a join may name a restricted patient, who must not be tied to this call.
+      // Filter the ids that a warning lists. A warning about joining duplicate calls may name a restricted patient,
+      // whose connection to this call must not be revealed.
       func isShown(_ name: String) -> Bool {
         isHidden ? name.hasPrefix("\(R4.Task.type)/") : !name.hasPrefix("\(R4.Patient.type)/")
       }
@@ -51,7 +54,8 @@ struct CallDetails: Sendable {
         ] as JSONValue
       }
       json.setMember("warnings", to: warnings.map { ["list": .array($0)] } ?? Self.unchecked)
-      // A callback names no place itself, and only a crew needs a restricted patient's.
+      // A callback task has no location, so use the encounter's. Hide it if the patient is hidden, because only a crew
+      // needs a restricted patient's location.
       if task.kind == .callback {
         let id = R4.Encounter(json: encounter.json)?.latestPlace(among: overview.parts.map(\.json))
         json.setMember(
@@ -61,7 +65,7 @@ struct CallDetails: Sendable {
             : await part { ["lines": .array(try await address(id, near: home, in: $0).map { .string($0) })] })
       }
       json.setMember("complaint", to: ["text": .string(encounter.json.complaint)])
-      // A crew must know of a danger, whoever the patient is.
+      // Include the scene's safety even for a restricted patient, because a crew must know of any danger.
       if let scene = R4.Encounter(json: encounter.json)?.scene {
         json.setMember("scene", to: ["is_safe": .bool(scene.isSafe), "text": .string(scene.words)])
       }
@@ -138,7 +142,8 @@ struct CallDetails: Sendable {
   private func stored(_ type: String, _ id: ResourceID, near nation: Nation?, in store: GuardedStore) async throws
     -> StoredVersion
   {
-    // A silent nation must not hide an imported resource that is at home.
+    // An imported id names no nation. Try the likely nation first, so that the lookup does not fail merely because
+    // another nation is unreachable.
     if id.home == nil, let near = nation.flatMap({ ResourceID(id.text, at: $0) }),
       let found = try await store.current(type, near, timeout: Self.patience)
     {
@@ -147,7 +152,7 @@ struct CallDetails: Sendable {
     return try await store.newest(type, id, timeout: Self.patience)
   }
 
-  // MARK: The place
+  // MARK: The location
 
   private func place(of task: R4.Task, near nation: Nation?) async -> JSONValue {
     let place = await part { ["lines": .array(try await address(of: task, near: nation, in: $0).map { .string($0) })] }
@@ -173,7 +178,7 @@ struct CallDetails: Sendable {
     guard let id else { return [] }
     let place = try await stored(R4.Location.type, id, near: nation, in: store).json
     let line = R4.Location(json: place)?.text ?? ""
-    // The line cuts long texts short, and the way to the door may stand at their end.
+    // The one-line address truncates long texts. Add those in full, because directions to the door may be at their end.
     let texts = [place["name"], place["description"], place["address"]?["text"]].compactMap { $0?.string }
     let cut = (texts + (place["address"]?.elements("line") ?? []).compactMap(\.string)).filter {
       $0.utf8.count > 40 && !line.contains($0)
@@ -183,6 +188,7 @@ struct CallDetails: Sendable {
 
   // MARK: The patient
 
+  /// Returns the patient's part of the details: identity, alerts, allergies, notes, medicines and recent calls.
   /// - Parameters:
   ///   - mask: stands in for what the guard withholds.
   ///   - shown: gains the other records whose data the answer has.
@@ -201,7 +207,8 @@ struct CallDetails: Sendable {
     do { found = try await search } catch { return ["patient": Self.missing(error), "allergies": Self.missing(error)] }
     let alerts = Set(records.flatMap(\.alerts) + found.alerts).subtracting([.merged])
     let others = found.warnings.filter { $0.code != .unchecked }
-    // The page hides a restricted patient even if the server has no guard. An unread record may be restricted too.
+    // The board hides a restricted patient even if the server does not guard restricted records. It also hides a
+    // patient whose record could not be read, because that may be restricted too.
     let hasLabel = alerts.contains(.restricted) || others.contains { $0.code == .restricted }
     let hidden: JSONValue? = failure ?? mask ?? (hasLabel && call.breakGlass == nil ? Self.restricted : .none)
     var json: JSONValue = .object(present: [
@@ -233,7 +240,7 @@ struct CallDetails: Sendable {
     return json
   }
 
-  /// The other records that the call could be linked to. A restricted one shows only its alerts.
+  /// Returns the other patient records that the call could be linked to. A restricted one has only its id and alerts.
   private func candidates(among found: SafetySummary) async -> [JSONValue] {
     let named = found.related.filter { $0.patient.isActive && PersonIdentity(patient: $0.patient.json).isKnown }
     let clearance = await Clearance(
@@ -278,9 +285,9 @@ struct CallDetails: Sendable {
     return records
   }
 
-  /// The last record stands for the person. The caller's number may be on an earlier one.
-  ///
-  /// - Parameter caller: the record that was made with the call, if a link has replaced it.
+  /// Describes the patient from a chain of merged records. The identity comes from the last record, and telephone
+  /// numbers from all, because the caller's number may be on an earlier one.
+  /// - Parameter caller: the record that was created with the call, if the call has since been linked to another.
   private static func describe(_ records: [R4.Patient], caller: JSONValue?, telephone: String?) -> JSONValue {
     let patient = records.last?.json ?? [:]
     let earlier = [caller].compactMap(\.self) + records.dropLast().map(\.json)
@@ -304,7 +311,7 @@ struct CallDetails: Sendable {
     return json
   }
 
-  // MARK: What has happened
+  // MARK: History
 
   private func history(upTo current: StoredVersion, in store: GuardedStore) async throws -> JSONValue {
     let last = current.name.version
@@ -313,7 +320,8 @@ struct CallDetails: Sendable {
     return ["versions": .array(versions.map(Self.state)), "is_whole": .bool(versions.count == last)]
   }
 
-  /// What corrections have replaced, so that one made to the wrong call can be put back.
+  /// Lists the values that amendments have replaced, newest first, so that an amendment of the wrong call can be
+  /// undone.
   private func corrected(in encounter: StoredVersion, _ overview: CallOverview, _ store: GuardedStore) async throws
     -> JSONValue
   {
@@ -337,19 +345,19 @@ struct CallDetails: Sendable {
     return ["lines": .array(lines.reversed().map { .string($0) })]
   }
 
-  /// People write a patient's details into these texts.
+  /// Removes the free-text reason and outcome from a task's state, because staff may write patient details there.
   private static func withoutRemarks(_ state: JSONValue) -> JSONValue {
     .object((state.members ?? []).filter { !["reason", "outcome"].contains($0.name) })
   }
 
-  /// The page tells what has happened by comparing one state with the next.
+  /// Summarises one version of a task. The page derives the task's history by comparing consecutive summaries.
   private static func state(of version: StoredVersion) -> JSONValue {
     guard let task = R4.Task(json: version.json) else { return [:] }
     return .object(present: [
       "at": .integer(version.at.milliseconds), "status": .text(task.status?.rawValue),
       "kind": .text(task.kind?.rawValue), "start": task.clockStart.map { .integer($0.milliseconds) },
       "priority": .text(task.priorityCode), "rank": task.rank.map { .integer($0) }, "service": .text(task.service),
-      // The claim of a hand-over is no desk's.
+      // Omit the holder if the lease belongs to a hand-over and not to a dispatcher.
       "holder": .text(task.lease.flatMap { $0.isHeld && !$0.isOfHandOver ? $0.holder : nil }), "lead": .text(task.lead),
       "unit_status": .text(task.unitStatus?.rawValue), "support": .array(task.support.map { .string($0) }),
       "moved_to": .text(task.movedTo?.text), "is_unsafe": .bool(task.danger != nil),

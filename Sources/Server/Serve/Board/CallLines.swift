@@ -3,7 +3,7 @@ import QuartetEncounters
 import QuartetJSON
 
 extension CallOverview {
-  /// Returns the call's other resources in words, with what could not be read.
+  /// Returns lines of text that describe the call's resources other than `task`, and notes on what could not be read.
   func lines(besides task: ResourceID) -> JSONValue {
     let known = parts.filter { $0.id != task && !$0.json.isEnteredInError }.flatMap(Self.lines)
     let kinds = [R4.MedicationRequest.type: "a prescription", R4.Appointment.type: "an appointment"]

@@ -6,7 +6,8 @@ import QuartetRights
 import QuartetWire
 import Synchronization
 
-/// The places and complaints of a board's calls. A long queue is read several times a second, so they are kept.
+/// Caches the locations, complaints and notes of the calls on a board, which rereads even a long queue several times a
+/// second.
 struct CallTexts: Sendable {
   typealias Read = (keyspace: String, query: ReadRequest.Query)
 
@@ -19,40 +20,43 @@ struct CallTexts: Sendable {
     let keyspaces: Set<String>
   }
 
-  /// What a restricted patient's call does not show.
+  /// A call's telephone numbers and notes. They are not shown if the patient is restricted.
   struct Particulars {
     let telephone: String
     let notes: String
     let latestNote: String
-    /// That of the patient.
+    /// The keyspace that holds the patient's record.
     let keyspace: String
   }
 
-  /// The places of so many calls are read every time, because a Location itself can be corrected.
+  /// The locations of this many calls at the head of the queue bypass the cache, because a Location can be corrected
+  /// without any change to its task.
   private static let freshPlacesMax: Int = 50
   private static let complaintsPerReadMax: Int = 250
   private static let complaintLengthMax: Int = 250
   private static let patience: Interval = .milliseconds(300)
 
   private var places: [ResourceID: Place] = [:]
-  /// The text is empty if the call has no complaint. A task is missing while its call could not be read.
+  /// The complaint of each task's call, with empty text if it has none. A task has no entry until its call has been
+  /// read.
   private var complaints: [ResourceID: (text: String, keyspace: String, notes: Int, patient: ResourceID?)] = [:]
   private var particulars: [ResourceID: Particulars] = [:]
   /// The waiting tasks as they were when their complaints were read.
   private var itemsRead: [ResourceID: QueueItem] = [:]
-  /// A viewer must have the right to these reads to see the texts that came from their keyspaces.
+  /// The reads that produced the texts, by keyspace. A viewer needs permission for them to see that keyspace's texts.
   private var placeReads: [String: [Read]] = [:]
   private var complaintReads: [String: [Read]] = [:]
   private var telephoneReads: [String: [Read]] = [:]
 
   func place(of task: ResourceID) -> String? { places[task]?.text }
   func danger(of task: ResourceID) -> String? { places[task]?.danger }
-  /// Nil for the default need, which says nothing.
+  /// Returns what the task asks for, such as "backup". Returns nil for the default, "ambulance", which needs no label.
   func need(of task: ResourceID) -> String? { places[task]?.need == "ambulance" ? nil : places[task]?.need }
   func noteCount(of task: ResourceID) -> Int? { complaints[task]?.notes }
   func patient(of task: ResourceID) -> ResourceID? { complaints[task]?.patient }
 
-  /// The print needs them when no server answers any more.
+  /// Returns the telephone numbers or notes that the viewer may see, by task. They are sent with the lists, so that the
+  /// page can still print them when no server answers.
   func particulars(_ text: KeyPath<Particulars, String>, for pass: Pass?, hiding hidden: Set<String>) -> JSONValue {
     let (refused, refusedCalls) = (Self.refused(telephoneReads, to: pass), Self.refused(complaintReads, to: pass))
     let shown = particulars.filter {
@@ -62,13 +66,13 @@ struct CallTexts: Sendable {
     return .object(shown.map { JSONMember($0.text, .string($1[keyPath: text])) })
   }
 
-  /// Returns the tasks whose places the viewer may not read.
+  /// Returns the tasks whose locations the viewer may not read.
   func withheldPlaces(from pass: Pass?) -> Set<String> {
     let refused = Self.refused(placeReads, to: pass)
     return refused.isEmpty ? [] : Set(places.filter { !$0.value.keyspaces.isDisjoint(with: refused) }.map(\.key.text))
   }
 
-  /// A complaint that the viewer may not read is null.
+  /// Returns the complaints by task, with null for those that the viewer may not read.
   func complaints(for pass: Pass?, hiding hidden: Set<String>) -> JSONValue {
     let refused = Self.refused(complaintReads, to: pass)
     return .object(
@@ -81,14 +85,15 @@ struct CallTexts: Sendable {
     Set(reads.filter { pass?.refusal(of: $0.value) != nil }.keys)
   }
 
-  /// The place of a task from another nation comes from a last copy while that nation is silent.
+  /// Refreshes the tasks' locations. A location in another nation comes from a stale read while that nation is
+  /// unreachable.
   mutating func readPlaces(
     of waiting: ArraySlice<QueueItem>, _ units: [BusyUnit], in nation: Nation,
     from cluster: EncounterStore<some KeyValueStore>, _ ledger: Ledger, timeout: Interval
   ) async throws {
     var kept: [ResourceID: Place] = [:]
     for item in waiting.dropFirst(Self.freshPlacesMax) where places[item.task]?.item.map(item.hasChanged) == false {
-      // A place from another nation gains or loses its mark as last known.
+      // Always reread a location from another nation, because its "last known" mark can change at any time.
       if places[item.task]?.keyspaces == ["\(nation)"] { kept[item.task] = places[item.task] }
     }
     let wanted = waiting.map(\.task).filter { kept[$0] == nil } + units.map(\.task)
@@ -111,7 +116,8 @@ struct CallTexts: Sendable {
     placeReads.merge(ledger.readsByKeyspace) { _, newest in newest }
   }
 
-  /// A waiting task changes with its complaint, so that is read only then. One that cannot be read holds nothing up.
+  /// Refreshes the complaints, notes and telephone numbers. Amending a complaint also changes the waiting task, so
+  /// unchanged waiting tasks are skipped. Failed reads are ignored, so that they do not hold up the board.
   mutating func readComplaints(
     of items: ArraySlice<QueueItem>, _ units: [BusyUnit], in nation: Nation,
     from cluster: EncounterStore<some KeyValueStore>
@@ -175,7 +181,7 @@ struct CallTexts: Sendable {
     return found
   }
 
-  /// A merged record does not show whether the one that stayed is restricted.
+  /// Returns nil for a restricted patient, and for a merged record, whose surviving record may be restricted.
   private static func particulars(for call: R4.Encounter, of patient: StoredVersion) -> Particulars? {
     guard let alerts = R4.Patient(json: patient.json)?.alerts, !alerts.contains(.restricted), !alerts.contains(.merged),
       let home = patient.name.id.home

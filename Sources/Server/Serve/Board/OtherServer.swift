@@ -3,9 +3,9 @@ import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 
-/// Another `quartet serve` of the same cluster. A board moves to it when its own server fails.
+/// Another `quartet serve` of the same cluster, to which the board can fail over.
 package struct OtherServer: Sendable {
-  /// It is written as browsers write it in the header `Origin`.
+  /// The server's scheme, host and port, in the form that browsers use in the `Origin` header.
   let origin: String
   /// The label of the supplier that runs it, if the administrator has named one.
   package let supplier: String?
@@ -16,7 +16,8 @@ package struct OtherServer: Sendable {
   package init?(_ text: String) {
     let form = /(?:([a-z0-9._-]{1,64})=)?(https?):\/\/((?:[a-z0-9-]{1,63}\.){0,20}[a-z0-9-]{1,63})(?::([0-9]{1,5}))?\/?/
     guard let (_, supplier, scheme, host, digits) = text.lowercased().wholeMatch(of: form)?.output else { return nil }
-    // A browser takes a host that ends with a number for an address, and refuses or respells an odd one.
+    // Accept a host that ends in a number only if it is a canonical IPv4 address. Browsers parse such hosts as
+    // addresses, and reject or rewrite other forms.
     let labels = host.split(separator: ".")
     let isAddress = labels.count == 4 && labels.allSatisfy { UInt8($0)?.description == String($0) }
     guard isAddress || labels.last?.first?.isNumber == false else { return nil }
@@ -29,15 +30,16 @@ package struct OtherServer: Sendable {
   }
 }
 
-/// These are the rules by which the pages of the other servers may call this one. Browsers send them no certificate.
+/// The CORS rules that let the other servers' pages call this server. Browsers send no client certificate with these
+/// cross-origin requests.
 extension [OtherServer] {
-  /// People reach a server on 127.0.0.1 as `localhost` too.
+  /// True if the origin is one of these servers. `localhost` also matches a server that is listed as 127.0.0.1.
   func trusts(_ origin: String) -> Bool {
     let spellings = [origin.lowercased(), origin.lowercased().replacing("//localhost:", with: "//127.0.0.1:")]
     return contains { spellings.contains($0.origin) }
   }
 
-  /// Answers the question that a browser asks before a page calls another origin.
+  /// Answers a CORS preflight request from a trusted origin. Returns nil for any other request.
   func preflight(_ request: HTTPRequest) -> HTTPResponse? {
     guard request.method == .options, let origin = request.headers["origin"], trusts(origin) else { return nil }
     return HTTPResponse(

@@ -4,22 +4,23 @@ import QuartetHTTP
 import QuartetJSON
 import Synchronization
 
-/// Tells a FHIR caller how a queue changes. An event's id is a revision, so any server can go on from there.
+/// Produces the server-sent events of `Task/$feed`, which report the changes to a queue.
 ///
-/// Each change is one event. A stream that breaks thus never leaves its caller between two revisions.
+/// An event's id holds a revision, so the caller can resume at any server. All changes between two revisions go into
+/// one event, so a broken stream never leaves the caller with a partial update.
 struct TaskFeed: Sendable {
   let service: Service
   private let kind: R4.Task.Kind
   private let includes: Includes
   private var call: Call
-  /// The caller must keep the right to these.
+  /// The reads of the queue. The caller's permission for them is checked again before each event.
   private var reads: [CallTexts.Read] = []
   /// The queue as the caller knows it. It is nil if the caller needs the whole queue.
   private var known: (items: [QueueItem], revision: Revision)?
   private var isBehind: Bool = false
 
   private static let kinds: [String: R4.Task.Kind] = ["dispatch-queue": .dispatch, "callback-queue": .callback]
-  /// A place in a silent nation must not hold back the news of a call.
+  /// A short read timeout, so that a location in an unreachable nation does not delay the event for a new call.
   private static let patience: Interval = .seconds(1)
 
   private var name: String { "\(kind.rawValue)/\(service)" }
@@ -37,7 +38,8 @@ struct TaskFeed: Sendable {
     self.call = call
     reads = try await queue(limit: 1, at: nil).reads
     let last = (call.request.headers["last-event-id"] ?? "").split(separator: "@")
-    // If that revision is compacted, or is of another cluster's future, the caller gets the whole queue.
+    // Resume from the revision in `Last-Event-ID`. If that cannot be read, because it is compacted or is a later
+    // revision from another cluster, the caller gets the whole queue.
     if last.count == 2, last[0] == name, let number = UInt64(last[1]), number > 0,
       let items = try? await queue(limit: BoardView.rowsMax, at: Revision(number)).items
     {
@@ -61,12 +63,13 @@ struct TaskFeed: Sendable {
     Array("event: \(name)\n\(id.map { "id: \($0)\n" } ?? "")data: ".utf8) + json + Array("\n\n".utf8)
   }
 
-  /// - Throws: if the caller may not go on.
+  /// Returns the event that brings the caller up to date with `view`.
+  /// - Throws: if the feed must end, for example because the caller has lost a permission.
   mutating func event(for view: BoardView, as pass: Pass?) async throws -> [UInt8] {
     if let refusal = pass?.refusal(of: reads) { throw refusal }
     call.pass = pass
     guard let queues = view.liveQueues, let all = queues.items[kind] else { return behind(view.problem) }
-    // The caller may come from a server that had read the queue a moment later than this one.
+    // A caller that has switched servers may be slightly ahead of this one. Send heartbeats until the view catches up.
     if let known, queues.revision < known.revision { return heartbeat(at: known.revision) }
     let items = Array(all.prefix(BoardView.rowsMax))
     let changes = Self.changes(from: known?.items ?? [], to: items)
@@ -82,7 +85,8 @@ struct TaskFeed: Sendable {
 
   private func id(at revision: Revision) -> String { "\(name)@\(revision.rawValue)" }
 
-  /// `EventSource` reports only events with data. An empty Bundle is harmless to a client that takes it for a change.
+  /// Returns a heartbeat event. It carries an empty Bundle, because `EventSource` drops events without data, and that
+  /// is harmless to a client that treats it as a change.
   private func heartbeat(at revision: Revision) -> [UInt8] {
     Self.event("heartbeat", Array(#"{"resourceType":"Bundle","type":"searchset"}"#.utf8), id: id(at: revision))
   }

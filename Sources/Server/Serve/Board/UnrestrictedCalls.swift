@@ -3,7 +3,8 @@ import QuartetClient
 import QuartetEncounters
 import Synchronization
 
-/// Knows which calls on a board are not restricted. It checks beside the board's reads, so that it delays no call.
+/// Caches which calls on a board belong to unrestricted patients. The checks run in the background, so that they never
+/// delay a new call. A call counts as restricted until it has been checked.
 final class UnrestrictedCalls: Sendable {
   /// The tasks whose calls are restricted, or have not been checked yet.
   struct GuardedTasks: Sendable {
@@ -24,7 +25,8 @@ final class UnrestrictedCalls: Sendable {
 
   init(in nation: Nation) { self.nation = nation }
 
-  /// - Parameter calls: the encounter of each task that the board shows. They are checked from now on.
+  /// Returns the tasks that are not known to be unrestricted, and makes `calls` the set to check in the background.
+  /// - Parameter calls: the encounter of each task that the board shows.
   func tasks(among calls: [String: ResourceID]) -> GuardedTasks {
     let subjects = calls.mapValues { Access.Subject.encounter($0, near: nation) }
     return checks.withLock { checks in
@@ -45,7 +47,8 @@ final class UnrestrictedCalls: Sendable {
     checks.withLock { checks in
       for (subject, restriction) in found {
         checks[subject]?.at = now
-        // The print needs its telephone numbers just when the cluster does not answer.
+        // Keep the previous result if the check fails. Otherwise the telephone numbers would vanish from the printout
+        // during an outage, just when it is needed.
         if restriction != .unchecked { checks[subject]?.isUnrestricted = restriction == .unrestricted }
       }
     }

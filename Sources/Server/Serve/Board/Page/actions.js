@@ -1,4 +1,4 @@
-// Sends operations. A request keeps its id until it has an answer, so it is never carried out twice.
+// Sends operations to the server. Retries reuse the request's id, so an operation is never applied twice.
 import { pause, tell } from "./elements.js";
 import { ask, currentServer, leave, reason } from "./servers.js";
 import { knownCalls, reference, state } from "./state.js";
@@ -39,7 +39,8 @@ function taskOf(resource) {
   return type === "Task" ? id : undefined;
 }
 
-// Ids mean nothing to a dispatcher, so calls are named by their references, and the rest is counted.
+// Formats a warning. Resource ids mean nothing to a dispatcher, so calls are named by their short references, and other
+// resources are only counted.
 export function warningText(message, about = []) {
   const calls = new Set(about.map(taskOf).filter(Boolean).map((task) => `call ${reference(task)}`));
   const kinds = Map.groupBy(about.filter((id) => !taskOf(id)), (id) => NOUNS[id.split("/")[0]] ?? OTHER_NOUNS);
@@ -47,7 +48,8 @@ export function warningText(message, about = []) {
   return withReferences(message) + (about.length > 0 ? ` (${[...calls, ...counts].join(", ")})` : "");
 }
 
-// A warning ends with the ids that it is about, in brackets. A substance says more than they do.
+// Parses a warning, whose text ends with resource ids in brackets. If it names an allergy's substance, that is shown
+// instead of the ids.
 function readWarning({ code, display, extension }) {
   const [, message, ids] = display.match(/^(.*?)(?: \(((?:[A-Z]\w+\/[^\s,)]+(?:, )?)+)\))?$/s);
   const about = ids?.split(", ");
@@ -62,8 +64,8 @@ export function scene(code, danger) {
   return { resource: { resourceType: "Flag", status: "active", code: { coding, text: danger } } };
 }
 
-// Returns `{ results, warnings, codes }`, `{ refusal, codes }` or `{ isUnknown }`. It tries any server for half a minute.
-// An outcome that is unknown has the request's `id`. A caller that passes it in again repeats that very request.
+// Sends an operation, with retries and failover for up to 30 seconds. Returns `{ results, warnings, codes }`, `{
+// refusal, codes }` or `{ isUnknown, id }`. After an unknown outcome, pass `id` as `unansweredID` to retry safely.
 export async function perform(path, values, unansweredID) {
   const parameter = Object.entries(values).map(([name, value]) => ({ name, ...value }));
   const body = JSON.stringify({ resourceType: "Parameters", parameter });
@@ -87,7 +89,7 @@ export async function perform(path, values, unansweredID) {
         if (!isFinal && answer.status !== 429 && !(await codesOf(answer)).includes("notApplied")) isUnknown = true;
         const codes = await codesOf(answer);
         refusal = withReferences((await reason(answer)).replace(/\.$/, ""));
-        // A caller who is not let in learns nothing about an earlier try.
+        // A 401 or 403 does not say whether an earlier attempt was applied, so the outcome stays unknown.
         if (isUnknown && [401, 403].includes(answer.status)) break;
         if (isFinal || (answer.status === 500 && !isUnknown)) return { refusal, status: answer.status, codes };
         await pause(500);
@@ -109,7 +111,7 @@ export function result(outcome, name) {
 
 export const resultID = (outcome, name) => result(outcome, name).valueReference.reference.split("/")[1];
 
-// Returns the warnings of a request that follows another. Its failure is one too.
+// Returns the warnings of a follow-up request. If it failed, the failure is returned as a warning.
 export function warningsOf(outcome, failure) {
   return outcome.warnings ?? [{ text: `${failure}: ${outcome.refusal ?? "no answer came"}` }];
 }
@@ -120,7 +122,8 @@ function tellDone(done, warnings) {
   tell([`✓ ${done}`, ...new Set(prominent), ...remarks].join(" "), prominent.length > 0 ? "warned" : "");
 }
 
-// Tells how a request has ended. `what` names it, and `done` says that it was carried out. That may be a function of the outcome.
+// Shows a request's outcome, and returns true if it succeeded. `what` names the action. `done` is the success message,
+// or a function that builds it from the outcome.
 export function report(outcome, what, done) {
   if (outcome.isUnknown) tell(`✕ ${what}: no answer came, so it may or may not be done. Look at the list before you do it again.`, "refused");
   else if (outcome.refusal !== undefined) tell(`✕ Refused: ${outcome.refusal}. Not done: ${what}.${outcome.codes?.includes("unauthorised") ? " Ask a desk with that role." : ""}`, "refused");

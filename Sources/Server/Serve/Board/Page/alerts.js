@@ -1,14 +1,15 @@
-// Tells of changes that a desk must not miss. An alert stays until somebody has seen it.
+// Raises alerts for changes that a dispatcher must not miss. An alert stays until it is dismissed.
 import { byID, setDisabled, setText } from "./elements.js";
 import { ask } from "./servers.js";
 import { describe, isRed, isStale, isUrgent, reference, service, state, unmarked } from "./state.js";
 
 const TITLE = "Quartet dispatch board";
-// The first of these is shown first.
+// The kinds of alert, from the highest priority to the lowest.
 const KINDS = ["urgent", "danger", "left", "moved", "patient", "category", "amended", "claim"];
 const READING_MS = 1000;
 
-// `{ task, kind, title, text, service }`. The title goes into the tab, so it has no word about the call.
+// The pending alerts, as `{ task, kind, title, text, service }`. The title appears in the browser tab, so it holds no
+// details of the call.
 let alerts = [];
 let audio = null;
 let displacedAt = -Infinity;
@@ -42,17 +43,18 @@ export function forgetAlerts() {
   alerts = [];
 }
 
-// Whoever has not been let in to the alert's lists must not read its text.
+// Returns the alert's full text only while its service's lists are shown, which proves that the user may read them.
 function shownText(alert) {
   if (alert.service === service() && state.view?.tasks) return alert.text();
   return `${alert.title} in ${alert.service}. ${alert.service === service() ? "Its text is shown with the lists." : "Choose that service to read it."}`;
 }
 
-// If a new alert displaces the one that is shown, "Seen" pauses, so that it cannot dismiss one that nobody has read.
+// Adds an alert. If it replaces the one on screen, the "Seen" button is briefly disabled, so that a click cannot
+// dismiss an unread alert.
 export function raise(task, kind, title, text) {
   const shown = alerts[0];
   dismiss(task, kind);
-  // Of the Category 1 calls the newest comes first, because the others have been shown.
+  // Put a new Category 1 alert ahead of the older ones, which have already been shown.
   const alert = { task, kind, title, text, service: service() };
   alerts = (kind === "urgent" ? [alert, ...alerts] : [...alerts, alert]).sort((one, other) => KINDS.indexOf(one.kind) - KINDS.indexOf(other.kind));
   if (shown && shown !== alerts[0]) displacedAt = performance.now();
@@ -63,7 +65,8 @@ export function raise(task, kind, title, text) {
 
 export const shownAlert = () => alerts[0];
 
-// The lists do not say why a unit has left them, so the task is asked.
+// Raises an alert for units that have left a call on their way to it. The lists do not give the reason, so this fetches
+// the task.
 async function explainLeaving(call, units) {
   const task = await ask(`fhir/R4/Task/${call.task}`).then((answer) => (answer.ok ? answer.json() : null)).catch(() => null);
   const isOpen = ["requested", "received"].includes(task?.status);
@@ -74,7 +77,7 @@ async function explainLeaving(call, units) {
   raise(call.task, "left", "Stand-down", () => (news() ? `${callsigns(units)} left call ${reference(call.task)}. ${news()}` : task ? text : `Check with ${callsigns(units)}: call ${reference(call.task)} ${cause}.`));
 }
 
-// Compares the calls of two views.
+// Compares the calls before and after an update, and raises alerts for the changes.
 export function notice(before, after) {
   for (const call of after.values()) {
     const { task } = call;
@@ -102,7 +105,7 @@ export function notice(before, after) {
   for (const old of before.values()) {
     const left = onTheirWay(old).filter(({ callsign }) => !after.get(old.task)?.units.some((unit) => unit.callsign === callsign));
     if (left.length > 0) explainLeaving(old, left);
-    // A call that has got its unit, or has ended, needs no desk's attention any more.
+    // Dismiss the Category 1 alert once the call no longer waits, because it has a unit or has ended.
     if (old.waiting && !after.get(old.task)?.waiting) dismiss(old.task, "urgent");
   }
 }

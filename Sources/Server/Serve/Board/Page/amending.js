@@ -1,4 +1,4 @@
-// Corrects an open call. It keeps its place in the queue, and this desk keeps its claim.
+// Dialogs that correct an open call. The call keeps its position in the queue, and the dispatcher keeps the claim.
 import { perform, place, report, result, resultID, scene, text } from "./actions.js";
 import { openCall, readDetails } from "./call.js";
 import { act } from "./claims.js";
@@ -19,7 +19,8 @@ export function askToAmend(task, details) {
     optional("location", "Address", knownPlace(details)), optional("complaint", "Complaint", details.complaint?.text),
     optional("telephone", "Number to ring", details.patient?.phones?.[0]?.number), optional("note", "Add a note"), optional("danger", "Add a danger at the scene"),
   ];
-  // Only what was changed is sent, so that another desk's correction is not put back.
+  // Remember the initial values. Only edited fields are sent, so that another dispatcher's correction is not
+  // overwritten.
   const before = Object.fromEntries(fields.map(({ control }) => [control.name, control.value.trim()]));
   if (details.scene?.is_safe === false) fields.push(option("checkbox", "isSafe", `The scene is safe now. Before: ${details.scene.text}`));
   question({
@@ -32,7 +33,8 @@ export function askToAmend(task, details) {
         tell("Nothing was changed. An empty field erases nothing.");
         return true;
       }
-      // Nobody may replace an address or end a danger that another desk has entered meanwhile, without having read it.
+      // Read the call again, and refuse once if this would overwrite an address or complaint, or clear a danger, that
+      // another dispatcher has entered meanwhile. The refusal shows the new value.
       const now = replaceable(await readDetails(task));
       const unseen = Object.keys(now).filter((name) => values[name] && (name !== "scene" || isSafe) && now[name] && now[name] !== seen[name]);
       seen = { ...seen, ...Object.fromEntries(unseen.map((name) => [name, now[name]])) };
@@ -42,7 +44,7 @@ export function askToAmend(task, details) {
   });
 }
 
-// This desk may raise the category of a call that another service has, but lowering it is left to that service.
+// Opens the dialog that changes a call's category. Another service's call can only be raised, not lowered.
 export function askForCategory(task, details) {
   const isListed = state.calls.has(task);
   const { rank: present } = state.calls.get(task) ?? details.task;
@@ -66,8 +68,9 @@ export function askToRingSooner(task, details) {
   });
 }
 
-// A call has one open task for each need, so backup takes a need that is not in use. The need is chosen when the
-// question opens: if another desk queues backup meanwhile, both requests join one task.
+// Opens the dialog that requests backup. A call has one open task per `need`, so this picks an unused name, such as
+// "backup-2". It does so when the dialog opens: if another dispatcher requests backup meanwhile, both use the same
+// name, and the requests merge into one task.
 export function askForBackup(task, { call: { id, needs = [] } }, cause = "") {
   let need = "backup";
   for (let number = 2; needs.includes(need); number += 1) need = `backup-${number}`;
@@ -85,8 +88,8 @@ export function askForBackup(task, { call: { id, needs = [] } }, cause = "") {
   });
 }
 
-// Returns a function that requests help for the task's call. An ended call is reopened first, and only once if the
-// request is refused and made again. `done` is given the new task and its encounter.
+// Returns a function that requests an ambulance or callback for the task's call. An ended call is reopened first, but
+// not again if the request is refused and retried. `done` receives the new task and its encounter.
 function helpRequester(task, details, kind) {
   let reopened;
   return async (values, { what, done }) => {
@@ -102,7 +105,7 @@ function helpRequester(task, details, kind) {
       done: (outcome) => {
         const made = resultID(outcome, "task");
         keepWarnings(made, outcome.warnings);
-        // A second press here would reopen the call a second time.
+        // Switch the panel to the new task, because pressing the old panel's button again would reopen the call twice.
         if (reopened) openCall(made, kind);
         return done(made, encounter);
       },
@@ -122,9 +125,9 @@ export function askToRingAgain(task, details) {
   });
 }
 
-// It names no task in its question, because that may have ended.
+// Opens the dialog that requests an ambulance. The dialog is not tied to the task, which may already have ended.
 export function askForAmbulance(task, details) {
-  // A clinicians' service has no ambulances, so it is no default.
+  // Default to this board's service only if it seems to have ambulances. A service of clinicians has none.
   const usual = byID("new-service").value || (state.hasUnits || details.task.kind === "dispatch" ? service() : "");
   const address = input("address", "Address", { maxLength: 1000, value: knownPlace(details) });
   const before = address.control.value;

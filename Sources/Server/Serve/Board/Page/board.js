@@ -1,4 +1,4 @@
-// Signs the desk in, listens to a server's events, and has the other scripts draw them.
+// The board's entry point. It signs the user in, receives the server's events, and has the other scripts draw them.
 import { isSending } from "./actions.js";
 import { dismiss, drawAlerts, forgetAlerts, notice, shownAlert, toggleSound } from "./alerts.js";
 import { closeCall, drawCall, openCall, openedTask } from "./call.js";
@@ -16,7 +16,8 @@ const [desk] = await Promise.all([deskName(), survey()]);
 const SEARCH_MAX_MS = 30000;
 let searchTimer = 0;
 let stream = null;
-// `{ service, calls }` of the last lists. They outlast a new sign-in, so that what has changed meanwhile is told.
+// The previous lists, as `{ service, calls }`. They are kept when the user must sign in again, so that changes in
+// between still raise alerts.
 let compared = null;
 
 const isSignedIn = () => byID("sign-in").hidden;
@@ -54,9 +55,9 @@ function receive(next) {
   draw();
 }
 
-// Returns when the stream has ended. The result says whether another server may do better.
+// Reads the event stream until it ends. Returns true if the page should fail over to another server.
 async function readEvents(own) {
-  // A server that has frozen never closes its connection.
+  // Use timers to detect a frozen server, which never closes its connection.
   const server = currentServer();
   const silence = new AbortController();
   const watch = () => [setTimeout(() => leave(server), SILENCE_MAX_MS - 500), setTimeout(() => silence.abort(), 3 * SILENCE_MAX_MS)];
@@ -80,7 +81,7 @@ async function readEvents(own) {
       const newest = JSON.parse(events.pop().slice("data: ".length));
       if (newest.end) return newest.status < 500 ? askForToken(newest.end) : true;
       receive(newest);
-      // This server may be the only one that has lost the cluster.
+      // This server cannot read the cluster. Try another, which may still reach it.
       if (newest.problem) leave(server, { isAnswering: true });
     }
     return true;
@@ -96,7 +97,7 @@ async function listen() {
   const own = (stream = new AbortController());
   while (!own.signal.aborted) {
     const server = currentServer();
-    // The banner tells of a failure.
+    // Errors need no message here, because the banner shows that the board is not live.
     const isFailure = await readEvents(own).catch(() => true);
     if (isFailure && !own.signal.aborted) await leave(server);
     await pause(state.refusal ? 1000 : 50);
@@ -159,7 +160,7 @@ function begin() {
   draw();
 }
 
-// A call that is being typed survives a token that has expired.
+// Shows the sign-in form. The new-call form is not cleared, so a half-typed call survives an expired token.
 function askForToken(text) {
   byID("sign-in-reason").textContent = sessionStorage.getItem("token") ? text : "";
   sessionStorage.removeItem("token");
@@ -200,7 +201,7 @@ byID("sign-in").onsubmit = async (event) => {
   byID("waiting").focus();
 };
 byID("sign-out").onclick = async () => {
-  // Without a server the claims lapse by themselves.
+  // Wait two seconds at most. Claims that cannot be released expire by themselves.
   await Promise.race([releaseAll(), pause(2000)]);
   clearForm();
   forgetAlerts();
@@ -218,7 +219,7 @@ byID("show-desk").onclick = () => show("desk");
 byID("show-cluster").onclick = () => show("cluster");
 byID("service").onchange = (event) => (location.hash = event.target.value);
 byID("search").oninput = () => {
-  // A search that was forgotten would hide new calls.
+  // Clear the search after a while, because a forgotten search would hide new calls.
   clearTimeout(searchTimer);
   searchTimer = setTimeout(clearSearch, SEARCH_MAX_MS);
   drawLists();
@@ -246,11 +247,12 @@ addEventListener("keydown", (event) => {
   event.preventDefault();
   command();
 });
-// Work in a call's row, panel or question keeps its claim.
+// Any activity in a call's row, panel or dialog counts as working on it, so that its claim keeps being renewed.
 for (const type of ["keydown", "pointerdown", "pointermove"]) {
   addEventListener(type, ({ target }) => [target.closest?.("tr")?.task, openedTask(), askedTask()].forEach(touch));
 }
-// A refresh needs the server that the page came from, and loses what is only in memory.
+// Ask for confirmation before a risky refresh. It would lose drafts and lists that exist only in memory, and it needs
+// the page's original server, which may be down.
 addEventListener("beforeunload", (event) => {
   if (hasDraft() || isSending() || (state.view?.tasks && (isStale() || !currentServer().isOwn))) event.preventDefault();
 });

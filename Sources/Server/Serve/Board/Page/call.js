@@ -15,7 +15,8 @@ const LOOKUP_MAX_MS = 2000;
 const NO_QUORUM = "The cluster does not answer";
 const WITHHELD = Object.fromEntries(["place", "complaint", "patient", "allergies", "history", "others", "warnings"].map((name) => [name, { missing: "withheld" }]));
 
-// `call` is missing if the task is not in this board's lists, because it has ended or another service has it.
+// The conditions under which each action is offered. `call` is undefined if the task is not in this board's lists,
+// because it has ended or another service has it.
 const isFree = (call) => call?.waiting && !runningClaim(call.task) && !call.waiting.handed_over;
 const isOurs = (call) => isFree(call) || isMine(call?.task);
 const isHeld = (call) => isMine(call?.task);
@@ -35,8 +36,8 @@ const OPEN_KEPT = ["Kept call", (_, details) => details?.kept?.task, (_, { kept 
 const OPEN_SUCCESSOR = ["Follow", (_, details) => details?.task?.successor, (_, { task }) => openCall(task.successor, task.kind)];
 const END = ["End call", canEnd, askToEnd];
 
-// Each line is one place in the grid of buttons, and shows the first of its actions that applies.
-// A place without such an action stays empty, so that the other buttons do not move.
+// Each line is one cell in the grid of buttons, and lists actions as `[label, condition, handler]`. The cell shows the
+// first that applies, or stays empty, so that the other buttons do not move.
 const ACTIONS = {
   dispatch: [
     [["Claim", isFree, claim], ["Send a unit", isHeld, dialogs.askToSend], ["Second unit", hasUnit, dialogs.askForSecondUnit], OPEN_KEPT, OPEN_SUCCESSOR],
@@ -60,14 +61,15 @@ const ACTIONS = {
   ],
 };
 
-// `{ task, actions, details, readAt, problem, breakGlass, shownRows }`. The details were true at `readAt`.
+// The call in the panel, as `{ task, actions, details, readAt, problem, breakGlass, shownRows }`, or null. `readAt` is
+// the time at which the details were current.
 let opened = null;
 
 export const openedTask = () => (byID("call").hidden ? undefined : opened?.task);
 
 export function openCall(task, kind = state.calls.get(task)?.kind ?? "dispatch") {
   const actions = ACTIONS[kind];
-  // The last call's buttons may have the same text.
+  // Clear the panel first. Elements with unchanged text are reused, and the old buttons would act on the previous call.
   byID("call-facts").replaceChildren();
   opened = { task, actions, shownRows: new Map() };
   byID("call").dataset.kind = kind;
@@ -109,7 +111,8 @@ async function readResource(path) {
 
 const linkOf = (resource, name) => resource.extension?.find(({ url }) => url.endsWith(`/${name}`))?.valueReference.reference;
 
-// Returns `{ encounter, task, kind }` of the call that a duplicate was joined to. That may have no readable task.
+// Returns `{ encounter, task, kind }` of the call that a duplicate was joined to. `task` is undefined if none of that
+// call's tasks can be read.
 async function readKept(duplicate) {
   const encounter = linkOf(await readResource(`Encounter/${duplicate}`), "duplicate-of");
   if (!encounter) return undefined;
@@ -121,7 +124,8 @@ async function readKept(duplicate) {
   return { encounter, task: task?.id, kind: task && (await readDetails(task.id)).task?.kind };
 }
 
-// An outage must neither delay the details nor take away the kept call that was shown.
+// Adds `kept`, the call that this duplicate was joined to. If the details are stale or the lookup fails, it reuses the
+// previous value `shown`, so that an outage neither delays the details nor removes the link.
 async function withKept(details, shown) {
   const mayBeJoined = details.call?.is_open === false && details.age_ms === undefined;
   return { ...details, kept: mayBeJoined ? await readKept(details.call.id).catch(() => shown) : shown };
@@ -134,7 +138,7 @@ function takeDetails(own, details) {
   const readAt = performance.now() - (details.age_ms ?? 0);
   const hasBecomeHidden = isHidden(details) && !isHidden(own.details);
   own.problem = isLive ? "" : NO_QUORUM;
-  // Without a quorum, a node's last state may be older than the last live answer.
+  // Keep the last live details if this stale read may be older than they are, unless the patient must now be hidden.
   const showsLiveAnswer = own.details && own.details.age_ms === undefined;
   const mayBeOlder = readAt < own.readAt || details.age_is_least;
   if (showsLiveAnswer && mayBeOlder && !hasBecomeHidden) return;
@@ -159,11 +163,12 @@ async function read(own) {
 }
 
 function readIfDue(call) {
-  // The lists may name a new patient while the details cannot be read.
+  // Discard the details if the lists name a different patient. A reread may fail, which would leave the wrong patient
+  // shown.
   const hasNewPatient = call?.patient && opened.patient && ![opened.listedPatient, opened.patient].includes(call.patient);
   if (hasNewPatient) forgetDetails(opened.task);
   opened.listedPatient = call?.patient ?? opened.listedPatient;
-  // A change in the lists, or a request of this desk, has the call read again at once.
+  // Read the call again at once if its list entry has changed, or if a request from this page has finished.
   const listed = JSON.stringify([call, state.answerCount]);
   const isFresh = listed === opened.listed && performance.now() - opened.triedAt < REREAD_MS;
   if (opened.isReading || isFresh) return;
@@ -173,8 +178,8 @@ function readIfDue(call) {
 
 // Drawing
 
-// An outage must not take away what the dispatcher was reading. If a row has a new gap, the lines that it has lost
-// follow it, with their age. A restricted or withheld part is not a gap, so its lines are dropped.
+// Keeps a row's earlier lines visible during an outage. If part of the row can no longer be read (a "gap"), the lines
+// that vanished are appended with their age. A restricted or withheld part is not a gap, so its lines are dropped.
 function withLostLines(name, lines) {
   if (!opened.details) return lines;
   const shown = opened.shownRows.get(name) ?? { lines: [] };
@@ -186,7 +191,7 @@ function withLostLines(name, lines) {
   return lines;
 }
 
-// The reason counts until the panel is hidden.
+// Returns the break-glass button if the record needs a reason. The reason stays in force until the panel is closed.
 function glassButtons() {
   if (opened.details?.is_glass_broken !== false) return [];
   const open = ({ reason }) => {
@@ -203,8 +208,8 @@ function problemLines({ problem, details, readAt }) {
   return [harm(`${problem}.${age}`)];
 }
 
-// The first action that applies is the primary one, unless the call has a unit, whose next step takes that part.
-// A call that has been served only needs ending.
+// Chooses the button to highlight: normally the first that is offered, but "End call" once the patient has been
+// attended to. If the call has a unit, none is chosen, because the unit's next status is highlighted instead.
 function primaryAction(call, offered) {
   if (hasUnit(call)) return undefined;
   return offered.includes(END) && wasServed(opened.details) ? END : offered.find(Boolean);
@@ -227,7 +232,7 @@ function drawFacts() {
   const known = facts(opened, glassButtons()).map(([name, lines]) => [name, withLostLines(name, lines)]);
   const rows = [["Not live", problemLines(opened)], ...known].filter(([, lines]) => lines.length > 0);
   const list = byID("call-facts").firstChild ?? byID("call-facts").appendChild(element("dl"));
-  // A row that stays keeps its nodes, and so the focus.
+  // Update the rows in place, so that the focus is not lost.
   for (const row of [...list.children]) if (!rows.some(([name]) => name === row.key)) row.remove();
   rows.forEach(([name, lines], place) => {
     if (list.children[place]?.key !== name) list.insertBefore(element("div", { key: name }, element("dt", {}, name), element("dd")), list.children[place] ?? null);

@@ -1,18 +1,20 @@
-// Keeps this desk's claims: it renews those that somebody works on, and says when one is lost.
+// Manages this tab's claims on tasks: it renews those that the user is working on, and raises an alert if one is lost.
 import { perform, report, result } from "./actions.js";
 import { dismiss, raise } from "./alerts.js";
 import { tell } from "./elements.js";
 import { clusterNow, describe, isStale, keepWarnings, service, state } from "./state.js";
 
 const RENEW_BEFORE_MS = 60000;
-// A claim that nobody has touched for this long is left to lapse, so that an empty desk blocks no call.
+// A claim is not renewed after this much inactivity, so that an unattended screen does not block a call.
 const IDLE_MAX_MS = { dispatch: 3 * 60000, callback: 30 * 60000 };
 
-// `{ lease, touchedAt }` by task. The ids of the tasks survive a refresh, so that a loss meanwhile is told too.
+// This tab's claims, as `{ lease, touchedAt }` by task. The task ids are saved in session storage, so that a claim that
+// is lost during a refresh still raises an alert.
 const held = new Map();
-// The list may still show a claim that this desk has ended. These are the numbers of such claims.
+// The lease numbers of the claims that this tab has ended, by task. The lists may still show them for a moment.
 const ended = new Map();
-// A renewal changes the number of a claim, so the requests about one task take turns.
+// The latest pending request of each task. Requests about one task run one at a time, because a renewal changes the
+// claim's lease number.
 const turns = new Map();
 
 const storageKey = () => `claims of ${service()}`;
@@ -23,7 +25,8 @@ export function recallClaims() {
   for (const task of JSON.parse(sessionStorage.getItem(storageKey()) ?? "[]")) held.set(task, { lease: 0, touchedAt: performance.now() });
 }
 
-// Two tabs of one person are two desks. A duplicated tab inherits the storage, but cannot get the lock.
+// Returns a name that is unique to this tab, so that two tabs of one user hold separate claims. A duplicated tab
+// inherits the name through session storage, but cannot get its lock, and so picks a new one.
 export function deskName() {
   return new Promise((resolve) => {
     const hold = (name) => navigator.locks.request(`desk ${name}`, { signal: AbortSignal.timeout(500) }, () => {
@@ -71,9 +74,11 @@ export function claim(task) {
   return inTurn(task, async () => report(await request(task), `claim ${describe(task)}`, `You have ${describe(task)}.`));
 }
 
-// Runs an operation. With `needsClaim` it is given the claim's newest number, and a free task is claimed first.
-// `on` is its resource. `next` sends the requests that follow it, and returns their warnings.
-// `send` replaces the plain request.
+// Runs an operation on a task and shows the outcome.
+// - `needsClaim` adds the claim's current lease number, and claims the task first if necessary.
+// - `on` is the resource in the operation's path.
+// - `next` sends follow-up requests after a success, and returns their warnings.
+// - `send` replaces the function that sends the request.
 export function act(task, operation, values, { what, done, needsClaim = false, keepsClaim = false, on = `Task/${task}`, next, send = perform }) {
   if (turns.get(task)?.isAction) return tell("⚠ The last request about this call is still under way. Wait for its answer.", "warned");
   tell(`… ${what}`, "waiting");
@@ -83,7 +88,7 @@ export function act(task, operation, values, { what, done, needsClaim = false, k
     if (claimed && !claimed.results) return report(claimed, what);
     const lease = needsClaim ? { lease: { valueInteger: held.get(task).lease } } : {};
     const outcome = await send(`${on}/$${operation}`, { ...values, ...lease });
-    // A desk that may not do this must not keep the call from those that may.
+    // If the user lacks permission, release the claim that was just taken, so that it does not block other dispatchers.
     const isGivenBack = isClaimedForIt && outcome.status === 403 && (await perform(`Task/${task}/$releaseTask`, lease)).results;
     if ((outcome.results || isGivenBack) && !keepsClaim && held.has(task)) {
       ended.set(task, held.get(task).lease);
@@ -99,7 +104,7 @@ export function act(task, operation, values, { what, done, needsClaim = false, k
   return turn;
 }
 
-// A callback can only be put back, so it keeps the time at which it is due.
+// Releases all claims. Callbacks have no release operation, so they are put back with their current due time.
 export function releaseAll() {
   return Promise.all([...held.keys()].map((task) => inTurn(task, () => {
     const [call, lease] = [state.calls.get(task), { valueInteger: held.get(task)?.lease }];
@@ -136,7 +141,7 @@ export function keepClaims() {
     inTurn(task, () => request(task));
   }
   for (const [task, { claimedAt }] of held) {
-    // The lists may have been read before a new claim.
+    // Allow two seconds before reporting a new claim as lost, because the lists may have been read before it was made.
     if (isMine(task) || turns.has(task) || state.listsAt < claimedAt + 2000) continue;
     held.delete(task);
     remember();

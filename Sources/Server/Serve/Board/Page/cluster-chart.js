@@ -1,4 +1,4 @@
-// Draws one keyspace's writes a second as bars. Grey is a time with no measurement, and red one in which writes had stopped.
+// Draws a bar chart of one keyspace's writes per second. Grey marks periods without data, and red marks write outages.
 import { CHART_MS, seen } from "./cluster-history.js";
 import { element } from "./elements.js";
 

@@ -17,7 +17,7 @@ const table = element("table", { ariaLabel: "Nodes by supplier and nation" }, el
 const picture = element("section", { id: "nodes", tabIndex: 0, ariaLabel: "Nodes" }, table, remarks);
 byID("cluster").append(headline, picture, element("section", { id: "history" }, element("h2", {}, "Events"), events));
 
-// The number of a system's error means nothing to a reader. Its text stands before it.
+// Removes "(errno N)" from a message. The number means nothing to a reader, and its description is already there.
 const plain = (text) => text.replaceAll(/ \(errno \d+\)/g, "");
 
 function nodeCard(node, status) {
@@ -86,7 +86,7 @@ export function drawCluster() {
   drawEvents();
 }
 
-// The last picture stays, without its colours, because it may show how the outage began.
+// Marks the view as not live. The last status stays on screen in grey, because it may show how the outage began.
 export function drawNotLive(cause) {
   headline.className = picture.className = "stale";
   setText(verdict, `Not live: ${plain(cause)}.`);

@@ -5,7 +5,8 @@ import { byID, pause } from "./elements.js";
 import { ask, currentServer, leave, leaveIfSilent, noteIsolated, reason } from "./servers.js";
 
 const POLL_MS = 1000;
-// A server waits a second for each round of silent nodes, and may need three rounds.
+// The status request's timeout. A server may query the nodes in three rounds, and waits a second for unreachable ones
+// in each.
 const ANSWER_MAX_MS = 4000;
 
 // Returns `{ status, askedAt }`, or else `{ problem, code }`.
@@ -19,7 +20,8 @@ async function fetchStatus() {
   }
 }
 
-// A server that reaches no leader may be the one that is partitioned, so another gets a try before anything is shown.
+// Fetches the status, and tries another server first if this one fails or reaches no leader: it may itself be
+// partitioned.
 export async function fetchWithFailover() {
   const server = currentServer();
   leaveIfSilent(server);
@@ -31,7 +33,8 @@ export async function fetchWithFailover() {
   return currentServer() === server ? result : fetchStatus();
 }
 
-// The board polls without failover, because a change of server would abort the dispatcher's requests.
+// Polls and draws the status. By default, as on the dispatch board, it does not fail over, because a change of server
+// would abort the dispatcher's requests.
 export async function watchCluster({ askForToken, poll = fetchStatus, showConnection = () => {} }) {
   let wasLive = false;
   while (true) {

@@ -1,4 +1,5 @@
-// Asks for what a step needs, and before a step that ends something. The question names the call by its present values.
+// Dialogs that collect an action's input, or confirm an action that ends something. An open dialog keeps showing the
+// call's current values.
 import { resultID, text } from "./actions.js";
 import { act } from "./claims.js";
 import { byID, element, setDisabled, setText } from "./elements.js";
@@ -18,9 +19,10 @@ export const reasonField = () => input("reason", "Reason");
 const callsignField = () => input("callsign", "Callsign", { maxLength: 16 });
 const leadOf = (task) => state.calls.get(task)?.units.find(({ part }) => part === "lead")?.callsign;
 
-// `applies` says whether the question still makes sense. Without a task it always does.
-// The task must be in this board's lists, unless `mayBeUnlisted` is set.
-// With `isAskedAgain`, what was typed comes back if `run` fails.
+// Opens a dialog, and calls `run` with its fields when it is confirmed.
+//
+// A dialog with a `task` can be confirmed only while `applies` holds for the call. The task must also be in this
+// board's lists, unless `mayBeUnlisted` is set. With `isAskedAgain`, the dialog reopens with its input if `run` fails.
 export function question(asking) {
   const { title, effect = "", fields = [], confirm, isEnding = false } = asking;
   asked = { applies: () => true, ...asking };

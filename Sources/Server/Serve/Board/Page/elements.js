@@ -1,10 +1,10 @@
-// All text goes into the page as text. The page's policy makes the browser refuse anything else.
+// DOM and formatting helpers. Text is never inserted as HTML, which the Content-Security-Policy also enforces.
 
 export const byID = (id) => document.getElementById(id);
 export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 export const words = (code) => code.replaceAll("-", " ");
 
-// A spare laptop may be set to any time zone, but the clock on the wall and the times on paper are British.
+// Always use UK time, to match the wall clock and paper records. A spare laptop may be set to any time zone.
 const ZONE = { timeZone: "Europe/London" };
 
 let noticeTimer = 0;
@@ -20,10 +20,10 @@ export function setText(node, text) {
   if (node.textContent !== text) node.textContent = text;
 }
 
-// Nodes whose text is the same stay, so that a selection in them stays too.
+// Replaces the children only if their text has changed, so that a redraw does not clear the user's selection.
 export function setChildren(parent, children) {
   if (parent.textContent === children.map((child) => child.textContent).join("")) return;
-  // The focus stays near, but not on a button that the next key would press unseen.
+  // Move the focus to the container, not to a new button that the next keystroke could press by accident.
   if (parent !== document.activeElement && parent.contains(document.activeElement)) parent.closest("[tabindex]")?.focus({ preventScroll: true });
   parent.replaceChildren(...children);
 }
@@ -32,7 +32,7 @@ export function button(text, onclick, className = "") {
   return element("button", { type: "button", onclick, className }, text);
 }
 
-// A button with the attribute `disabled` would lose the focus.
+// Disables a control with `aria-disabled`, because the `disabled` attribute would make it lose the focus.
 export function setDisabled(control, isDisabled) {
   if (control.ariaDisabled !== String(isDisabled)) control.ariaDisabled = String(isDisabled);
 }
@@ -41,7 +41,7 @@ export function category(item) {
   return element("span", { className: `category rank-${item.rank}` }, item.priority || "?");
 }
 
-// No span is written with a colon, because it would read like a time of day.
+// Formats a duration, such as "1 h 5 min". It avoids colons, which would make it look like a time of day.
 export function span(ms) {
   const minutes = Math.floor(Math.abs(ms) / 60000);
   if (minutes >= 2880) return `${Math.floor(minutes / 1440)}\u00a0days`;
@@ -62,7 +62,7 @@ export function dayOf(ms) {
   return new Date(ms).toLocaleDateString("sv-SE", ZONE);
 }
 
-// Reads 31/12/1950 or 1950-12-31, with any separator. It returns the latter, or nothing.
+// Converts 31/12/1950 or 1950-12-31, with any separator, to 1950-12-31. Returns undefined for an invalid date.
 export function isoDate(text) {
   const numbers = text.match(/^(\d{1,4})\D+(\d{1,2})\D+(\d{1,4})$/)?.slice(1) ?? [];
   const [day, month, year] = (numbers[0]?.length === 4 ? numbers.reverse() : numbers).map(Number);
@@ -70,13 +70,15 @@ export function isoDate(text) {
   return year >= 1880 && date.getUTCMonth() === month - 1 && date.getUTCDate() === day ? date.toISOString().slice(0, 10) : undefined;
 }
 
-// The hour that is repeated in October is taken for the earlier one, so that no call loses its place.
+// Converts a UK date and time to a timestamp. The hour that repeats when the clocks go back is read as the earlier one,
+// so that a call is not queued too late.
 export function momentOf(day, time) {
   const inSummer = Date.parse(`${day}T${time}+01:00`);
   return timeOfDay(inSummer).startsWith(time) ? inSummer : Date.parse(`${day}T${time}Z`);
 }
 
-// `kind` is "refused", "warned" or "waiting". Such a notice stays until the next one.
+// Shows a notice in the footer for 15 seconds. With a `kind` ("refused", "warned" or "waiting"), it stays until the
+// next one.
 export function tell(text, kind = "") {
   byID("notice").className = kind;
   byID("notice").textContent = text;
@@ -96,7 +98,8 @@ export function hidePanel(id) {
   (opener?.checkVisibility() && opener !== document.body ? opener : byID("waiting")).focus();
 }
 
-// The second click of a double click lands on whatever the first has put there.
+// Ignore clicks on disabled buttons. Also ignore the second click of a double click, which would hit whatever button
+// the first click has brought up.
 document.addEventListener("click", (event) => {
   const control = event.target.closest("button");
   if (!control || (control.ariaDisabled !== "true" && event.detail < 2)) return;
@@ -104,7 +107,7 @@ document.addEventListener("click", (event) => {
   event.stopPropagation();
 }, true);
 
-// A key that is held down must not confirm the question that it has opened.
+// Ignore key repeats, so that holding a key down cannot confirm the dialog that it has just opened.
 document.addEventListener("keydown", (event) => {
   if (event.repeat && (event.key === "Enter" || (event.key === " " && event.target.closest("button")))) event.preventDefault();
 }, true);

@@ -1,4 +1,4 @@
-// A unit's steps, and the steps that end a task. The call ends with its last task.
+// Actions that change a unit's status or end a task. Ending a call's last task normally ends the call too.
 import { perform, resultID, text, warningsOf } from "./actions.js";
 import { askForBackup } from "./amending.js";
 import { readDetails } from "./call.js";
@@ -16,7 +16,7 @@ const endField = () => option("checkbox", "ends", "End the call too, if it is th
 
 export const isOwnOpenCall = (call) => call.is_open && call.service === service().split("/")[1];
 
-// With an outcome it closes the encounter, and otherwise cancels it.
+// Closes the encounter if there is an outcome, and cancels it otherwise.
 function endEncounter({ call, patient }, { outcome, reason }) {
   if (!outcome) return perform(`Encounter/${call.id}/$cancelEncounter`, { reason: text(reason) });
   const valueCoding = { system: "https://quartet.example/CodeSystem/call-outcome", code: outcome };
@@ -24,7 +24,8 @@ function endEncounter({ call, patient }, { outcome, reason }) {
   return perform(`Encounter/${call.id}/$closeEncounter`, { outcome: { valueCoding }, ...message });
 }
 
-// A call outlasts its last task if, for example, another service has ended that.
+// Opens the dialog that ends a call with no open task. That happens if, for example, another service ended its last
+// task.
 export function askToEnd(task, details) {
   const { status, kind } = details.task;
   const outcome = status === "completed" && (kind === "callback" ? "called-back" : "crew-cleared");
@@ -37,22 +38,23 @@ export function askToEnd(task, details) {
   });
 }
 
-// Follows the end of a task, and returns warnings.
+// Tries to end the call after one of its tasks has ended, and returns any warnings.
 async function endCall(task, { outcome, reason }) {
   const { call, patient } = await readDetails(task);
   if (!call) return [{ text: "the call could not be read, and stays in the list of open encounters" }];
   if (!isOwnOpenCall(call)) return [];
-  // The crew's desk then ends it with its task.
+  // If another service's ambulance is on the call, transfer the call to that service, which ends it with its own task.
   if (call.ambulance_service && call.ambulance_service !== service()) {
     const transfer = { service: text(call.ambulance_service), reason: text("its ambulance is on the call") };
     return warningsOf(await perform(`Encounter/${call.id}/$transferCare`, transfer), "the call stays in the list of open encounters");
   }
   const ended = await endEncounter({ call, patient }, { outcome, reason });
-  // The store refuses while another task is open.
+  // An `invariant` error means that another task is still open. That is expected, and needs no warning.
   return ended.codes?.includes("invariant") ? [] : warningsOf(ended, "the call stays in the list of open encounters");
 }
 
-// Nothing waits in place of a supporting unit that leaves before it arrives. Returns no warnings of its own.
+// Offers to request backup if a supporting unit left before it arrived, because no replacement is queued automatically.
+// Returns an empty list of warnings.
 async function offerBackup(task, callsign, { codes }) {
   const details = codes.includes("not-requeued") ? await readDetails(task) : {};
   if (details.call && state.view && !byID("question").open) askForBackup(task, details, `Nothing waits in place of ${callsign}.`);
@@ -68,7 +70,7 @@ export function stepUnit(task, callsign, status) {
   if (status !== "clear") return setStatus(task, callsign, status);
   const call = state.calls.get(task);
   const [crew, isLast] = [crewOf(call), call.units.length === 1];
-  // A call that nobody has reached stays open for another ambulance.
+  // If no unit reached the patient, leave the call open for another ambulance.
   const end = ({ codes }) => (codes.includes("not-reached") ? [] : endCall(task, { outcome: "crew-cleared" }));
   question({
     task, title: `${callsign} is clear?`, confirm: "Yes, clear", isEnding: true, fields: isLast ? [endField()] : [], applies: (now) => crewOf(now) === crew,
@@ -111,7 +113,8 @@ export function askToComplete(task) {
   });
 }
 
-// Stands the task down, and then joins the calls. If they cannot be joined, the task must wait again, or nobody might go.
+// Joins duplicate calls in two requests: stands the task down, and then joins them. If the join fails, it requests an
+// ambulance again, because otherwise none might be sent.
 async function joinInSteps(call, path, values) {
   const stoodDown = await perform(`Task/${call.task}/$standDown`, { reason: values.reason });
   if (!stoodDown.results) return stoodDown;
@@ -125,13 +128,13 @@ async function joinInSteps(call, path, values) {
   return { ...stoodDown, isOnlyStoodDown: true, warnings: [...stoodDown.warnings, ...failure] };
 }
 
-// Within one nation, a join is one transaction. An id begins with its nation's letter. An imported id has none, and
-// is taken to be of this board's nation.
+// Joins duplicate calls, in one transaction if they are in the same nation. An id begins with its nation's letter. An
+// imported id has none, and is assumed to belong to this board's nation.
 async function join(call, kept, path, values) {
   const nations = new Set([call.task, call.encounter, kept.task, kept.encounter].map((id) => id.match(/^([eswn])-/)?.[1] ?? service()[0]));
   if (nations.size > 1) return joinInSteps(call, path, values);
   const joined = await perform(path, { ...values, standDown: { valueBoolean: true } });
-  // A server of release 0.5.0 does not know `standDown`.
+  // Fall back to two requests for a 0.5.0 server, which rejects the parameter `standDown`.
   return joined.status === 400 ? joinInSteps(call, path, values) : joined;
 }
 
@@ -139,7 +142,7 @@ export function askToJoin(task) {
   const { place = "", encounter } = state.calls.get(task);
   const others = [...new Set([...callsAt(place), ...state.calls.values()])]
     .filter((call) => state.calls.get(call.task) === call && call.kind === "dispatch" && call.encounter !== encounter);
-  // The units come before the place, which a narrow list cuts short.
+  // Put the units before the location, because a narrow list truncates the end of the label.
   const label = (call) => `${reference(call.task)} ${call.priority} · ${crewOf(call) || "waiting"} · ${call.place ?? ""}`;
   const field = choice("kept", "The call that is kept", others.map((call) => [call.task, label(call)]));
   question({

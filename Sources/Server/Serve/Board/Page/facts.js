@@ -24,11 +24,12 @@ export const harm = (text) => line(`⚠ ${text}`, "bad");
 const doubt = (text) => line(`⚠ ${text}`, "doubt");
 const quiet = (text) => line(text, "quiet");
 const plain = (text) => line(text);
-// A gap stands for something that could not be read. The panel keeps the lines that it showed there before.
+// Makes a line that reports data which could not be read. The class `gap` makes the panel keep the row's earlier lines.
 const gap = (text) => line(`⚠ ${text}`, "doubt gap");
 const missingLine = (cause, prefix = "") => (cause === "unchecked" ? gap : doubt)(prefix + MISSING[cause]);
 
-// A part that is missing says why. An older server omits some parts, and they get no row.
+// Renders one part of the details, or the reason why it is missing. Parts that an older server does not send get no
+// row.
 function part(found, lines = () => []) {
   if (!found) return [];
   return found.missing ? [missingLine(found.missing)] : lines(found);
@@ -99,7 +100,7 @@ function noteLines({ notes, patient }) {
   return notes.map(({ at, text }) => line(`${at ? when(at) : ""} ${text}`)).reverse();
 }
 
-// While a call has units, its primary action is the leading unit's next step.
+// Renders a unit with buttons for its next statuses. The leading unit's next status is the call's highlighted action.
 function unitLine({ task, callsign, part: role, status = "allocated" }) {
   const control = (text, label, run) => Object.assign(button(text, () => !isStale() && run()), { ariaLabel: label });
   const statuses = [...new Set([...(NEXT_STATUSES[status] ?? []), "clear"])];
@@ -116,11 +117,13 @@ function candidateLine(candidate, opened) {
   const confirm = () => question({ task, mayBeUnlisted: true, title: "Replace the patient?", effect: text, confirm: "Replace", run });
   const choose = button("It is", () => (opened.details.call.is_callers_record ? run() : confirm()));
   choose.ariaLabel = `It is ${text}`;
-  // Nobody can confirm details that are not shown, so a restricted record must be found by its number.
+  // Offer no button for a restricted record, whose hidden details cannot be confirmed. It must be found by patient
+  // number.
   return element("p", {}, `May be on record as: ${text} `, candidate.alerts.includes("restricted") ? "" : choose);
 }
 
-// A warning about a crew is over once the task has lost its units, unless it may mean another task's crew.
+// True if a warning about the crew no longer applies, because the task has since lost its units and been requeued. A
+// warning that may concern another task's crew is kept.
 function isOutdated({ code, at, about }, task, { call, history }) {
   if (!CREW_WARNINGS.includes(code)) return false;
   const mayMeanAnother = about ? about.some((id) => id !== `Task/${task}`) : call?.needs?.length > 1;
@@ -128,7 +131,7 @@ function isOutdated({ code, at, about }, task, { call, history }) {
   return !mayMeanAnother && history?.versions?.findLast(isRequeued)?.at >= at;
 }
 
-// Returns the stored warnings and those of this desk's own requests, each text once and the latest first.
+// Returns the stored warnings and those from this page's own requests, without duplicates, newest first.
 function allWarnings(task, details) {
   const isCurrent = (warning) => !isOutdated(warning, task, details);
   const own = (state.warnings.get(task) ?? []).filter(isCurrent);
@@ -157,7 +160,8 @@ function standing({ task, waiting }) {
   return `${waiting.start === undefined ? "It waits." : `It has waited ${span(clusterNow() - waiting.start)}.`} ${holder}`;
 }
 
-// Returns `[name, lines]` for each row. The lists still have the place and the complaint when the call cannot be read.
+// Returns `[name, lines]` for each row of the panel. If the details cannot be read, the location and complaint come
+// from the board's lists.
 export function facts(opened, glassButtons) {
   const { task, details = {}, problem } = opened;
   const call = state.calls.get(task);

@@ -1,4 +1,4 @@
-// Tells what has happened to a task, from its versions.
+// Derives a task's history from its versions.
 import { dateAndTime, element, timeOfDay, words } from "./elements.js";
 import { clusterNow, reference } from "./state.js";
 

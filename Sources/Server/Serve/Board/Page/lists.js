@@ -6,7 +6,7 @@ import { button, byID, category, element, setChildren, setDisabled, setText, spa
 import { NEXT_STATUSES, stepUnit } from "./ending.js";
 import { awaitsRetry, clusterNow, complaintOf, deadlineOf, departedCalls, describe, isFound, isRed, isStale, isUrgent, placeOf, reference, service, state, telephoneOf } from "./state.js";
 
-// No row is higher than this.
+// The maximum height of a row.
 const ROW_HEIGHT_REM = 2.7;
 const RETURN_TO_TOP_MS = 20000;
 // Rows further than this from the scroll position are out of sight on any screen.
@@ -21,8 +21,8 @@ function heldRowCount(body) {
   return Math.max(focused?.sectionRowIndex ?? -1, pointed?.sectionRowIndex ?? -1) + 1;
 }
 
-// A cell is `{ state, make, className, labels }`. It is made anew only when its state changes, so typed text stays.
-// `labels` are the names of its controls, which follow the call's values.
+// Draws a cell from `{ state, make, className, labels }`. It is rebuilt only when `state` changes, so that typed text
+// survives. `labels` are the ARIA labels of its controls, and are updated every time.
 function fillCell(cell, { state: next, make, className = "", labels = [] }) {
   const box = cell.firstChild ?? cell.appendChild(element("div"));
   if (cell.className !== className) cell.className = className;
@@ -31,7 +31,7 @@ function fillCell(cell, { state: next, make, className = "", labels = [] }) {
     cell.drawn = next;
     box.replaceChildren(...[make ? make() : next].flat());
     cell.controls = [...box.querySelectorAll("input, button")];
-    // The focus goes on to a field, but never to a button that the next key would press unseen.
+    // Move the focus to a text field or the row, never to a button that the next keystroke could press by accident.
     if (hadFocus) (box.querySelector("input") ?? cell.parentNode).focus({ preventScroll: true });
   }
   labels.forEach((label, place) => {
@@ -41,8 +41,8 @@ function fillCell(cell, { state: next, make, className = "", labels = [] }) {
   });
 }
 
-// A list that shrinks while it is scrolled to its end would move under the pointer. One that nobody works in returns to
-// its top, where the urgent calls are.
+// Pads a list that shrinks while in use, because it would move under the pointer if it were scrolled to its end. Also
+// scrolls an idle list of waiting calls back to the top, where the urgent ones are.
 function keepScrollPosition(body, isHeld) {
   const count = body.rows.length;
   body.heldLength = isHeld ? Math.max(body.heldLength ?? 0, count) : count;
@@ -55,7 +55,8 @@ function keepScrollPosition(body, isHeld) {
   body.usedAt = undefined;
 }
 
-// A long list is drawn several times a second. The clocks of rows that are out of sight can wait.
+// Returns whether a row needs redrawing. Lists are drawn several times a second, so unchanged off-screen rows update
+// their timers only occasionally.
 function isDue(row, item, isInSight) {
   const values = JSON.stringify([item, complaintOf(item.task), noteOf(item), isStale(), Boolean(runningClaim(item.task))]);
   if (!isInSight && row.values === values && performance.now() - row.drawnAt < UNSEEN_REDRAW_MS) return false;
@@ -68,13 +69,14 @@ function rowClass({ task }, isMisplaced) {
   return [call.waiting && isUrgent(call) && "urgent", isRed(call) && "red", isMine(task) && "mine", isMisplaced && "misplaced"].filter(Boolean).join(" ");
 }
 
-// A held row stays as a gap when its item has gone. What belongs above it is shown right below it, until the hold ends.
-// Returns the number of such rows.
+// Draws a list without moving the "held" rows, which are those down to the pointer or focus. A held row whose item has
+// gone stays as a placeholder. Items that belong among the held rows appear just below them until the hold ends.
+// Returns the number of those misplaced items.
 function showRows(id, items, keyOf, cellsOf) {
   const body = byID(id);
   const itemsByKey = new Map(items.map((item) => [keyOf(item), item]));
   const rows = new Map([...body.rows].map((row) => [row.key, row]));
-  // A row that a new search hides has not gone.
+  // Hold no rows after the search has changed, or those that it hides would be shown as having left the list.
   const isSameSearch = body.search === byID("search").value;
   body.search = byID("search").value;
   const held = new Set(state.view && isSameSearch ? [...rows.keys()].slice(0, heldRowCount(body)) : []);
@@ -94,7 +96,7 @@ function showRows(id, items, keyOf, cellsOf) {
     if (row.className !== className) row.className = className;
     if (!item) {
       fillCell(row.lastChild, { state: "Has left this list" });
-      // Otherwise a focus that was forgotten here would hold the list all night.
+      // Move the focus off a placeholder row, where it could keep the list frozen indefinitely.
       if (document.activeElement === row) box.focus({ preventScroll: true });
       continue;
     }
@@ -112,7 +114,8 @@ function textCell(className, text) {
   return { state: text, className, make: () => clamped(text) };
 }
 
-// If the text is withheld, the count still shows that a note was added.
+// Returns the call's latest note. If its text is withheld, returns the number of notes, so that a new one is still
+// noticed.
 function noteOf({ task, notes }) {
   return state.calls.get(task).latestNote || (notes ? `${notes} note${notes === 1 ? "" : "s"}` : "");
 }
@@ -131,7 +134,8 @@ function complaintCell(item) {
 
 const waitedText = ({ start }) => (start === undefined ? "wait unknown" : `waited ${span(clusterNow() - start)}`);
 
-// This cell is always in sight, so a call without a target shows its wait here.
+// Shows the time until the call's deadline. A call without one shows its waiting time instead, because this cell is
+// always visible.
 function timeCell(item) {
   if (awaitsRetry(item)) return { state: `retry at ${timeOfDay(item.deadline).slice(0, 5)}`, className: "time" };
   if (item.deadline === undefined) return { state: waitedText(item), className: "time" };
@@ -143,7 +147,7 @@ function openCell({ task }) {
   return { state: task, className: "open", make: () => button(reference(task), () => openCall(task), "reference"), labels: [`Open ${describe(task)}`] };
 }
 
-// Returns nothing if this desk may work on the item.
+// Returns a cell that says why the user cannot work on the item, or undefined if they can.
 function obstacleCell(item) {
   if (item.damaged) return { state: `⚠ Damaged record ${item.task}`, className: "bad" };
   if (item.handed_over) return { state: "Being handed over" };

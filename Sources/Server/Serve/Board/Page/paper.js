@@ -1,4 +1,4 @@
-// Makes the print from what the page has in memory, so it needs no server.
+// Builds the printout from the lists in memory, so that printing works without a server.
 import { runningClaim } from "./claims.js";
 import { byID, dateAndTime, element, span, words } from "./elements.js";
 import { awaitsRetry, clusterNow, complaintOf, deadlineOf, isStale, placeOf, reference, service, state } from "./state.js";
@@ -11,7 +11,7 @@ const telephone = (task) => state.view.telephones?.[task] ?? "not shown";
 const due = (item) => `${moment(deadlineOf(item))}${awaitsRetry(item) ? `, retry at ${moment(item.deadline)}` : ""}`;
 const holder = (task) => (runningClaim(task) ? `With ${runningClaim(task).holder}` : "");
 
-// A table's head is printed on every page, so each sheet says how old it is.
+// Builds one list's table. The timestamp goes in the table's header, which is repeated on every printed page.
 function list(title, stamp, columns, rows, hasMore) {
   const cell = (content) => (typeof content === "string" ? element("td", {}, content) : content);
   const head = element("thead", {}, element("tr", {}, element("th", { colSpan: columns.length }, stamp)), element("tr", {}, ...columns.map((name) => element("th", {}, name))));

@@ -1,4 +1,4 @@
-// Finds the patient of a call. The store says which records fit, and a person chooses.
+// Identifies a call's patient. The server finds matching records, and the user chooses one.
 import { perform, report, resultID, text } from "./actions.js";
 import { forgetDetails } from "./call.js";
 import { act } from "./claims.js";
@@ -11,11 +11,12 @@ const CANDIDATES_MAX = 8;
 const isNationalNumber = ({ system }) => /\/(nhs|chi|hsc)-number$/.test(system);
 export const britishDate = (born) => born?.split("-").reverse().join("/");
 
-// What is not understood goes to the server as it was typed, which names the fault.
+// Builds a Patient from the form's fields. Values that cannot be parsed are sent as typed, and the server reports the
+// error.
 export function patientResource(typed) {
   const [given, family, gender, born, number, postalCode] = ["given", "family", "gender", "born", "number", "postcode"].map((name) => typed[name]?.trim());
   const value = number?.replace(/[\s-]/g, "");
-  // The first digits tell the scheme: a CHI number begins with a day of the month.
+  // The leading digits determine whether it is a CHI, H&C or NHS number. A CHI number begins with a day of the month.
   const scheme = value < "32" ? "chi" : value < "4" ? "hsc" : "nhs";
   return {
     resourceType: "Patient", ...(gender && { gender }), ...(born && { birthDate: isoDate(born) ?? born }), ...(postalCode && { address: [{ postalCode }] }),
@@ -41,7 +42,7 @@ function matchText({ resource, search }) {
 }
 
 export function link(task, call, patient) {
-  // The warnings and details so far may be about somebody else.
+  // After linking, discard the cached warnings and details, which may be about a different person.
   const next = () => {
     state.warnings.delete(task);
     forgetDetails(task);
@@ -62,7 +63,7 @@ async function search(resource) {
   return { matches: entry.filter((one) => one.search.mode === "match"), doubts: total > CANDIDATES_MAX ? [...doubts, `${total} records fit: give more details`] : doubts };
 }
 
-// Only the details that were changed are replaced, so that a traced number stays traced.
+// Amends the call's patient record. Only edited fields are replaced, so that a verified patient number stays verified.
 async function correct(task, call, typed, before) {
   const what = `correct the patient of ${reference(task)}`;
   const answer = await ask(`fhir/R4/Patient/${call.patient}`).catch(() => null);
@@ -108,7 +109,7 @@ async function offer(task, details, typed, before) {
 }
 
 export function askForPatient(task, details, typed) {
-  // The details of a record that may be a stranger's must not slip into the search.
+  // Prefill the search only from a record that was created with this call. Any other may be the wrong person's.
   const { given, family, gender, born, number } = details.call.is_callers_record ? details.patient : {};
   const before = { given, family, gender, born: britishDate(born), number };
   const shown = typed ?? before;

@@ -7,24 +7,25 @@ const own = { origin: location.origin, isOwn: true };
 let servers = [own];
 let hasList = false;
 let current = own;
-// Requests to a server end when the page leaves it.
+// Aborts the pending requests when the page switches to another server.
 let leaving = new AbortController();
 let search = null;
 let isolated = JSON.parse(sessionStorage.getItem("isolated") ?? "[]");
 
-// A server of an unknown supplier may be that of an isolated one.
+// True unless the server's supplier is isolated. While any supplier is, a server whose supplier is unknown is not
+// trusted either.
 export function isTrusted(server) {
   return isolated.length === 0 || (server.supplier !== undefined && !isolated.includes(server.supplier));
 }
 
-// A probe carries no token.
+// Fetches a public path from a server, without sending the user's token.
 async function probe(server, path) {
   const answer = await fetch(address(server, path), { signal: AbortSignal.timeout(PROBE_MAX_MS) });
   if (!answer.ok) throw new Error("The server is not ready.");
   return answer;
 }
 
-// The page's own server may stand under a path behind a proxy.
+// Uses a relative URL for the page's own server, because a proxy may serve it under a path prefix.
 function address(server, path) {
   return server.isOwn ? path : `${server.origin}/${path}`;
 }
@@ -37,8 +38,10 @@ async function learnServers() {
   hasList = true;
 }
 
-// Asks the servers which suppliers are isolated, before a token goes anywhere. A server in an attacker's hands may lie.
-// So its word on its own supplier counts only while none is isolated, and most other suppliers must agree on an isolation.
+// Asks the servers which suppliers are isolated. This runs before the token is sent to a server.
+//
+// A compromised server may lie. So a server's report of its own supplier is believed only while no supplier is
+// isolated, and an isolation only if most of the other suppliers that answer report it.
 export async function survey({ skipped } = {}) {
   if (!hasList) await learnServers().catch(() => {});
   const reports = new Map();
@@ -55,7 +58,8 @@ export async function survey({ skipped } = {}) {
   noteIsolated([...reports.values()].flat().filter(isAgreed));
 }
 
-// Only a server that hears the cluster can tell that an isolation is over.
+// Records isolated suppliers. Earlier entries are dropped only with `isCurrent`, because only a server in contact with
+// the cluster can know that an isolation has ended.
 export function noteIsolated(suppliers, { isCurrent = false } = {}) {
   const wasTrusted = isTrusted(current);
   isolated = [...new Set([...suppliers, ...(isCurrent ? [] : isolated)])];
@@ -76,7 +80,8 @@ export function connectionText() {
   return current.isOwn ? `${spare || "no"} other server${spare === 1 ? "" : "s"}` : `via ${new URL(current.origin).host}`;
 }
 
-// Moves to another server that is ready. If none is, it takes one that answers at all, for its last lists.
+// Fails over to another server that is ready. If none is, and the current one does not answer, it picks any that
+// responds, which can still send its last known lists.
 export function leave(server, { isAnswering = false } = {}) {
   if (server !== current) return Promise.resolve();
   search ??= (async () => {
@@ -86,7 +91,7 @@ export function leave(server, { isAnswering = false } = {}) {
     await surveyed;
     const answering = others.filter((other) => isTrusted(other) && !other.isSilent);
     const ready = answering.filter((other) => isReady[others.indexOf(other)]);
-    // The desks of a lost server spread over all others.
+    // Choose at random, so that a lost server's users spread over all the others.
     const next = ready[Math.floor(Math.random() * ready.length)] ?? (isAnswering ? null : answering[0]);
     if (next) {
       current = next;
@@ -99,7 +104,8 @@ export function leave(server, { isAnswering = false } = {}) {
   return search;
 }
 
-// A frozen server never answers. This tells it from one that is only waiting for silent nodes.
+// Fails over if the server does not answer a trivial request. This distinguishes a frozen server from one that is only
+// waiting for unreachable nodes.
 export function leaveIfSilent(server) {
   if (isTrusted(server)) probe(server, "board/servers").catch(() => leave(server));
 }

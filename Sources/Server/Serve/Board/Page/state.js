@@ -1,28 +1,29 @@
-// What the board knows. Patients' data is kept here in memory, and nowhere else.
+// The board's state. Patient data is kept only in memory, never in the browser's storage.
 
 export const SILENCE_MAX_MS = 3000;
 const DEPARTED_MAX = 200;
-// These letters are not mistaken for digits.
+// The letters used in call references. I, O and Q are omitted, because they look like digits.
 const REFERENCE_LETTERS = "ABCDEFGHJKLMNPRSTUVWXYZ";
 
 export const state = {
-  // The last event, with the last lists that any server has sent.
+  // The latest event from the server, combined with the newest lists received from any server.
   view: null,
   heardAt: performance.now(),
-  // The moment at which the lists were true.
+  // The time at which the lists were current, on the `performance.now()` clock.
   listsAt: 0,
   isListening: false,
   // Why the server refuses to show this service.
   refusal: "",
-  // The name under which this desk claims.
+  // The name under which this tab claims tasks.
   holder: "",
   // Each task of the lists: `{ task, priority, rank, place, danger, encounter, patient, need, notes, latestNote, complaint, telephone, kind, waiting, units }`.
   calls: new Map(),
-  // The same of the last tasks that have left the lists, or that this desk sent to the service `sentTo`. The latest is last.
+  // Like `calls`, for tasks that recently left the lists or that this page sent to another service (`sentTo`). Oldest
+  // first.
   departed: new Map(),
-  // The warnings that this desk's own requests have had, by task. The store keeps only some of them.
+  // The warnings returned to this page's own requests, by task. The cluster stores only some of them.
   warnings: new Map(),
-  // How many requests of this desk have ended.
+  // The number of this page's operations that have finished.
   answerCount: 0,
   // Whether a unit of this service has been seen. A service of clinicians has none.
   hasUnits: false,
@@ -47,7 +48,8 @@ export function forgetView() {
   Object.assign(state, { view: null, heardAt: performance.now(), calls: new Map(), departed: new Map(), warnings: new Map(), refusal: "", hasUnits: false });
 }
 
-// A server that has lost the cluster may send older lists than the page has, or none.
+// Applies an event from the server. The page keeps its lists if the event has none or possibly older ones, as happens
+// when the server cannot reach the cluster.
 export function takeView(next) {
   const listsAt = performance.now() - (next.age_ms ?? 0);
   const isNewer = next.tasks && (!next.problem || !state.view?.tasks || (listsAt > state.listsAt && !next.age_is_least));
@@ -67,9 +69,10 @@ export function takeView(next) {
   for (const unit of next.units) add(unit, "dispatch").units.push(unit);
   for (const call of calls.values()) {
     const old = state.calls.get(call.task);
-    // A change of place is noticed against the last place that could be read.
+    // Remember the last readable location, so that a change of address is detected even after a failed read.
     call.lastPlace = call.place ?? old?.lastPlace;
-    // A request to another nation passes through the queue at home, under a reference that nobody is given.
+    // Mark tasks that are only in transit. A request to another nation briefly appears in the local queue, under a
+    // reference that no user is given.
     call.isPassing = Boolean(call.waiting?.handed_over) && (old?.isPassing ?? true);
   }
   const departed = [...state.departed, ...state.calls].filter(([task, call]) => !calls.has(task) && !call.isPassing);
@@ -78,15 +81,17 @@ export function takeView(next) {
   state.hasUnits ||= next.units.length > 0;
 }
 
-// Such a task never enters this board's lists, but the search and the form's hints must find it.
+// Remembers a task that was sent to another service. It never enters this board's lists, but the search and the
+// new-call form's hints must find it.
 export function keepSent(call, sentTo) {
   if (sentTo !== service()) state.departed.set(call.task, { ...call, kind: "dispatch", sentTo });
 }
 
-// The listed calls come first, and then the latest of the others.
+// Returns the calls in the lists, followed by those that have left them, newest first.
 export const knownCalls = () => [...state.calls.values(), ...[...state.departed.values()].reverse()];
 
-// Every desk derives the same short reference from a task's id, with the hash FNV-1a. So does `radioReference` in Swift.
+// Derives a short radio reference, such as ABB-9663, from the FNV-1a hash of a task's id, so that every dispatcher sees
+// the same one. It must match `radioReference` in Swift.
 export function reference(task) {
   let hash = 2166136261;
   for (const character of task) hash = Math.imul(hash ^ character.charCodeAt(0), 16777619) >>> 0;
@@ -98,7 +103,8 @@ export const isUrgent = (call) => call?.kind === "dispatch" && call.rank <= 1;
 // Wales and Scotland have two urgent categories, purple and red.
 export const isRed = (call) => call?.rank === 1;
 
-// A callback that was put back is still late by its original deadline. Its `deadline` is then the time of the next try.
+// Returns the deadline that lateness is measured against. For a callback that was put back this is the original one,
+// and `deadline` is the time of the next attempt.
 export const deadlineOf = (item) => item.original_deadline ?? item.deadline;
 export const awaitsRetry = (item) => item.deadline !== deadlineOf(item) && !item.is_due_again;
 
@@ -113,30 +119,32 @@ export function complaintOf(task) {
   return complaint === undefined ? "Complaint not read yet" : complaint || "No complaint is recorded";
 }
 
-// The server marks a place while its nation is away, but the address is the same.
+// Removes the prefix that the server adds to a location while its nation is unreachable.
 export const unmarked = (place) => place.replace(/^(last known: )+/, "");
 
 export const telephoneOf = (task) => state.view?.telephones?.[task] ?? "";
 
 const wordsOf = (text) => text.normalize("NFD").toLowerCase().replace(/[\p{M}'’]/gu, "").match(/[\p{L}\p{N}]+/gu) ?? [];
 
-// The last nine digits are the same with and without the country's code.
+// Matches a telephone number by its last nine digits, which are the same with and without the country code.
 function hasNumber(telephone, typed) {
   const digits = typed.replace(/\D/g, "").slice(-9);
   return digits.length === 9 && telephone.replace(/\D/g, "").includes(digits);
 }
 
-// Every word of the search must stand in one of the call's texts.
+// True if the search matches the call's telephone number, or if one of the call's texts contains all its words.
 export function isFound(task, search) {
   const { place = "", complaint, telephone = "", units = [] } = state.calls.get(task) ?? state.departed.get(task) ?? {};
   if (hasNumber(telephone, search)) return true;
-  // A word matches from its start and may run on, because postcodes are typed without their blank.
+  // A search word must match from the start of a word, but may span several, because postcodes are typed without the
+  // space.
   const tails = (text) => wordsOf(text).map((_, at, all) => all.slice(at).join(""));
   const texts = [reference(task), place, complaint ?? "", telephone, ...units.map(({ callsign }) => callsign)].map(tails);
   return texts.some((text) => wordsOf(search).every((word) => text.some((tail) => tail.startsWith(word))));
 }
 
-// Two callers seldom give an address alike, so a house number with the next word is enough for a hint.
+// Returns the calls that may be at this address. Two callers seldom word an address identically, so a matching house
+// number and following word are enough.
 export function callsAt(place) {
   const pairs = (text) => wordsOf(text).flatMap((word, at, all) => (/^\d+[a-z]?$/.test(word) && all[at + 1] ? [`${word} ${all[at + 1]}`] : []));
   const [typed, houses] = [wordsOf(place), pairs(place)];
@@ -147,14 +155,14 @@ export function callsAt(place) {
 
 export const callsFrom = (telephone) => knownCalls().filter((call) => hasNumber(call.telephone ?? "", telephone));
 
-// The latest comes first.
+// Returns the matching calls that have left the lists, newest first.
 export const departedCalls = (search) => [...state.departed.values()].filter(({ task }) => isFound(task, search)).reverse();
 
 export function keepWarnings(task, warnings = []) {
   if (warnings.length) state.warnings.set(task, [...(state.warnings.get(task) ?? []), ...warnings.map((warning) => ({ at: clusterNow(), ...warning }))]);
 }
 
-// Names a call by its present values.
+// Describes a call for messages, with its current category, reference and location.
 export function describe(task, call = state.calls.get(task)) {
   if (!call) return `call ${reference(task)}`;
   if (call.kind === "callback") return `callback ${reference(task)}`;

@@ -11,10 +11,11 @@ import { callsAt, callsFrom, clusterNow, describe, keepSent, keepWarnings, known
 const DAY_MS = 86400000;
 const form = byID("new-call");
 
-// `{ service, at, opening, takenAt, encounter, isUnknown, wasUnanswered, id }`. What may have been stored is not changed any more.
+// The call being submitted, as `{ service, at, opening, takenAt, encounter, isUnknown, wasUnanswered, id }`. Values
+// that may already have been stored stay unchanged for retries.
 let sent = null;
 let isSending = false;
-// `{ values, sent }` of the form when a hint was followed.
+// The draft, as `{ values, sent }`, that was put aside when the user opened a similar call from a hint.
 let setAside = null;
 
 class Mistake extends Error {
@@ -35,7 +36,8 @@ export function openForm() {
   showPanel("taking");
   drawForm();
   if (!hasDraft() || sent?.isUnknown) return form.querySelector("fieldset:enabled input, #new-send").focus();
-  // Otherwise the next caller's place would be typed behind the last one's.
+  // Warn, and keep the focus out of the fields, so that the next caller's location is not appended to the previous
+  // draft.
   tell("⚠ The form still holds a call that is not in the queue. Finish it, or clear the form.", "warned");
   byID("taking-close").focus();
 }
@@ -43,15 +45,15 @@ export function openForm() {
 export function clearForm() {
   sent = null;
   setAside = null;
-  // A desk of clinicians names its ambulance service once.
+  // Keep the ambulance service across resets, so that clinicians need to enter it only once.
   byID("new-service").defaultValue = byID("new-service").value;
   form.reset();
   setText(byID("new-problem"), "");
   drawForm();
 }
 
-// The caller is usually dealt with in the other call, and the next one must not inherit this patient.
-// A form whose request had no answer stays, because it is locked and must be sent again.
+// Opens a similar call from a hint, and puts the draft aside. The caller is usually dealt with in that call, and the
+// next caller must not inherit these details. A form whose request got no answer stays, because it must be sent again.
 function followHint({ task, kind }) {
   if (!sent?.isUnknown) {
     const fields = [...form.elements].filter(({ name }) => name);
@@ -71,7 +73,8 @@ function restore() {
   form.elements.place.focus();
 }
 
-// The page cannot tell whether a call outside its lists is still open.
+// Renders a hint about a similar call. Only listed calls are labelled as open, because the page does not know the
+// status of others.
 function hintLine(call) {
   const warning = state.calls.has(call.task) ? "⚠ Already open" : call.sentTo && `⚠ Sent to ${call.sentTo}`;
   const text = ` ${warning ?? "Earlier call"}: ${describe(call.task, call)}`;
@@ -112,7 +115,7 @@ function paperTime() {
   const now = clusterNow();
   const days = typed("day") ? [paperDay()] : [dayOf(now), dayOf(now - DAY_MS)];
   const time = days.map((day) => momentOf(day, `${hours.padStart(2, "0")}:${minutes}`)).find((moment) => moment <= now);
-  // A time that is a little ahead is far more likely a slip than a call of yesterday.
+  // Without a date, reject a time up to an hour ahead. It is far more likely a typing error than a call from yesterday.
   if (time === undefined || (!typed("day") && now - time > DAY_MS - 3600000)) throw new Mistake("time", "That time is in the future. If it was yesterday, give the date.");
   return new Date(time).toISOString();
 }
@@ -134,7 +137,7 @@ function readForm() {
   sent = { service: service(), opening, at: time && { at: { valueInstant: time } }, takenAt: new Date(clusterNow()).toISOString(), warnings: [] };
 }
 
-// Returns the outcome of the last request.
+// Opens the encounter, unless an earlier attempt did, and requests the ambulance or callback. Returns the last outcome.
 async function send(call) {
   const common = { service: { valueString: call.service }, ...call.at };
   if (!call.encounter) {
@@ -146,7 +149,7 @@ async function send(call) {
   }
   const priority = { valueCode: typed("priority") };
   if (isCallback()) return perform(`${call.encounter}/$requestCallback`, { provider: common.service, ...call.at, priority }, call.id);
-  // A call that is sent again after an outage has waited since its first try.
+  // Start the waiting time at the first attempt, so that a call that is resent after an outage keeps its position.
   const start = !call.at && { clockStart: { valueInstant: call.takenAt } };
   return perform(`${call.encounter}/$requestAmbulance`, { ...common, service: { valueString: ambulanceService(call) }, ...start, priority, location: place(typed("place")) }, call.id);
 }
@@ -181,7 +184,8 @@ async function submit(call) {
   tell("… The call is being sent.", "waiting");
   drawForm();
   const outcome = await send(call);
-  // The desk is told to go on with paper, so a unit may have gone by the time the call is sent again.
+  // Treat a call whose earlier attempt got no answer as a paper record. The user was told to continue on paper, so a
+  // unit may already have been sent.
   const wasOnPaper = call.at || call.wasUnanswered;
   call.wasUnanswered ||= outcome.isUnknown;
   [isSending, call.isUnknown, call.id] = [false, outcome.isUnknown, outcome.id];
@@ -201,12 +205,13 @@ async function submit(call) {
   if (other) keepSent({ task, encounter: call.encounter.split("/")[1], ...texts }, other);
   clearForm();
   if (isStillHere) openCall(task, kind);
-  // A unit may have gone already, so no other desk must send one.
+  // Claim a call from paper at once, so that no other dispatcher sends a unit when one may already have gone.
   const claiming = isClaimed && claim(task);
-  // Another service's first task is no housekeeping, because its code may be mistyped.
+  // If this is another service's first task, its code may be mistyped. Drop the warning's code, which makes it
+  // prominent.
   const requested = outcome.warnings.map((warning) => (other && warning.code === "first-task" ? { text: warning.text } : warning));
   const warnings = [...call.warnings, ...requested];
-  // These follow the request for help, so that they cannot hold it up.
+  // Store the danger and a callback's location only now, so that they cannot delay the ambulance or callback request.
   if (Object.keys(facts).length > 0) {
     warnings.unshift(...warningsOf(await perform(`${call.encounter}/$amendEncounter`, facts), `amend the call, which may lack ${danger ? `the danger "${danger}"` : "its place"}`));
   }
