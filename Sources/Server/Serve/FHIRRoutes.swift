@@ -4,7 +4,7 @@ import QuartetHTTP
 import QuartetJSON
 
 extension Call {
-  /// These operations make the types for live work.
+  /// The operations that create each resource type. An error message suggests them when a plain write is refused.
   private static let makers: [String: [String]] = [
     "Task": [RequestAmbulance.name, RequestCallback.name], "ServiceRequest": [RequestAmbulance.name],
     "Appointment": [BookAppointment.name], "Schedule": [PublishSlots.name],
@@ -85,7 +85,7 @@ extension Call {
     }
   }
 
-  /// Adds the operations to use when a PUT of a task, an order or a booking is refused.
+  /// Runs a PUT. If that of a task, order or booking is refused, the error also names the operations to use instead.
   private func update(_ type: String, _ id: ResourceID, by writer: Writer) async throws -> HTTPResponse {
     do { return try await writer.update(type, id) } catch {
       var problem = Problem(error)
@@ -105,7 +105,7 @@ extension Call {
     return routes.isEmpty ? "" : ". These operations change a \(type): \(routes.joined(separator: ", "))"
   }
 
-  /// Returns the page of a list that takes no criteria.
+  /// Parses the paging parameters of a request that takes no search criteria.
   private func page(at path: String) throws(Problem) -> Page {
     let page = try Page(try request.decodedQuery(), at: path)
     guard let item = page.criteria.first, !request.isLenient else { return page }

@@ -13,14 +13,14 @@ import Synchronization
 package final class FHIRServer: Sendable {
   package struct Settings: Sendable {
     package var address: Address
-    /// The public address without a last `/`, if a name or a proxy stands in front.
+    /// The server's public URL, without a trailing slash. Set it if callers use a host name or a proxy.
     package var url: String?
     package var indexKeys: IndexKeys = .development
-    /// The name in this server's certificate. It is nil for a cluster without TLS, which knows no callers.
+    /// The name in this server's certificate. Nil for a cluster without TLS, where callers are not authenticated.
     package var name: Principal?
-    /// What callers are shown. Nil means plaintext.
+    /// The certificate and key for HTTPS connections from callers. Nil means plain HTTP.
     package var https: TLSCredentials?
-    /// What the nodes are shown.
+    /// The certificate and key with which this server connects to the nodes.
     package var credentials: TLSCredentials?
     package var timeout: Interval = .seconds(5)
     /// The servers to which a board moves when this one fails. Their pages may call this server.
@@ -30,7 +30,7 @@ package final class FHIRServer: Sendable {
 
     package init(address: Address) { self.address = address }
 
-    /// All that the server shows to nodes and callers, with their authorities.
+    /// All certificates that the server presents to nodes and callers, including their authorities.
     package var certificates: [Certificate] { [credentials, https].flatMap { $0?.context.chain ?? [] } }
   }
 
@@ -43,7 +43,7 @@ package final class FHIRServer: Sendable {
   private static let requestsMax: Int = 512
   private static let requestsOfUnprovenMax: Int = 64
   private static let bytesMax: Int = 16 << 20
-  /// A read with a longer body counts as a write, because only those are limited by their bytes.
+  /// A read with a larger body is admitted as a write, because only writes count towards a limit on bytes in flight.
   private static let readBytesMax: Int = 16 << 10
   private static let shedResponse: HTTPResponse = ReadScheduler.refusal.response
   private static let unfinishedBytesMax: Int = 128 << 20
@@ -57,12 +57,13 @@ package final class FHIRServer: Sendable {
   private let troubles: StoreTroubles
   private let survey: @Sendable () async -> NodeSurvey
   private let log: @Sendable (LogLine) -> Void
-  /// Each kind of request has its own places, so that a flood of one leaves room for the others.
+  /// Operations, plain writes and reads have separate concurrency limits, so that a flood of one kind leaves room for
+  /// the others.
   private let operations = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
   private let writes = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
   private let scheduler = ReadScheduler()
   private let queues: QueueCache
-  /// In seconds since 1970. It is nil unless the cluster has an archive.
+  /// When archiving last completed, in seconds since 1970. Nil unless the cluster has an archive.
   private let lastArchiveRun = Mutex<Int64?>(nil)
   private let requests = RequestMetrics()
   private let health = ServerHealth()
@@ -95,7 +96,7 @@ package final class FHIRServer: Sendable {
     }
   }
 
-  /// Returns the address at which it listens.
+  /// Starts the server and its background tasks, and returns the address at which it listens.
   package func start() throws(NetworkError) -> Address {
     var limits = HTTPLimits()
     limits.bodyBytesMax = Call.bodyLimits.bytesMax
@@ -131,17 +132,19 @@ package final class FHIRServer: Sendable {
     running.recording.cancel()
   }
 
-  /// Stores the reads that are not on record yet. Call it after ``stop()``.
+  /// Flushes the buffered access log entries. Call this after ``stop()``.
   package func finishRecording() async {
     do { try await oversight.log.flush(timeout: .seconds(2)) } catch {
       log(LogLine(.error, "\(oversight.log.waitingCount) reads may not be on record: \(error.message)"))
     }
   }
 
-  /// Takes the data keys that a changed key file adds. Returns false if its other changes need a restart.
+  /// Loads the new data keys from a changed key file. Returns false if the file has other changes, which need a
+  /// restart.
   package func addKeys(of file: IndexKeys) throws(KeyFileError) -> Bool { try cluster.addKeys(of: file) }
 
-  /// Says which of this server's certificates are due, and in one more line which of its callers'.
+  /// A warning for each of this server's certificates that needs renewing, and one summary for its callers'
+  /// certificates.
   package var expiryWarnings: [String] {
     let now = Clock.wall()
     let own = settings.certificates.compactMap { certificate in
@@ -152,7 +155,8 @@ package final class FHIRServer: Sendable {
     return own + ["\(summary): see 'A caller must renew its certificate' in RECOVERY.md"]
   }
 
-  /// A failure makes the server unready, and the readiness check logs it.
+  /// Reloads the grants, tokens and revocations in a loop. Problems are not logged here: they make the server unready,
+  /// which the readiness check logs.
   private func keepRefreshing(_ callers: Callers) async {
     while !Task.isCancelled {
       await callers.refresh()
@@ -178,7 +182,8 @@ package final class FHIRServer: Sendable {
     } while (try? await Task.sleep(for: .seconds(2))) != nil
   }
 
-  /// Each nation has its own loop, so that an unreachable one delays no other. The jitter spreads the servers' passes.
+  /// Periodically brings tasks that were handed over between nations up to date. Each nation has its own loop, so that
+  /// an unreachable one delays no other. The random pause keeps the servers from all running at once.
   private func keepReconciling(_ nation: Nation) async {
     let name: String = settings.name?.description ?? "quartet serve"
     let agent = Agent(user: name, role: "serve", organisation: "", software: name)
@@ -266,7 +271,8 @@ package final class FHIRServer: Sendable {
   {
     guard var path = request.pathSegments else { throw Problem.badRequest("the path is not percent-encoded UTF-8") }
     if path.last == "" { path.removeLast() }
-    // Probes come by whatever address the machine has, and their answers hold nothing of patients.
+    // Serve metrics before the `Host` check. Scrapers may use any of the machine's addresses, and metrics hold no
+    // patient data.
     if route == .metrics {
       if request.isEncrypted, callers?.problem != nil { return readinessMetrics() }
       if request.isEncrypted { try callers?.requireAuthentication(of: request) }
@@ -322,7 +328,8 @@ package final class FHIRServer: Sendable {
     return response
   }
 
-  /// Probes need no proof, so they share one check. Otherwise anybody could crowd out those of a load balancer.
+  /// Answers `/readyz`. Concurrent probes share one check: they need no authentication, so anybody could otherwise
+  /// crowd out a load balancer's probes.
   private func answerReadiness(_ request: HTTPRequest, _ responder: HTTPResponder) {
     let isFirst = waitingProbes.withLock { waiting in
       waiting.append((request, responder))
@@ -351,7 +358,8 @@ package final class FHIRServer: Sendable {
 
   private func readiness() async -> HTTPResponse {
     var response = await checkReadiness().response
-    // Open connections still work, and all servers may expire together, so this alone takes none out of use.
+    // Report an invalid certificate without failing the check. Open connections still work, and all servers'
+    // certificates may expire together, which would take them all out of service.
     for certificate in settings.certificates {
       guard let problem = certificate.validity.problem(at: Clock.wall()) else { continue }
       response.body += "new connections fail: \(certificate.title) \(problem)\n".utf8
@@ -359,7 +367,8 @@ package final class FHIRServer: Sendable {
     return response
   }
 
-  /// Without the grants nobody can be authenticated, but alerts must still learn what the public `/readyz` says.
+  /// Returns only the readiness metrics, for use while the grants cannot be read and nobody can be authenticated.
+  /// Alerts still need these, and the public `/readyz` reveals the same facts.
   private func readinessMetrics() -> HTTPResponse {
     var text = PrometheusText()
     health.write(to: &text)

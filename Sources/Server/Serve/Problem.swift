@@ -3,10 +3,11 @@ import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 
-/// Says why a request is refused. It becomes an OperationOutcome, and it repeats no value of the request.
+/// An error that is returned to the caller as a FHIR OperationOutcome. Its message must not echo values from the
+/// request.
 struct Problem: Error, Sendable {
   var status: HTTPStatus
-  /// Programs decide on this word.
+  /// The machine-readable error code, such as `not-found`.
   var code: String
   var message: String
   /// Advice for programmers, which the board does not show.
@@ -47,7 +48,8 @@ struct Problem: Error, Sendable {
     return problem
   }
 
-  /// Returns a name that the caller sent, in quotes. Text that may be a patient's data is not repeated.
+  /// Quotes a name from the request for an error message. Text that does not look like a name may be patient data, and
+  /// is replaced with a neutral phrase.
   static func naming(_ name: String) -> String {
     let isName =
       (1...40).contains(name.count) && name.allSatisfy { $0.isASCII && ($0.isLetter || "_-.:$".contains($0)) }
@@ -87,7 +89,7 @@ struct Problem: Error, Sendable {
     }
   }
 
-  /// FHIR's own word for the kind of problem.
+  /// The FHIR IssueType code for this error.
   private var issueType: String {
     switch status.code {
     case _ where code == "not-served": "not-supported"
@@ -105,7 +107,8 @@ struct Problem: Error, Sendable {
     }
   }
 
-  /// If the trouble may pass, nobody knows whether an earlier copy of a named request was applied.
+  /// Returns the error response. For a 429 or 503 to a write with a request id, the outcome is reported as unknown,
+  /// because an earlier attempt with that id may have been applied.
   func response(to request: HTTPRequest) -> HTTPResponse {
     var problem = self
     let mayBeRepeat = request.headers["x-request-id"] != nil && request.method != .get

@@ -3,9 +3,9 @@ import QuartetClient
 import QuartetLogging
 import Synchronization
 
-/// Notices that the nodes belong to another cluster now, as they do after a restore.
+/// Detects that the cluster id has changed, as it does in a restore. The server then needs a restart.
 ///
-/// A client never moves to another cluster, because what it has cached may have been undone there.
+/// The client library never switches to another cluster, because the restore may have undone what it has cached.
 final class RestoreWatch: Sendable {
   private static let message: String =
     "this server needs a restart: the cluster id has changed, as it does in a restore"

@@ -1,7 +1,7 @@
 import QuartetEncounters
 import QuartetHTTP
 
-/// Everything that the server answers. A test requires for each case who may see what there.
+/// The server's top-level routes. A test covers the access rules of every case.
 enum ServeRoute: CaseIterable, Sendable {
   case liveness, readiness, metrics, redirect
   case boardFile, boardServers, boardCluster, boardQueues, boardCall, boardEvents
@@ -9,7 +9,8 @@ enum ServeRoute: CaseIterable, Sendable {
 
   init(_ request: HTTPRequest) {
     var path = request.pathSegments ?? ["?"]
-    // A page finds its files by relative addresses, which a last slash would lead astray.
+    // Ignore a trailing slash, except on the two HTML pages. Those are redirected, because it would break their
+    // relative URLs.
     if path.last == "", path != ["board", ""], path != ["cluster", ""] { path.removeLast() }
     let (isGet, isRead) = (request.method == .get, request.method == .get || request.method == .head)
     self =

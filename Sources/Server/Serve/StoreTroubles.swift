@@ -5,23 +5,26 @@ import Synchronization
 /// Finds out why operations fail in a nation, for `/readyz` and the board.
 final class StoreTroubles: Sendable {
   private let cluster: GuardedStore
-  /// Why keyspaces have no room for writes, by their names.
+  /// The reason why each keyspace refuses writes for lack of space, by keyspace name.
   private let lackOfRoom = Mutex<[String: String]>([:])
 
   init(cluster: GuardedStore) { self.cluster = cluster }
 
-  /// Takes what the nodes have last said. Asking them may take seconds, so no probe waits for it.
+  /// Stores the nodes' latest reports of low space. They are fetched in the background, because that may take seconds,
+  /// which is too long for a readiness probe.
   func note(lackOfRoom causes: [String: String]) { lackOfRoom.withLock { $0 = causes } }
 
-  /// Returns why operations fail in a nation whose lists can be read, or nil.
+  /// Returns why operations fail in a nation that can still be read: a key fingerprint mismatch or low space. Otherwise
+  /// nil.
   func cause(in nation: Nation) async -> String? {
     let mismatch = try? await cluster.sealMismatch(in: nation, timeout: .seconds(1))
     return mismatch?.message ?? lackOfRoom.withLock { $0[nation.description] }
   }
 
-  /// The server is ready while any nation works. Otherwise one nation would take every server out of use.
+  /// Reports the server as ready while at least one nation works. Otherwise one nation's outage would take every server
+  /// out of service.
   ///
-  /// Full disks are reported, but do not count against it: it still serves reads, and no other server does better.
+  /// Full disks are reported but do not make it unready: it still serves reads, and no other server would do better.
   func readiness() async throws(EncounterError) -> ReadinessReport {
     let survey = try await cluster.surveySeals(timeout: .seconds(1))
     var report = ReadinessReport(troubles: survey.silent.map { ($0, "'\($0)' does not answer") })

@@ -5,11 +5,13 @@ import QuartetHTTP
 import QuartetJSON
 import QuartetNetwork
 
-/// Describes the server from the tables that it runs on, so that it claims only what is served.
+/// Builds the FHIR CapabilityStatement and OperationDefinitions. They are generated from the tables of searches and
+/// operations that the server itself uses, so they list only what it supports.
 enum Capabilities {
   static let types: Set<String> = Set(ResourceValidator.resourceTypes).subtracting(["Parameters"])
 
-  /// Returns nil unless the path is that of a description. Anybody may read those.
+  /// Serves `metadata`, `openapi.json` and the built-in OperationDefinitions, which need no authentication. Returns nil
+  /// for any other request.
   static func answer(_ path: [String], to request: HTTPRequest, base: String) throws(Problem) -> HTTPResponse? {
     if path == ["metadata"] { return .fhir(.ok, statement(base: base)) }
     if path == ["openapi.json"] { return .json(OpenAPI.document(base: base)) }
@@ -26,7 +28,7 @@ enum Capabilities {
           definition[members[item.name] ?? ""]?.string?.lowercased()[...] ?? "")
       }
     }
-    // An id that is none of ours may be that of an imported definition.
+    // Leave an unknown id to the ordinary search, because it may belong to an imported OperationDefinition.
     if found.isEmpty, page.criteria.map(\.name) == ["_id"] { return nil }
     let entries = found.map {
       JSONValue.object(present: ["fullUrl": $0["url"], "resource": $0, "search": ["mode": "match"]])

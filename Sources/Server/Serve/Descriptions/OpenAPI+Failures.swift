@@ -25,7 +25,8 @@ extension OpenAPI {
     the user each `warning` parameter, `X-Warning-Text` header and `outcome` entry.
     """
 
-  /// A test compares the codes and statuses with the manual's, which another test compares with the sources.
+  /// All error codes. One test compares them and their statuses with the manual, and another compares the manual with
+  /// the sources.
   static let errors: [(code: String, statuses: [Int], meaning: String)] = [
     ("bad-request", [400], "The request is malformed."),
     ("bad-http", [], "The HTTP layer rejected it, as with 408 after a stall."),
@@ -93,7 +94,8 @@ extension OpenAPI {
     ]
   }
 
-  /// This is no `enum`, because a generated client would then fail on a code that a later version adds.
+  /// The schema of an error code. It avoids a closed `enum`, on which a generated client would fail when a later
+  /// version adds a code.
   private static var errorCode: JSONValue {
     let rows: [String] = errors.map { error in
       let statuses: String = error.statuses.map { "\($0)" }.joined(separator: ", ")

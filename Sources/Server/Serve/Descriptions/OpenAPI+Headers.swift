@@ -14,12 +14,13 @@ extension OpenAPI {
     }
   }
 
-  /// Decides which shared headers a route has.
+  /// The kind of a route, which determines the shared headers that it has.
   enum Access: CaseIterable {
     case metadata, read, feed, write
-    /// A write that requires `X-Request-ID`, and so lists it itself.
+    /// An operation. It requires `X-Request-ID`, so its route declares that header instead of using the shared,
+    /// optional one.
     case operation
-    /// It may hold both reads and writes.
+    /// A Bundle that may contain both reads and writes.
     case batch
 
     var requestHeaders: [Header] {

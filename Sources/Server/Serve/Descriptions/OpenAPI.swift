@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// Describes the routes in OpenAPI 3.0, from the tables that the server runs on.
+/// Generates the OpenAPI 3.0 document from the tables of searches and operations that the server itself uses.
 enum OpenAPI {
   private static let mediaType: String = "application/fhir+json"
   static let text: JSONValue = ["type": "string"]
@@ -229,7 +229,8 @@ enum OpenAPI {
     ["type": "string", "enum": .array(codes.map { .string($0) })]
   }
 
-  /// Generated clients drop the members that a schema does not allow in so many words.
+  /// Returns a resource's schema. It sets `additionalProperties`, because generated clients drop fields that a schema
+  /// does not explicitly allow.
   private static func resource(_ type: String) -> JSONValue {
     [
       "type": "object", "required": ["resourceType"], "properties": ["resourceType": choice([type])],

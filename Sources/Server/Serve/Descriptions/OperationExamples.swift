@@ -2,7 +2,8 @@ import QuartetEncounters
 import QuartetIdentifiers
 import QuartetJSON
 
-/// Gives each operation an example that runs once its ids and its lease are real. The numbers are of the test range.
+/// An example request for each operation. Each works once its placeholder ids and lease number are replaced with real
+/// ones. The NHS numbers are from the test range.
 enum OperationExamples {
   static let patient: JSONValue = [
     "resourceType": "Patient", "gender": "female", "birthDate": "1961-04-02",
@@ -29,7 +30,8 @@ enum OperationExamples {
     "AllergyIntolerance": ["resourceType": "AllergyIntolerance", "code": ["text": "penicillin"], "patient": subject],
   ]
 
-  /// A parameter that is needed has this value, unless its operation gives another. A choice has its first code.
+  /// The default example values of required parameters, which `own` overrides per operation. A parameter with a fixed
+  /// list of codes defaults to the first.
   private static let usual: JSONValue = [
     "service": "england/RX6", "provider": "england/Y01", "nation": "england", "unit": "england/RX6/A1",
     "priority": "C2", "reason": "the caller has rung again", "holder": "desk 1", "lease": 1, "pharmacy": "FH542",

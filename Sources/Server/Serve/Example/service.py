@@ -33,7 +33,7 @@ class Refused(Exception):
     def __init__(self, status: int, body: bytes) -> None:
         try:
             details = json.loads(body)["issue"][0]["details"]
-        except (ValueError, LookupError):  # A proxy's error page is no OperationOutcome.
+        except (ValueError, LookupError):  # A proxy's error page is not an OperationOutcome.
             details = {"coding": [], "text": ""}
         self.code: str = next((one["code"] for one in details["coding"] if one["system"] == ERROR_SYSTEM), "")
         super().__init__(f"{status} {self.code}: {details['text']}")
@@ -119,7 +119,8 @@ def dispatch(client: Client, case: JSON, encounter: str) -> str:
         location={"resource": {"resourceType": "Location", "description": case["location"]}},
     )
     task = reference(results["task"])
-    # A claim can expire during an outage. Repeating it would return the expired one, so each claim is its own step.
+    # A claim can expire during an outage. Reusing its request id would return the expired claim, so each attempt gets
+    # its own id.
     for attempt in range(1, CLAIMS_MAX + 1):
         claim = client.run(case, f"claim-{attempt}", f"{task}/$claimTask", holder={"valueString": case["user"]})
         try:
@@ -130,7 +131,8 @@ def dispatch(client: Client, case: JSON, encounter: str) -> str:
             )
             break
         except Refused as refusal:
-            # The claim expired, or was released, or an earlier run allocated the unit under a later one.
+            # These codes mean that the claim expired or was released, or that an earlier run allocated the unit under a
+            # later claim.
             has_claim_ended = refusal.code in ("lease-lost", "invalid-transition", "request-reused")
             if not has_claim_ended or attempt == CLAIMS_MAX:
                 raise

@@ -1,8 +1,9 @@
 import QuartetBase
 
-/// Tells from the latest operations whether reads take processor time that they need.
+/// Detects when reads are starving operations of CPU time.
 ///
-/// Slow operations alone prove nothing: a slow disk or a lost nation is not helped by refusing reads.
+/// The server counts as congested if recent operations were slow and also waited for a thread. Slowness alone is not
+/// enough, because refusing reads does not help with a slow disk or an unreachable nation.
 struct Congestion {
   private static let durationMax: Interval = .milliseconds(100)
   private static let delayMax: Interval = .microseconds(500)
@@ -14,7 +15,7 @@ struct Congestion {
   private var lastSeen: Moment?
 
   mutating func noteOperation(arrived: Moment, started: Moment, ended: Moment) {
-    // No single operation decides.
+    // Cap each sample, so that a single outlier cannot signal congestion.
     duration = (duration * 15 + min(ended - arrived, Self.durationMax * 4)) / 16
     delay = (delay * 15 + min(started - arrived, Self.delayMax * 8)) / 16
     if duration > Self.durationMax, delay > Self.delayMax { lastSeen = ended }

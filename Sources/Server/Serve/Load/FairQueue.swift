@@ -37,7 +37,7 @@ struct FairQueue<Job> {
     return Decisions(shed: shed)
   }
 
-  /// Gives the free places to the lightest callers that may have them.
+  /// Records that a read has finished, and starts waiting reads. The callers with the fewest running reads go first.
   mutating func finish(in lane: ReadLane, at now: Moment) -> Decisions {
     count(-1, in: lane)
     let shed: [Job] = removeOverdue(at: now)
@@ -50,7 +50,7 @@ struct FairQueue<Job> {
     return Decisions(started: started, shed: shed)
   }
 
-  /// One caller gets half of the places at most.
+  /// True if another read may start in this lane. One caller may use at most half of its pool's concurrency limit.
   private func hasPlace(_ lane: ReadLane, at now: Moment) -> Bool {
     let places: Int = congestion.isPresent(at: now) ? 2 : lane.pool.places
     return runningByPool[lane.pool] ?? 0 < places && running[lane] ?? 0 < places / 2

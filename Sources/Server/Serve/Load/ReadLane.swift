@@ -2,9 +2,10 @@ import QuartetBase
 import QuartetEncounters
 import QuartetHTTP
 
-/// The reads of one caller that compete for the same places.
+/// Identifies one caller's queue of reads within a pool.
 struct ReadLane: Hashable, Sendable {
-  /// Each has its own places, so that neither long searches nor a nation that hangs can stop the others.
+  /// A class of reads with its own concurrency limit, so that neither long searches nor an unresponsive nation can
+  /// block other reads.
   struct Pool: Hashable, Sendable {
     let isUrgent: Bool
     let nation: Nation?

@@ -2,9 +2,9 @@ import QuartetBase
 import QuartetNetwork
 import Synchronization
 
-/// Carries out the decisions of a ``FairQueue``.
+/// Starts or sheds reads as a ``FairQueue`` decides, and is safe to use from any thread.
 final class ReadScheduler: Sendable {
-  /// It gets false if the read is shed. Otherwise its owner calls ``finish(in:)`` later.
+  /// Called with true when the read may run, or with false if it is shed. A read that runs must call ``finish(in:)``.
   typealias Job = @Sendable (_ mayRun: Bool) -> Void
 
   static let refusal: Problem = .overloaded("this server has too many reads: retry later, or at another server")
@@ -24,7 +24,8 @@ final class ReadScheduler: Sendable {
     }
   }
 
-  /// While all running reads hang, nothing else would send the waiting ones to another server.
+  /// Periodically sheds reads that have waited too long, so that their callers can try another server. Without this
+  /// timer they could wait for as long as all running reads hang.
   private func keepSheddingOverdue() async {
     var isAnyWaiting: Bool = true
     while isAnyWaiting {

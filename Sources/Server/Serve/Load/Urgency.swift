@@ -1,12 +1,12 @@
 import QuartetEncounters
 import QuartetHTTP
 
-/// How much a request matters when the server cannot answer all. The least urgent comes first.
+/// A request's priority under overload, in ascending order.
 enum Urgency: Comparable, Sendable {
   case read
-  /// Queues, calls and allergies.
+  /// Reads of queues, calls and allergies.
   case urgentRead
-  /// Plain writes and batches. The reads in a batch take their turns one by one.
+  /// Plain writes and batches. Each read within a batch is also scheduled separately as a read.
   case write
   case operation
 

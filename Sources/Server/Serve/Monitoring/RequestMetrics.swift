@@ -28,8 +28,8 @@ final class RequestMetrics: Sendable {
     }
   }
 
-  /// The label of a request, or nil for probes, static files and streams. It comes from a fixed set, so that it holds
-  /// no id, and no caller can add series.
+  /// Returns a request's `operation` label, or nil for probes, static files and streams. Labels come from a fixed set,
+  /// so that they contain no ids and callers cannot create new time series.
   private static func operation(of request: HTTPRequest) -> String? {
     if request.isPoll { return "poll" }
     switch ServeRoute(request) {

@@ -7,7 +7,7 @@ import Synchronization
 struct ReadinessReport: Sendable {
   /// Why the server is not ready, or nil.
   var problem: String?
-  /// Why operations fail in each nation where they do.
+  /// The nations in which operations fail, each with the reason.
   var troubles: [(nation: Nation, text: String)] = []
 
   func works(in nation: Nation) -> Bool { problem == nil && !troubles.contains { $0.nation == nation } }
@@ -21,7 +21,7 @@ struct ReadinessReport: Sendable {
 extension FHIRServer {
   /// What the nodes have answered when asked for their status.
   package struct NodeSurvey: Sendable {
-    /// Why keyspaces have no room for writes, by their names.
+    /// The reason why each keyspace refuses writes for lack of space, by keyspace name.
     package var lackOfRoom: [String: String] = [:]
     package var nodes: [(name: String, supplier: String, failure: String?)] = []
 
@@ -29,8 +29,8 @@ extension FHIRServer {
   }
 }
 
-/// Turns the server's periodic checks into log lines and metrics. A server that is cut off soon gets no requests, so
-/// their failures would not show it.
+/// Turns the server's periodic health checks into log lines and metrics. Failed requests would not reveal an outage,
+/// because a partitioned server soon stops receiving requests.
 final class ServerHealth: Sendable {
   private enum Subject: Hashable, Sendable {
     case node(String)
@@ -63,7 +63,7 @@ final class ServerHealth: Sendable {
     return tracker.withLock { tracker in
       tracker.observe(
         .readiness, problem: report.problem.map { "is not ready: \($0)" }, recovery: "is ready again", at: now)
-      // A server that is not ready knows nothing of single nations.
+      // Track individual nations only while the server is ready. Otherwise their state is unknown.
       for nation in Nation.allCases where report.problem == nil {
         tracker.observe(
           .nation(nation), problem: report.troubles.first { $0.nation == nation }?.text,

@@ -5,9 +5,10 @@ import QuartetJSON
 import QuartetModel
 import QuartetWire
 
-/// The answer to a queue search before masking, with what tells whether it still holds.
+/// The cached response to a queue search, before masking, with the revision and keys needed to check that it is
+/// current.
 final class CachedQueue: Sendable {
-  /// Everything in a request that the answer depends on, apart from its caller.
+  /// The cache key: everything in a request that the response depends on, apart from the caller.
   struct Name: Hashable, Sendable {
     private let query: String
     private let host: String?
@@ -24,24 +25,26 @@ final class CachedQueue: Sendable {
     var size: Int { preferences.reduce(query.utf8.count) { $0 + $1.utf8.count } }
   }
 
-  /// The queues and the bodies of resources, but not the access log, which polls themselves add to.
+  /// The keys whose changes invalidate the cache: queues and resource bodies. The range excludes the access log, which
+  /// the polls themselves write to.
   static let watchedKeys: KeyRange = KeyRange(start: Key("q/"), end: Key("r0"))
 
   let nation: Nation
   let revision: Revision
   let term: UInt64
-  /// See ``dependency(of:)``.
+  /// The keys whose change invalidates this entry, as normalised by ``dependency(of:)``.
   let dependencies: Set<Key>
-  /// Each caller needs the right to these.
+  /// The reads that produced the response. Each caller must have permission for all of them.
   let reads: [CallTexts.Read]
   let disclosure: Disclosure
-  /// See ``Ledger/Facts/reorderedAt``.
+  /// When the entry goes out of date without any write, because a callback becomes due again and changes the order.
   let expiry: Instant?
   private let response: HTTPResponse
   private let page: Page
   private let nextPosition: Range<Int>?
 
-  /// Returns nil unless the answer is complete, and changes only with ``watchedKeys`` of one nation.
+  /// Returns nil unless the response is cacheable: it must be complete, and depend only on one nation's
+  /// ``watchedKeys``.
   init?(_ answer: Reader.Answer, _ response: HTTPResponse, _ page: Page, _ facts: Ledger.Facts) {
     guard let nation = facts.disclosure.list?.nation, facts.pins.count == 1, let revision = facts.pins["\(nation)"],
       facts.terms.count == 1, let term = facts.terms.first,
@@ -67,14 +70,16 @@ final class CachedQueue: Sendable {
     reads = facts.reads
     expiry = facts.reorderedAt
     disclosure = facts.disclosure
-    // The links come before the entries, and a caller's text in them is percent-encoded.
+    // Locate the `_page` parameter of the `next` link. The first match is the right one, because links precede the
+    // entries and any text from the caller in them is percent-encoded.
     nextPosition =
       answer.json.hasNextPage ? response.body.firstRange(of: "&_page=\(page.nextPosition(at: facts.pins))".utf8) : nil
   }
 
   var size: Int { response.body.count }
 
-  /// Returns one key for all rows of a service's queue, and one for a resource's head and body.
+  /// Maps a key to the key under which its changes are tracked. All rows of a service's queue share one, and so do a
+  /// resource's version row (`v/`) and body (`r/`).
   static func dependency(of key: Key) -> Key {
     if key.bytes.starts(with: "v/".utf8) { return Key([UInt8(ascii: "r")] + key.bytes.dropFirst()) }
     guard key.bytes.starts(with: "q/".utf8) else { return key }
@@ -82,7 +87,8 @@ final class CachedQueue: Sendable {
     return Key(Array(key.bytes[..<(parts.prefix(4).last?.endIndex ?? 0)]))
   }
 
-  /// Later pages may have changed although this one has not, so their link gets the revision that was confirmed.
+  /// Returns the cached response, with its `next` link updated to the `confirmed` revision. Later pages may have
+  /// changed even though this one has not.
   func response(at confirmed: Revision) -> HTTPResponse {
     guard let nextPosition else { return response }
     var current: HTTPResponse = response

@@ -4,9 +4,10 @@ import QuartetHTTP
 import QuartetJSON
 import Synchronization
 
-/// Answers queue searches, which desks repeat all day.
+/// Answers queue searches, which dispatch systems poll continuously, using a cache and ETags.
 extension Call {
-  /// Returns nil if the cached answer is not for this caller, who then gets the ordinary search or its refusal.
+  /// Answers from the cache. Returns nil if this caller cannot use the entry, in which case the ordinary search runs
+  /// and reports any error.
   func answer(from hit: QueueCache.Hit) async -> HTTPResponse? {
     guard sharesQueues(of: hit.queue.nation), pass?.refusal(of: hit.queue.reads) == nil,
       UInt32(request.headers["x-max-age-ms"] ?? "0") != nil,
@@ -33,12 +34,14 @@ extension Call {
     return unlessKnown(withheld.isEmpty ? whole : tagged(Reader.Answer(json: answer.json.masking(withheld))))
   }
 
-  /// The guard shows open tasks to all who work on them. For an auditor it checks each task, which the cache cannot.
+  /// True if the caller may use the queue cache. Callers who work on tasks see all open ones, but an auditor needs a
+  /// restriction check for each task, which the cache cannot provide.
   private func sharesQueues(of nation: Nation) -> Bool {
     !isGuarded || pass?.works(on: R4.Task.type, in: nation) != false
   }
 
-  /// The tag leaves out addresses, so that all servers agree. It is keyed, because proxies log it.
+  /// Returns the response with an ETag. The hash excludes the server's URLs, so that all servers compute the same tag.
+  /// It is a keyed hash, because proxies log ETags.
   private func tagged(_ answer: Reader.Answer) -> HTTPResponse {
     let resources: [JSONValue] = answer.json.elements("entry").compactMap { $0["resource"] }
     let content: JSONValue = [.array(resources), answer.json["total"] ?? false, .bool(answer.json.hasNextPage)]
@@ -54,7 +57,7 @@ extension JSONValue {
 }
 
 extension HTTPRequest {
-  /// Whether it searches a dispatch or callback queue.
+  /// True if the request searches a dispatch or callback queue.
   var isPoll: Bool {
     guard method == .get, path == "/fhir/R4/Task", body.isEmpty else { return false }
     return queryItems?.contains { $0.name == "dispatch-queue" || $0.name == "callback-queue" } == true

@@ -5,10 +5,11 @@ import QuartetNetwork
 import QuartetWire
 import Synchronization
 
-/// Keeps the answers to queue searches, and confirms them with one linearizable read for all polls of a nation.
+/// Caches the responses to queue searches. One linearizable read of a nation's changes, called a check, validates them
+/// for all waiting polls.
 ///
-/// A poll waits for a check that begins after it has arrived, so it sees every write that was acknowledged before. It
-/// starts one at once unless one is running, and all polls that arrive during a check share the next.
+/// A poll waits for a check that starts after its arrival, so it sees every write acknowledged before then. It starts a
+/// check at once unless one is running. All polls that arrive during a check share the next one.
 final class QueueCache: Sendable {
   /// A queue that was unchanged at this revision.
   struct Hit: Sendable {
@@ -26,11 +27,12 @@ final class QueueCache: Sendable {
     var table: QueueTable = QueueTable()
     var waiting: [Poll] = []
     var isChecking: Bool = false
-    /// Polls take the ordinary way, which knows what to do without a quorum, until one of them succeeds.
+    /// Set after a failed check. Polls then bypass the cache and use the ordinary search, which handles a lost quorum,
+    /// until one of them succeeds.
     var hasFailed: Bool = false
   }
 
-  /// Beyond so many changes it is cheaper to read the queues again.
+  /// With more changes than this, it is cheaper to empty the cache and read the queues again.
   private static let changesMax: Int = 1_000
   private static let timeout: Interval = .seconds(1)
 
@@ -49,7 +51,8 @@ final class QueueCache: Sendable {
     }
   }
 
-  /// Calls `resume` once, with nil if the queue must be read.
+  /// Checks that a cached queue is current. Calls `resume` once, with the hit, or with nil if the queue must be read
+  /// again.
   func confirm(_ name: CachedQueue.Name, then resume: @escaping @Sendable (Hit?) -> Void) {
     let nation: Nation? = Nation.allCases.first { nation in
       withState(of: nation) { state in
@@ -63,7 +66,8 @@ final class QueueCache: Sendable {
     Task(priority: Urgency.urgentRead.priority) { while await check(nation) {} }
   }
 
-  /// Returns whether further polls are waiting.
+  /// Validates the nation's cache for the waiting polls, and resumes them. Returns true if more polls have arrived
+  /// since.
   private func check(_ nation: Nation) async -> Bool {
     let (polls, after): ([Poll], Revision) = withState(of: nation) { state in
       (exchange(&state.waiting, with: []), state.table.beginCheck())
@@ -86,7 +90,8 @@ final class QueueCache: Sendable {
     } catch {
       answers = withState(of: nation) { state in
         state.hasFailed = true
-        // A slow cluster must not also lose the cache, but compacted changes never come back.
+        // Keep the cache if the cluster is only slow or unavailable. Empty it after other errors, such as a compaction,
+        // after which the missed changes can never be read.
         if ![.deadlineExceeded, .overloaded, .unavailable].contains(error.code) { state.table = QueueTable() }
         return (polls + exchange(&state.waiting, with: [])).map { ($0, nil) }
       }

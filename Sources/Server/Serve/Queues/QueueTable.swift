@@ -11,11 +11,12 @@ struct QueueTable {
   private(set) var queues: [CachedQueue.Name: CachedQueue] = [:]
   private var dependents: [Key: Set<CachedQueue.Name>] = [:]
   private var bytes: Int = 0
-  /// Revisions can be compared only within one history, and a term belongs to one.
+  /// The Raft term in which the queues were read. A new term empties the table, because revisions are comparable only
+  /// within one history, and only an equal term guarantees that.
   private var term: UInt64 = 0
-  /// Every queue holds at least at this revision, or was read after it.
+  /// Every cached queue is known to be current at this revision, or was read at a later one.
   private var checked: Revision = .zero
-  /// The oldest revision of a queue that was added since the last check began, and that this check may not cover.
+  /// The oldest revision of the queues inserted since the last check began. That check may not cover their changes.
   private var added: Revision = Revision(.max)
 
   mutating func insert(_ queue: CachedQueue, as name: CachedQueue.Name) {
@@ -34,13 +35,14 @@ struct QueueTable {
     for key in queue.dependencies { dependents[key, default: []].insert(name) }
   }
 
-  /// Returns the revision after which the changes are needed.
+  /// Starts a check, and returns the revision after which it must read the keyspace's changes.
   mutating func beginCheck() -> Revision {
     added = Revision(.max)
     return checked
   }
 
-  /// Drops the queues that have changed. Those that stay, and were there when the check began, hold at its revision.
+  /// Evicts the queues that the changes affect. Each remaining queue that was cached before the check began is current
+  /// at the check's revision.
   mutating func endCheck(_ reply: ChangeReply) {
     guard reply.origin.term == term, !reply.page.more, reply.page.through <= reply.origin.revision else {
       return self = QueueTable()
