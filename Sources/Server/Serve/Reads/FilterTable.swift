@@ -1,7 +1,7 @@
 import QuartetEncounters
 import QuartetJSON
 
-// The names and members are those of R4's search parameters.
+// The filters of each resource type. Their names and fields follow FHIR R4's search parameters.
 extension Refinement.Filter {
   static func all(of type: String) -> [Self] { table[type] ?? [] }
 
@@ -15,7 +15,8 @@ extension Refinement.Filter {
   private static let verification: Self = Self("verification-status", members: "verificationStatus")
   private static let ofFindings: [Self] = [identifier, Self("category"), Self("encounter", .reference)]
 
-  /// `active` finds the allergies of which a prescriber is warned, also those that state no status.
+  /// The filter `clinical-status`. `active` matches every allergy that a prescriber is warned of, including those
+  /// without a status.
   private static let allergyStatus: Self = Self(name: "clinical-status", kind: .token) { resource in
     if R4.AllergyIntolerance(json: resource)?.isActive == true { return ["active"] }
     return (resource["clinicalStatus"]?.elements("coding") ?? []).filter { $0["code"] != "active" }

@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// The resources that a caller wants beside those that it has searched for.
+/// The related resources that a search requests with `_include`.
 struct Includes: Sendable {
   private enum Target: CaseIterable { case request, place, patient, encounter }
 
@@ -29,7 +29,7 @@ struct Includes: Sendable {
     return targets
   }
 
-  /// Takes the parameters that it understands out of the criteria.
+  /// Parses the `_include` parameters, and removes them from `criteria`.
   init(takenFrom criteria: inout [QueryItem], of type: String) throws(Problem) {
     let names = ["_include", "_include:iterate", "_include:recurse"]
     for item in criteria where names.contains(item.name) {
@@ -54,7 +54,7 @@ struct Includes: Sendable {
     }
     if targets.contains(.place) {
       let requests = Dictionary(included.map { ($0.name.id, $0.json) }) { first, _ in first }
-      // Only the present place comes along, so that nobody sends a crew to an earlier one.
+      // Include only the task's current location, so that nobody sends a crew to an earlier one.
       included += try await read(R4.Location.type, namedBy: matches, reader) { json in
         guard let task = R4.Task(json: json) else { return json["locationReference"]?[0] }
         if let place = task.movedTo { return ["reference": .string("\(R4.Location.type)/\(place)")] }
@@ -89,7 +89,7 @@ struct Includes: Sendable {
         let located = try await reader.store.locate(type, id, near: home, timeout: reader.timeout)
         if !reader.silent.contains(where: { $0 == located.home }) { names.append((type, located)) }
       } catch {
-        // A resource may name something that another system keeps.
+        // Skip a reference that is not found, because its target may be stored in another system.
         guard error.code == .notFound else { throw error }
       }
     }

@@ -43,10 +43,12 @@ extension Reader {
 }
 
 extension PatientsFound.Match {
-  /// A record that contradicts the question may be a twin's, however much else agrees.
+  /// The match score, from 0 to 100. Any contradicting detail halves it, because the record may be a twin's however
+  /// much else agrees.
   fileprivate var percent: Int {
     if isSamePerson { return 100 }
-    // A record that was found by its number alone counts like the least agreement that finds one.
+    // Each agreeing detail scores 20. A record found by patient number alone counts as three, the minimum for a match
+    // by details.
     let percent = 20 * (agreement ?? 3)
     return differences.isEmpty ? percent : percent / 2
   }
@@ -56,7 +58,7 @@ extension PatientsFound.Match {
     return percent >= 80 ? "probable" : "possible"
   }
 
-  /// The member `search` of the match's entry.
+  /// The `search` field of this match's Bundle entry.
   fileprivate var search: JSONValue {
     get throws {
       let grade: JSONValue = [

@@ -5,13 +5,12 @@ import QuartetIdentifiers
 import QuartetJSON
 
 extension EncounterStore {
-  /// Returns the active record of the person who has this number, or nil if nobody has it.
+  /// Returns the active record of the person with this NHS, CHI or H&C number, or nil if nobody has it.
   ///
-  /// Only one person can have a number as a verified one. With `prefersVerified`, that record is returned even if
-  /// unverified records have the number too, or a nation is silent.
-  ///
-  /// - Returns: also what the person's records say of the person together, and whether the record is from the last
-  ///   copy of a nation that is away.
+  /// A number can be verified for only one person. With `prefersVerified`, that person's record is returned even if
+  /// unverified records have the number too, or a nation is unreachable.
+  /// - Returns: the record, the identity combined from the person's records, and whether the record came from a stale
+  ///   read of an unreachable nation.
   func person(with number: PatientNumber, prefersVerified: Bool = true, timeout: Interval) async throws
     -> (record: StoredVersion, identity: PersonIdentity, isStale: Bool)?
   {
@@ -38,7 +37,7 @@ extension EncounterStore {
       return (old, person.identity, true)
     }
     let records = try await store.current(names, timeout: timeout)
-    // The patient may be the one whose record cannot be read, and must not be registered a second time.
+    // Throw instead of returning nil if a row was corrupt. It may be this patient's, who must not be registered twice.
     if records.isEmpty, let row = damage.rows.first { throw EncounterError(.damaged, row.warning) }
     guard let record = records.first, let person = people.first else { return nil }
     return (record, person.identity, false)

@@ -4,8 +4,10 @@ import QuartetHTTP
 import QuartetJSON
 import Synchronization
 
-/// Says which part of a list is asked for. The link to the next page holds an offset and each nation's revision, so any
-/// server can go on and no entry moves.
+/// The paging parameters of a request.
+///
+/// The `next` link holds an offset and each nation's revision. So any server can serve the next page, and entries do
+/// not shift between pages.
 struct Page: Sendable {
   /// What is known about the length of a list.
   struct Extent {
@@ -17,18 +19,19 @@ struct Page: Sendable {
 
   static let countMax: Int = 200
   static let rowsMax: Int = 10_000
-  /// Each criterion may be tested against every resource of a record.
+  /// Limits a search's cost, because each criterion may be tested against every resource in a patient's record.
   private static let criteriaMax: Int = 32
-  /// Servers of release 0.4.0 ignore this parameter, so they can follow a link that has it. They also copy it into
-  /// their own links, so it names the offset that it belongs to.
+  /// The query parameter for the cursor. Servers of release 0.4.0 ignore `_`, so they can follow a link that has it.
+  /// They also copy it unchanged into their own links, so its value includes the offset that it is valid for.
   private static let cursorName: String = "_"
 
   /// The parameters that are not about paging.
   var criteria: [QueryItem] = []
   private(set) var pins: [String: Revision] = [:]
-  /// Whether this first page is to leave out the nations that turn out to be silent.
+  /// True for a first page with `_partial=true`, which must detect unreachable nations and leave them out.
   private(set) var seeksSilent: Bool = false
-  /// The nations that the first page has left out. The others do so too, or entries would move.
+  /// The unreachable nations that the first page left out. Later pages leave them out too, so that entries do not
+  /// shift.
   private(set) var silent: [Nation] = []
   private(set) var ignored: [String] = []
   private(set) var count: Int = 50
@@ -46,7 +49,7 @@ struct Page: Sendable {
     self.query = query
     self.path = path
     let isFirst: Bool = !query.contains { $0.name == "_page" }
-    // R4 has a server ignore a parameter without a value.
+    // FHIR R4 says to ignore parameters without a value.
     for (name, value) in query where !value.isEmpty {
       switch name {
       case "_count":
@@ -78,7 +81,7 @@ struct Page: Sendable {
     }
   }
 
-  /// Reads the offset and each nation's revision.
+  /// Parses the value of `_page`: the offset, followed by each nation's revision.
   private mutating func resume(at text: String) throws(Problem) {
     let parts: [Substring] = text.split(separator: ".")
     let numbers: [UInt64] = parts.compactMap { UInt64($0) }
@@ -92,7 +95,7 @@ struct Page: Sendable {
 
   var isCounted: Bool { needsTotal || count == 0 }
 
-  /// One row beyond the page tells whether the list goes on.
+  /// The number of index rows to read. It includes one extra row, which shows whether the list continues.
   var rowsNeeded: Int { (isCounted ? Self.rowsMax : min(offset + count, Self.rowsMax)) + 1 }
 
   /// Returns the value of `_page` for the page after this one.
@@ -102,7 +105,7 @@ struct Page: Sendable {
 
   func cut<List: Collection>(_ list: List) -> List.SubSequence { list.dropFirst(offset).prefix(count) }
 
-  /// Passes over parameters. The link `self` then tells the caller which ones were used.
+  /// Drops the named parameters. They are also omitted from the `self` link, which shows the caller what was applied.
   mutating func ignore(_ names: Set<String>) {
     criteria.removeAll { names.contains($0.name) }
     query.removeAll { names.contains($0.name) }

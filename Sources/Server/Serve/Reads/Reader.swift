@@ -24,13 +24,14 @@ struct Reader: Sendable {
   typealias Name = (type: String, id: ResourceID)
 
   let call: Call
-  /// For checks whose failure must not fail the answer. It has the server's own rights.
+  /// The store with the server's own permissions and no pinned revisions, for checks that may fail without failing the
+  /// request.
   let unpinned: GuardedStore
   let store: GuardedStore
   let ledger: Ledger
   let base: String
   let timeout: Interval
-  /// The nations that this answer leaves out, because the caller has asked for that.
+  /// The unreachable nations that this response leaves out, because the caller accepts a partial result.
   var silent: [Nation] = []
 
   func read(_ type: String, _ id: ResourceID) async throws -> Answer {
@@ -43,7 +44,8 @@ struct Reader: Sendable {
     }
     let (corrected, warnings) = await correctingOrders(in: [found])
     var answer = Answer(json: show(corrected[0]), headers: found.headers)
-    // The stored version's tag would let a caller keep a copy with the wrong patient.
+    // Omit the ETag if the order's patient was corrected for this response. The stored version's tag would let a caller
+    // keep a cached copy with the wrong patient.
     if corrected[0].json != found.json { answer.headers = [:] }
     for warning in warnings { answer.json.tag(warning.code.name, "\(warning)") }
     return answer
@@ -71,7 +73,7 @@ struct Reader: Sendable {
       ]
     }
     var answer = page.bundle("history", entries, of: Page.Extent(count: Int(current.name.version)), by: self)
-    // Only a search may have an entry with warnings.
+    // Report warnings as tags, because only a search result may contain an OperationOutcome entry.
     for warning in R4.Encounter(json: current.json)?.archiveWarnings ?? [] {
       answer.json.tag(warning.code.name, "\(warning)")
     }
@@ -84,7 +86,8 @@ struct Reader: Sendable {
   func everything(ofEncounter id: ResourceID, _ page: Page) async throws -> Answer {
     await warn(of: R4.Encounter(json: try await require(R4.Encounter.type, id))?.archiveWarnings ?? [])
     let withheld = try await store.withheldTypes(of: id, timeout: timeout)
-    // The refusals up to here were asked for. The answer names their types.
+    // Clear the refusals that `withheldTypes` provoked, so that they do not fail the request. The response lists those
+    // types.
     if !withheld.isEmpty { ledger.facts.withLock { $0.refusal = nil } }
     var answer = try await bundle(
       of: try await store.namesOfEverything(of: id, without: withheld, timeout: timeout), page)
@@ -135,18 +138,20 @@ struct Reader: Sendable {
     let warnings = await call.disclosing(found, isForCare: false)
     ledger.facts.withLock { facts in
       facts.warnings += warnings
-      // The warning says that the caller may not search for other records.
+      // Do not fail the request if the caller may not search for related records. The `unchecked` warning reports that.
       if warnings.contains(where: { $0.code == .unchecked }) { facts.refusal = nil }
     }
   }
 
-  /// For a list that spans patients. See ``EncounterStore/archiveWarnings(in:since:timeout:)``.
+  /// Warns that a list covering many patients may lack archived entries. See
+  /// ``EncounterStore/archiveWarnings(in:since:timeout:)``.
   func warnOfArchive(in nations: [Nation], since start: Instant? = nil) async throws {
     let warnings: [EncounterWarning] = try await store.archiveWarnings(in: nations, since: start, timeout: timeout)
     ledger.facts.withLock { facts in facts.warnings += warnings.filter { !facts.warnings.contains($0) } }
   }
 
-  /// Returns an entry that names what the answer lacks, such as damaged rows and silent nations. Or no entry.
+  /// Returns an OperationOutcome entry with the response's warnings, such as corrupt rows and unreachable nations.
+  /// Returns an empty list if there are none.
   func outcomeEntries(with others: [JSONValue] = []) -> [JSONValue] {
     var issues = others + ledger.damage.rows.map { JSONValue.warning("incomplete", code: "damaged", $0.warning) }
     issues += ledger.facts.withLock { $0.warnings }.map {
@@ -169,13 +174,13 @@ struct Reader: Sendable {
     ]
   }
 
-  /// Every resource of an answer passes through this, so that the read is recorded.
+  /// Returns a resource for the response, and registers it for the access log. Every resource must pass through this.
   private func show(_ version: StoredVersion) -> JSONValue {
     ledger.facts.withLock { $0.disclosure.shown.append(version) }
     return version.served
   }
 
-  /// Notes whom a search is about, and returns the id with its home.
+  /// Records the patient or encounter that a search is about, for the access log. Returns its id with its home nation.
   func ask(about type: String, _ id: ResourceID) async throws -> ResourceID {
     let located = try await store.locate(type, call.storedID(type, id), timeout: timeout)
     let subjects: [String: Access.Subject] = [
@@ -186,7 +191,8 @@ struct Reader: Sendable {
     return located
   }
 
-  /// The encounter or patient of `$everything` must be there, but it may not be on this page.
+  /// Reads the encounter or patient of `$everything`, and throws if it does not exist. It is not recorded as shown,
+  /// because it may not be on this page.
   @discardableResult
   private func require(_ type: String, _ id: ResourceID) async throws -> JSONValue {
     let found: Answer = try await read(type, try await ask(about: type, id))

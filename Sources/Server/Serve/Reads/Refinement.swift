@@ -3,9 +3,9 @@ import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 
-/// Narrows and sorts what an index has found, by the resources' own members.
+/// Filters and sorts the results of an index lookup by the resources' fields.
 struct Refinement: Sendable {
-  /// A parameter that needs no index.
+  /// A search parameter that is evaluated on each resource, and so needs no index.
   struct Filter: Sendable {
     enum Kind: String {
       case token, date, reference
@@ -21,7 +21,7 @@ struct Refinement: Sendable {
 
     let name: String
     let kind: Kind
-    /// Returns the members that the parameter looks at.
+    /// Returns the values of the resource's fields that this filter tests.
     let values: @Sendable (JSONValue) -> [JSONValue]
   }
 
@@ -38,7 +38,7 @@ struct Refinement: Sendable {
 
   init() {}
 
-  /// - Parameter criteria: each has one of the ``names(of:)`` the type.
+  /// - Parameter criteria: the filters and `_sort`. Each name must be one that ``names(of:)`` returns for `type`.
   init(_ criteria: [QueryItem], of type: String, base: String) throws(Problem) {
     let filters = Filter.all(of: type)
     for (name, value) in criteria {
@@ -59,7 +59,7 @@ struct Refinement: Sendable {
 
   func admits(_ resource: JSONValue) -> Bool { tests.allSatisfy { $0(resource) } }
 
-  /// A resource without the date comes last in both directions.
+  /// Returns the resource's sort key. Resources without the date sort last in either direction.
   func place(of resource: JSONValue) -> Int64 {
     guard let order, let span = order.filter.values(resource).lazy.compactMap(SearchDate.span).first else {
       return .max
@@ -75,7 +75,7 @@ struct Refinement: Sendable {
       let tokens: Set<SearchToken> = Set(list)
       let codes: Set<String> = Set(list.map(\.code))
       return { member in
-        // A bare code, such as a status, has its system by definition.
+        // A plain code, such as a status, has an implicit system, so compare only the code.
         if let code = member.string { return codes.contains(code) }
         return member.matchingTokens.contains(where: tokens.contains)
       }
@@ -90,7 +90,7 @@ struct Refinement: Sendable {
 }
 
 extension JSONValue {
-  /// Every token that finds this Coding, CodeableConcept or Identifier.
+  /// All search tokens that match this Coding, CodeableConcept or Identifier.
   fileprivate var matchingTokens: [SearchToken] {
     (self["coding"]?.array ?? [self]).flatMap { coding -> [SearchToken] in
       guard let code = (coding["code"] ?? coding["value"])?.string else { return [] }

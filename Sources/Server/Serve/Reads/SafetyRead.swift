@@ -39,7 +39,8 @@ enum SafetyRead {
     let call: Call = reader.call
     let stored: StoredVersion = try await reader.store.newest(type, id, timeout: reader.timeout)
     let home: Nation = stored.name.id.home ?? .england
-    // The reader's own store fails the whole answer if any read fails.
+    // Use a separate store, so that the summary can report failed reads as gaps. `reader.store` would fail the whole
+    // request.
     let store: GuardedStore = Ledger(call.pass, pins: nil).guarding(reader.unpinned)
     var summary: SafetySummary =
       type == R4.Encounter.type
@@ -95,8 +96,8 @@ extension SafetySummary.AllergyStatus {
 }
 
 extension Call {
-  /// Whether care needs a patient's allergies now, so that the guard must not withhold them: the call or the item is
-  /// open, and the caller works with allergies.
+  /// True if the caller needs the patient's allergies for current care, so that they are shown even for a restricted
+  /// record. The call or prescription item must be open, and the caller must work with allergies.
   func needsAllergies(for work: StoredVersion) -> Bool {
     let isOpen: Bool =
       R4.Encounter(json: work.json)?.status?.isTerminal == false
@@ -106,10 +107,11 @@ extension Call {
 }
 
 extension Reader {
-  /// Returns the entries of a pharmacy's list with each item's allergy status and part supplies, and warns of every
-  /// allergy.
+  /// Returns the entries of a pharmacy's list, each with its allergy status and any partial supply. Also adds a warning
+  /// for each allergy.
   func pharmacyEntries(_ items: [StoredVersion]) async -> [JSONValue] {
-    // The guard may mask an auditor's entries, and these facts would stand beside them.
+    // Omit these facts for an auditor if restricted records are guarded, because they would appear beside masked
+    // entries.
     let isForCare: Bool = items.allSatisfy {
       call.pass?.works(on: $0.name.type, in: $0.name.id.home ?? .england) != false
     }

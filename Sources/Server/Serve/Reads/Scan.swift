@@ -1,12 +1,13 @@
 import QuartetEncounters
 import Synchronization
 
-/// Makes a page from candidates that must be read to tell whether they match.
+/// Builds one page of a search whose candidates must be read to find out whether they match.
 ///
-/// It reads them in small slices, so that other requests run in between, and keeps only the resources of the page.
+/// It reads them in small batches, so that other requests can run in between, and keeps only the page's resources.
 struct Scan {
   private static let sliceLength: Int = 64
-  /// A list up to this length is read whole, so that each of its pages has `total` and names all doubtful resources.
+  /// Lists up to this length are read in full, so that every page has `total` and names all resources that only
+  /// possibly belong to the patient.
   private static let shortListMax: Int = Page.countMax
 
   let page: Page
@@ -62,10 +63,11 @@ private struct Matches {
   let page: Page
   let refinement: Refinement
   var count: Int
-  /// Where the first match after the page stands among the candidates.
+  /// The index among the candidates of the first match after this page.
   var nextPosition: Int?
   var kept: [StoredVersion] = []
-  /// Any match of a sorted list may end up on the page, so only its name is kept.
+  /// The name and sort key of every match of a sorted search. Any may end up on the page, whose resources are read
+  /// again then.
   var unsorted: [(name: Reader.Name, place: Int64)] = []
 
   mutating func add(_ versions: [StoredVersion], from slice: ArraySlice<Reader.Name>) {
@@ -77,7 +79,7 @@ private struct Matches {
       } else if (page.offset..<end).contains(count) {
         kept.append(version)
       } else if count == end {
-        // Two nations may have imported the same id.
+        // Compare the nation too, because two nations may have imported the same id.
         nextPosition = slice.firstIndex { $0 == name && $0.id.home == name.id.home }
       }
       count += 1

@@ -9,14 +9,14 @@ import Synchronization
 struct Search: Sendable {
   struct Parameter: Sendable {
     let name: String
-    /// FHIR's type of a search parameter.
+    /// The FHIR search parameter type, such as `token` or `reference`.
     let kind: String
-    /// How its value is written.
+    /// The syntax of the value, such as `NATION/ODS`, for documentation and error messages.
     let form: String
     var times: ClosedRange<Int> = 1...1
   }
 
-  /// What a search is asked with.
+  /// The arguments of one search request, with methods to parse them.
   struct Question: Sendable {
     fileprivate let search: Search
     fileprivate let criteria: [QueryItem]
@@ -26,7 +26,7 @@ struct Search: Sendable {
     var store: GuardedStore { reader.store }
     var timeout: Interval { reader.timeout }
 
-    /// Returns the first value of the parameter that `read` understands, or nil if the parameter was not given.
+    /// Returns the first value of the parameter that `read` can parse, or nil if the parameter was not given.
     func optional<Value>(_ name: String, _ read: (String) -> Value?) throws(Problem) -> Value? {
       let texts = criteria.filter { $0.name == name }.map(\.value)
       guard !texts.isEmpty else { return nil }
@@ -36,9 +36,8 @@ struct Search: Sendable {
         "'\(name)' takes \(search.parameters.first { $0.name == name }?.form ?? ""), and no list of values")
     }
 
-    /// Returns all values of a parameter. Each must be understood.
-    ///
-    /// - Parameter isList: whether one value may hold several, with commas between them.
+    /// Returns all values of a parameter, and throws if `read` cannot parse one.
+    /// - Parameter isList: whether a value may be a comma-separated list.
     func all<Value>(_ name: String, isList: Bool = false, _ read: (String) -> Value?) throws(Problem) -> [Value] {
       var texts = criteria.filter { $0.name == name }.map(\.value)
       if isList { texts = texts.flatMap { $0.split(separator: ",").map(String.init) } }
@@ -74,7 +73,7 @@ struct Search: Sendable {
 
     func reference(to type: String) async throws -> ResourceID {
       if type == R4.Patient.type, let number = try? value({ $0.contains("|") ? Search.patientNumber($0) : nil }) {
-        // The other record may have an allergy, so a search must not pass over it.
+        // If several records have the number, fail instead of picking the verified one. Another may hold an allergy.
         guard let holder = try await store.person(with: number, prefersVerified: false, timeout: timeout) else {
           throw EncounterError(.notFound, "no patient has this number")
         }
@@ -88,12 +87,13 @@ struct Search: Sendable {
   let parameters: [Parameter]
   /// Returns the candidates in their order: all, or at least `limit`.
   private let find: @Sendable (Question) async throws -> Candidates
-  /// Whether every candidate is a match, so that the index alone tells where a page begins.
+  /// True if every candidate is a match, so that pages can be cut from the index without reading resources.
   private let isExact: Bool
-  /// Takes the place of `find` for resources that are made for the answer.
+  /// If set, builds the response instead of `find`. Used for resources that are generated on request, such as
+  /// AuditEvent.
   var make: (@Sendable (Question, Page) async throws -> Reader.Answer)?
 
-  /// These parameters ask for a service's list, which is about many people.
+  /// The parameters that select a service's list of many patients, such as a queue, rather than one patient's data.
   private static let listParameters: Set<String> = [
     "open-at", "dispatch-queue", "callback-queue", "unit", "pharmacy", "outbox", "service",
   ]
@@ -117,7 +117,8 @@ struct Search: Sendable {
       separator: " & ")
   }
 
-  /// Gives a reference its plain name. `subject:Patient=ID` and `patient.identifier=NUMBER` are such spellings.
+  /// Normalises alternative spellings of a reference parameter, such as `subject:Patient=ID` or
+  /// `patient.identifier=NUMBER`.
   private static func plain(_ item: QueryItem) -> QueryItem {
     guard let name = ["patient", "subject"].first(where: item.name.hasPrefix) else {
       let names = ["encounter:Encounter": "encounter", "agent:identifier": "agent", "agent.identifier": "agent"]
@@ -184,7 +185,7 @@ struct Search: Sendable {
       do {
         return try await find(question(limit: limit))
       } catch let error as EncounterError where error.code == .notFound {
-        // Nothing refers to a resource that is not there.
+        // A search by reference to a resource that does not exist has no matches.
         return Candidates(type, [])
       }
     }

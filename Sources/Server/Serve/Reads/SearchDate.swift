@@ -2,17 +2,17 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-/// The value of a search parameter of the type date, with its prefix. Without a zone it is British time.
+/// The value of a FHIR date search parameter, with its comparison prefix. The default time zone is UK time.
 struct SearchDate: Hashable, Sendable {
   private enum Prefix: String {
     case eq, ge, gt, le, lt, sa, eb
   }
 
   private let prefix: Prefix
-  /// The year, month, day, minute or second that is written, in milliseconds since 1970.
+  /// The whole year, month, day, minute or second that the value denotes, in milliseconds since 1970.
   private let span: Range<Int64>
 
-  /// The first moment that fits. Nil means that there is no such bound.
+  /// The inclusive lower bound of the matching times, or nil if there is none.
   var from: Instant? {
     switch prefix {
     case .eq, .ge: Self.instant(span.lowerBound)
@@ -21,7 +21,7 @@ struct SearchDate: Hashable, Sendable {
     }
   }
 
-  /// The first moment after those that fit.
+  /// The exclusive upper bound of the matching times, or nil if there is none.
   var before: Instant? {
     switch prefix {
     case .eq, .le: Self.instant(span.upperBound)
@@ -32,7 +32,7 @@ struct SearchDate: Hashable, Sendable {
 
   var upperBoundAlone: Instant? { from == nil ? before : nil }
 
-  // A scan parses the date of every resource, for which a Regex is too slow.
+  // This parses by hand, because a scan parses the date of every resource and a Regex is too slow for that.
   init?(_ text: String) {
     let stated: Prefix? = Prefix(rawValue: String(text.prefix(2)))
     let halves: [Substring] = text.dropFirst(stated == nil ? 0 : 2)
@@ -92,7 +92,7 @@ struct SearchDate: Hashable, Sendable {
     return min(start ?? .min, end ?? .max)..<(end ?? .max)
   }
 
-  /// Compares by R4's rules for two ranges.
+  /// True if the stored time range matches this parameter, by FHIR R4's rules for comparing ranges.
   func admits(_ stored: Range<Int64>) -> Bool {
     let isInside = span.lowerBound <= stored.lowerBound && stored.upperBound <= span.upperBound
     return switch prefix {
@@ -106,11 +106,12 @@ struct SearchDate: Hashable, Sendable {
     }
   }
 
-  /// The store's indexes hold no time before 1970.
+  /// Clamps the time to 1970, because the indexes hold no earlier time.
   private static func instant(_ milliseconds: Int64) -> Instant? { Instant(milliseconds: max(milliseconds, 0)) }
 
   private static func moment(_ day: CivilDate, _ clock: String, _ zone: Substring?) -> Int64? {
-    // An instant cannot lie before 1970, so the clock is read on a later day.
+    // `Instant` cannot represent times before 1970. So parse the time of day on 2 January 1970, where any zone offset
+    // is safe, and then shift it to `day`.
     let zoneText = zone.map { zone -> String in
       let sign: Substring = zone.first == " " ? "+" : zone.prefix(1)
       return zone == "Z" ? "Z" : "\(sign)\(zone.dropFirst().prefix(2)):\(zone.suffix(2))"

@@ -5,7 +5,8 @@ import QuartetIdentifiers
 import QuartetJSON
 import Synchronization
 
-// Lists have parameters of their own, because `status` or `owner` would promise more than the indexes hold.
+// The supported searches. Services' lists use custom parameters, such as `dispatch-queue`, because the standard
+// `status` or `owner` would imply searches that the indexes cannot answer.
 extension Search {
   static func all(of type: String) -> [Search] { byType[type] ?? [byID(of: type)] }
 
@@ -47,7 +48,7 @@ extension Search {
   }
 
   static func patientNumber(_ text: String) -> PatientNumber? {
-    // The range of a number tells its scheme.
+    // Without a system, the number's range determines whether it is an NHS, CHI or H&C number.
     guard let (system, digits) = halves(text, at: "|") else { return try? PatientNumber(text) }
     guard !system.isEmpty else { return try? PatientNumber(digits) }
     return PatientNumber.Scheme(system: system).flatMap { try? PatientNumber(digits, as: $0) }
@@ -128,7 +129,7 @@ extension Search {
     },
   ]
 
-  /// Returns a healthcare service and the times that a parameter allows, or nil if it allows none.
+  /// Parses the healthcare service, and the time range in the date parameter `name`. Returns nil if the range is empty.
   private static func period(_ question: Question, _ name: String) async throws -> (Nation, String, Instant, Instant)? {
     let (nation, service) = try question.value {
       halves($0, at: "/").flatMap { name, id in Nation(name).map { ($0, id) } }

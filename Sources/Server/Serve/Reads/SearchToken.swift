@@ -1,6 +1,6 @@
 /// One value of a search parameter: `CODE`, `SYSTEM|CODE`, `SYSTEM|` or `|CODE`.
 struct SearchToken: Hashable, Sendable {
-  /// Nil without a bar, and empty for `|CODE`.
+  /// The part before `|`. Nil if the value has no `|`, and empty for `|CODE`.
   let system: String?
   let code: String
 

@@ -9,7 +9,8 @@ import QuartetRights
 struct Batch: Sendable {
   let call: Call
 
-  /// Once the answers are as long as this, or have taken twice a request's time, further entries are not begun.
+  /// No further entries are started once the responses total this size, or the batch has run for twice the request
+  /// timeout.
   private static let answerBytesMax: Int = 8 << 20
   private static let inheritedHeaders: [String] = [
     "prefer", "x-actor", "x-actor-role", "x-organisation", "x-correlation-id", "x-max-age-ms", "x-purpose",

@@ -2,17 +2,18 @@ import QuartetHTTP
 import QuartetNetwork
 
 extension FHIRServer.Settings {
-  /// Returns the address under which the caller knows this server. A page of another site must not reach it, neither
-  /// directly nor by pointing its own name at this machine.
+  /// Returns this server's base URL as the caller sees it. Throws if `Origin` or `Host` is foreign, so that another
+  /// site's page cannot call the server, either directly or through DNS rebinding.
   func address(seenBy request: HTTPRequest) throws(Problem) -> String {
     let host = request.headers["host"]?.lowercased() ?? ""
     let scheme = request.isEncrypted ? "https" : "http"
-    // Most callers are programs that name the address which they have dialled.
+    // Fast path: most callers are programs that send no `Origin`, and whose `Host` is the address that they connected
+    // to.
     if request.headers["origin"] == nil, host == request.local?.description { return url ?? "\(scheme)://\(host)" }
     var hosts = ["\(address)"]
     if let local = request.local { hosts += ["\(local)"] + (local.isLoopback ? ["localhost:\(local.port)"] : []) }
     let asked = Self.origin(of: "\(scheme)://\(host)")
-    // A proxy may speak another scheme to this server than its callers speak to it.
+    // Compare using the public URL's scheme, because a proxy may, for example, accept HTTPS and forward plain HTTP.
     let isPublic = url.map { Self.origin(of: $0) == Self.origin(of: "\($0.prefix { $0 != ":" })://\(host)") } ?? false
     guard !host.contains("/"), isPublic || hosts.contains(where: { Self.origin(of: "\(scheme)://\($0)") == asked })
     else {

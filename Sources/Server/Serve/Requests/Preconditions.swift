@@ -5,7 +5,7 @@ enum EntityTags: Hashable, Sendable {
   case any
   case versions([UInt64])
 
-  /// Some clients leave out the quotes, and Apache appends `-gzip` to a tag.
+  /// Returns a header's tags without `W/`, quotes or `-gzip`. Some clients omit the quotes, and Apache appends `-gzip`.
   fileprivate static func bare(_ header: String, in headers: HTTPHeaders) -> [String] {
     headers.tokens(of: header).map { token in
       let tag = String(
@@ -26,7 +26,7 @@ enum EntityTags: Hashable, Sendable {
     self = versions.isEmpty ? .any : .versions(versions)
   }
 
-  /// The one version that it names, if there is only one.
+  /// The version in the header, if it names exactly one.
   var single: UInt64? { if case .versions(let versions) = self, versions.count == 1 { versions[0] } else { nil } }
 
   func match(_ version: UInt64) -> Bool {
@@ -35,7 +35,8 @@ enum EntityTags: Hashable, Sendable {
 }
 
 extension Call {
-  /// Returns 304 if the caller has this answer already. Two versions may be stored in one second, so only a tag tells.
+  /// Returns 304 if `If-None-Match` matches the response's ETag, and otherwise the response. `If-Modified-Since` is
+  /// ignored, because two versions may be stored within one second.
   func unlessKnown(_ response: HTTPResponse) -> HTTPResponse {
     let known = EntityTags.bare("if-none-match", in: request.headers)
     guard !known.isEmpty, let tag = EntityTags.bare("etag", in: response.headers).first,

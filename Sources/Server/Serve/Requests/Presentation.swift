@@ -3,15 +3,16 @@ import QuartetFHIR
 import QuartetHTTP
 import QuartetJSON
 
-/// Says how a caller wants its answer written. Nothing here changes which resources it gets.
+/// The response format that a caller requests, such as `_pretty` or `_elements`. It never changes which resources are
+/// returned.
 struct Presentation: Sendable {
-  /// jQuery adds the parameter `_` to get past caches.
+  /// The query parameters that are not search criteria. They include `_`, which jQuery adds to bypass caches.
   static let parameters: Set<String> = ["_format", "_pretty", "_summary", "_elements", "_"]
 
   private static let subsetted: JSONValue = [
     "system": "http://terminology.hl7.org/CodeSystem/v3-ObservationValue", "code": "SUBSETTED",
   ]
-  /// These elements change what a resource means, so no subset lacks them.
+  /// These elements change a resource's meaning, so `_elements` and `_summary` never remove them.
   private static let alwaysKept: Set<String> = [
     "id", "meta", "implicitRules", "modifierExtension", "status", "active", "deceased", "link", "clinicalStatus",
     "verificationStatus", "intent", "doNotPerform",
@@ -31,7 +32,7 @@ struct Presentation: Sendable {
       case ("_pretty", let flag): isPretty = flag != "false"
       case ("_elements", _):
         let names = value.split(whereSeparator: { $0 == "," || $0 == " " }).map { $0.split(separator: ".") }
-        // A path may begin with the type. Of a longer path, the whole element is kept.
+        // Reduce a path such as `Patient.name.family` to its top-level element, `name`, which is returned whole.
         elements = (elements.take() ?? []).union(
           names.compactMap { $0.first { $0.first?.isLowercase == true } }.map(String.init))
       case ("_summary", "text"): elements = ["text"]
@@ -57,7 +58,7 @@ struct Presentation: Sendable {
     guard !response.body.isEmpty else { return }
     if isPlainJSON { response.headers.set("content-type", "application/json; charset=utf-8") }
     let isCut = (elements != nil || dropsNarrative) && response.status.code < 300
-    // Indentation can make a deeply nested answer fifty times as long.
+    // Ignore `_pretty` for large responses, because indentation can make deeply nested JSON fifty times as long.
     let isPretty = isPretty && response.body.count <= Call.bodyLimits.bytesMax / 2
     guard isPretty || isCut, var json = try? JSONValue(parsing: response.body, limits: Self.answerLimits) else {
       return

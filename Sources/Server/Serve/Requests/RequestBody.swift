@@ -35,7 +35,8 @@ extension Call {
     guard let text else { throw Problem(.contentTooLarge, "too-much", "the body unpacks to more than 1 MiB") }
     let charset = parameter("charset") ?? "utf-8"
     guard !charset.hasPrefix("utf"), text.contains(where: { $0 >= 0x80 }) else { return text }
-    // Some libraries name Latin-1 whatever they send. It differs from Windows-1252 in the bytes from 0x80 to 0x9F.
+    // Some libraries declare Latin-1 whatever they send, so accept valid UTF-8 as it is. Otherwise convert from
+    // Latin-1, unless the text has bytes from 0x80 to 0x9F, where Latin-1 and Windows-1252 differ.
     if Self.latinCharsets.contains(charset) {
       if String(validating: text, as: UTF8.self) != nil { return text }
       if !text.contains(where: { 0x80 <= $0 && $0 <= 0x9F }) { return text.flatMap { Unicode.Scalar($0).utf8 } }
@@ -57,8 +58,8 @@ extension Call {
     try validated(json, by: ResourceValidator(form: form, identifierSeverity: .error)).resource
   }
 
-  /// Returns a resource for a plain write, with the codes and identifiers that break the rules of their systems.
-  /// Such a slip would hide a patient or an allergy from a prescriber, so there it is refused.
+  /// Validates a resource for a plain write, and returns it with warnings about invalid codes and identifiers. In a
+  /// Patient or AllergyIntolerance these are errors, because they could hide the patient or allergy from a prescriber.
   static func validatedWithDoubts(_ json: JSONValue) throws(Problem) -> (resource: JSONValue, doubts: [String]) {
     let isStrict = [R4.Patient.type, R4.AllergyIntolerance.type].contains(json["resourceType"]?.string)
     return try validated(json, by: ResourceValidator(identifierSeverity: isStrict ? .error : .warning))
@@ -69,7 +70,7 @@ extension Call {
   {
     let resource = json.unserved
     let references: [String] = resource.references
-    // Each reference and number costs a read.
+    // Limit the references and identifiers, because resolving each one costs a read.
     guard references.count <= referencesMax, resource["identifier"]?.array?.count ?? 0 <= identifiersMax else {
       throw .tooMuch("a resource has \(referencesMax) references and \(identifiersMax) identifiers at most")
     }

@@ -6,17 +6,17 @@ import QuartetJSON
 import QuartetRights
 
 extension Call {
-  /// Returns the id under which a write is carried out once, or nil if the caller gives none.
+  /// Returns the write's idempotency key from `X-Request-ID`, or nil if the caller gives none.
   ///
-  /// Any other text than a UUID may come from a counter that begins anew. So it names a request only together with
-  /// the caller, the path, the expected version and the body.
+  /// A value that is not a UUID may come from a counter that restarts. So it is hashed together with the caller,
+  /// method, path, expected version and body.
   func requestID() throws(Problem) -> Identifier? {
     guard let text = request.headers["x-request-id"], !text.isEmpty else { return nil }
     if let id = Identifier(text) {
       guard !id.isZero else { throw .badRequest("'X-Request-ID' is all zeros: give a new UUID") }
       return id
     }
-    // The same text is gzipped differently each second.
+    // Hash the decompressed body, because gzip embeds a timestamp, so a retry may have different bytes.
     let unpacked = (try? BodyText.utf8(request.body, bytesMax: Self.bodyLimits.bytesMax)) ?? request.body
     let body = try? JSONValue(parsing: unpacked, limits: Self.bodyLimits).withSortedMembers.serialized()
     let parts = [
@@ -29,7 +29,7 @@ extension Call {
 }
 
 extension HTTPResponse {
-  /// Returns the headers by which callers and proxies tie an answer to its request.
+  /// Echoes the request's id headers, by which callers and proxies match a response to its request.
   mutating func echoNames(of request: HTTPRequest) {
     for name in ["x-request-id", "x-correlation-id"] where headers[name] == nil {
       if let text = request.headers[name], (1...200).contains(text.utf8.count) { headers.set(name, text) }
