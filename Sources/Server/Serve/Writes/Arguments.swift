@@ -4,7 +4,7 @@ import QuartetFHIR
 import QuartetHTTP
 import QuartetJSON
 
-/// The parameters of one call of an operation. Their names, types and numbers have been checked.
+/// The arguments of one operation request. Their names, types and counts have been validated.
 struct Arguments: Sendable {
   private let inputs: [Parameter]
   private var values: [String: [JSONValue]] = [:]
@@ -32,7 +32,7 @@ struct Arguments: Sendable {
 
   func has(_ name: String) -> Bool { values[name] != nil }
 
-  /// Returns whether the first of two parameters that exclude each other is the one given.
+  /// Requires exactly one of two mutually exclusive parameters, and returns true if it is `name`.
   func has(_ name: String, ratherThan other: String) throws(Problem) -> Bool {
     guard has(name) != has(other) else { throw .badRequest("give either '\(name)' or '\(other)'") }
     return has(name)
@@ -70,7 +70,8 @@ struct Arguments: Sendable {
     }
   }
 
-  /// The operation adds what the resource lacks, or asks for it.
+  /// Returns a parameter's resources. They may lack required fields, which the operation fills in or reports as
+  /// missing.
   func resources<Resource: R4Resource>(_ name: String) throws -> [Resource] {
     try all(name) { Resource(json: try Call.validated($0, .partial)) }
   }
@@ -91,7 +92,8 @@ struct Arguments: Sendable {
   var nation: Nation { get throws { try one("nation") { $0.string.flatMap { Nation($0) } } } }
   var due: Instant { get throws { try one("due") { $0.string.flatMap { Instant($0) } } } }
 
-  /// The code may be that of any of the nations. The first that has it counts.
+  /// Parses the parameter `priority`, using the first of `nations` that has the code, or else as a non-ambulance
+  /// urgency.
   func priority(in nations: Nation?...) throws -> Priority {
     try one("priority") { json in
       guard let code = json.string else { return nil }

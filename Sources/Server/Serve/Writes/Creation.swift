@@ -8,14 +8,15 @@ import QuartetJSON
 struct Submission: Sendable {
   let json: JSONValue
   var doubts: [String] = []
-  /// The other entries of a transaction may name it by these two.
+  /// Other entries of a transaction may refer to this resource by its `fullURL` or its `sourceID`.
   var fullURL: String?
   var sourceID: String?
   var condition: SaveResources.Condition?
 
   var type: String { json["resourceType"]?.string ?? "" }
 
-  /// Whether it has a condition, or names something by an identifier, a search or an id that may be the caller's own.
+  /// True if saving needs a lookup: the resource has a condition or a conditional reference, or names its patient by an
+  /// identifier or by an id that may be the caller's own.
   var needsLookUp: Bool {
     if case .relative(_, let id) = ReferenceText(json[json.patientMember]?["reference"]?.string ?? ""),
       ResourceID(id)?.isMadeHere == false
@@ -28,7 +29,7 @@ struct Submission: Sendable {
 
   init(_ json: JSONValue) { self.json = json }
 
-  /// - Parameter write: it must be ``PlainWrite/isOfCall``.
+  /// - Parameter write: a POST for which ``PlainWrite/isOfCall`` is true.
   init(_ write: PlainWrite) throws(Problem) {
     var resource = write.resource
     resource.setMember("id", to: nil)
@@ -43,7 +44,8 @@ struct Submission: Sendable {
 }
 
 extension SaveResources.Condition {
-  /// For a patient, only a national number counts.
+  /// Parses the condition of a conditional create. For a Patient, it returns nil unless that is an NHS, CHI or H&C
+  /// number.
   init?(_ query: [QueryItem], for type: String) {
     self.init(query)
     guard type == R4.Patient.type else { return }
@@ -55,7 +57,7 @@ extension SaveResources.Condition {
     guard query.count == 1, query[0].name == "identifier", let text = SearchToken.single(query[0].value) else {
       return nil
     }
-    // A backslash that escapes nothing stands for itself.
+    // If the value has an invalid escape, treat its backslashes as literal characters.
     guard let token = (SearchToken.list(query[0].value) ?? SearchToken.list(text.replacing("\\", with: "\\\\")))?.first,
       !token.code.isEmpty
     else { return nil }
@@ -63,9 +65,9 @@ extension SaveResources.Condition {
   }
 }
 
-/// A POST of one resource is a transaction with one entry.
+/// Handles plain writes and transactions. A POST of one resource is treated as a transaction with one entry.
 extension Writer {
-  /// Reads a query that may stand behind its type and the server's address.
+  /// Parses a condition, given as `QUERY`, `TYPE?QUERY` or a full URL.
   static func condition(_ text: String) throws(Problem) -> [QueryItem] {
     let isAlone = text.prefix { $0 != "?" }.contains("=")
     let query = isAlone ? text : String(text.drop { $0 != "?" }.dropFirst())
@@ -99,7 +101,7 @@ extension Writer {
     let saved = try await save(writes, isTransaction: true)
     var entries: [JSONValue] = []
     for (place, name) in saved.names.enumerated() {
-      // The first entry also has the warnings that are about none of the entries.
+      // Attach each warning to the first entry that it is about, or to the first entry of all if it is about none.
       let warnings = saved.warnings.filter { warning in
         name == (saved.names.first { warning.about.contains($0.reference) } ?? saved.names[0])
       }
@@ -131,7 +133,8 @@ extension Writer {
     ])
   }
 
-  /// A record that this very request has made is the right one, whatever has been corrected in it since.
+  /// True if this request, possibly in an earlier attempt, created the record. It is then the right match for a retry,
+  /// even if it has been amended since.
   func hasMade(_ record: VersionedID) async throws -> Bool {
     do {
       return try await store.history(record.type, record.id, timeout: call.timeout).last?.request == request.id
@@ -142,13 +145,14 @@ extension Writer {
 
   // MARK: Saving
 
+  /// The result of a plain write or transaction, with one name for each entry.
   struct Saved {
     var names: [VersionedID]
     var isNew: [Bool]
     var warnings: [EncounterWarning]
-    /// It is nil if nothing was left to create.
+    /// The result of the write, or nil if all entries already existed and nothing was written.
     var performed: Performed<Written>?
-    /// The first entry's match, which may be from the last copy of a nation that is away.
+    /// The existing resource that the first entry matched. It may come from a stale read of an unreachable nation.
     var found: StoredVersion?
 
     init(_ performed: Performed<Written>, isNew: [Bool]) {
@@ -185,7 +189,9 @@ extension Writer {
           "Bundle.entry[\(place)]", "entry \(place) refers to an entry that the bundle does not have")
       }
     }
-    // Only the store can tell whether two references mean one patient. A repeat meets the record of the second way.
+    // `save` handles only one patient, and whether two references mean the same one is known only after a lookup. So
+    // try it first, and fall back to `receive`. A retry of a request that fell back fails with `requestReused`, and
+    // falls back too.
     do { return try await save(submissions) } catch let error as EncounterError
       where writes.count > 1 && (error.path == SaveResources.severalPatients.path || error.code == .requestReused)
     {
@@ -205,7 +211,8 @@ extension Writer {
       let resolver = try await Resolver(writer: self, submissions)
       let found = resolver.existing.count { $0 != nil }
       guard found < submissions.count else { return Saved(existing: resolver.existing, warnings: resolver.warnings) }
-      // A rival request has met a condition meanwhile, so each further round finds more.
+      // The last attempt failed as a duplicate. If a concurrent request created a match, this lookup has found more
+      // resources than before, and a retry makes progress. Otherwise give up.
       if let refusal, refusal.found >= found { throw try await explained(refusal.error, of: submissions) }
       do {
         var performed = try await Self.refusingMissingReferences { try await perform(try await resolver.entries()) }
@@ -219,7 +226,8 @@ extension Writer {
     }
   }
 
-  /// A number may lead to another record by now, even in another nation. So a repeat looks nothing up again.
+  /// Returns the earlier result if this request is a retry that needs lookups, or else nil. Fresh lookups must not
+  /// decide its result, because a patient number may by now lead to another record, even in another nation.
   private func repeated(_ submissions: [Submission]) async throws -> Saved? {
     guard submissions.contains(where: \.needsLookUp), let nation = try await homeOfEarlierCopy() else { return nil }
     if submissions.count == 1, let resolver = try? await Resolver(writer: self, submissions),
@@ -233,7 +241,8 @@ extension Writer {
     return Saved(performed, isNew: submissions.map { _ in true })
   }
 
-  /// A number is claimed before its record is stored, so a rival's patient may not be there to be found yet.
+  /// Turns a duplicate error into a retryable one if no patient with the number exists yet. A number is claimed before
+  /// its record is stored, so a concurrent request may be between those two steps.
   private func explained(_ refusal: EncounterError, of submissions: [Submission]) async throws -> any Error {
     guard let patient = submissions.first(where: { $0.type == R4.Patient.type && $0.condition != nil }) else {
       return refusal
@@ -255,10 +264,11 @@ extension Writer {
     return try await store.perform(saving, as: request)
   }
 
-  /// A home tag or a new patient decides first, then the encounter, then the patient who is referred to.
+  /// Chooses the nation in which to store the entries: that of a `home` tag or a new patient's number, then that of the
+  /// referenced encounter, then that of the referenced patient, and otherwise England.
   private func home(of entries: [SaveResources.Entry]) async throws -> Nation {
     let contentHome = ContentHome(nhs: .england)
-    // A tag counts before a patient's number, so the resources that are no patients come first.
+    // Look at the other resources before a new Patient, because a `home` tag takes precedence over a patient's number.
     let ordered = entries.filter { R4.Patient(json: $0.json) == nil } + entries.filter { $0.existing == nil }
     if let nation = ordered.lazy.compactMap({ contentHome.statedHome(of: $0.json) }).first { return nation }
     for (member, type) in [

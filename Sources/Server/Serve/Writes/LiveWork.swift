@@ -1,10 +1,11 @@
 import QuartetEncounters
 import QuartetJSON
 
-/// Recognises resources that somebody must act on. Only their operations check for a second ambulance, an allergy or a
-/// taken slot, so a plain write never stores them.
+/// Recognises resources that somebody must act on, such as open tasks, prescriptions and bookings. A plain POST or PUT
+/// never stores these, because only their operations check for a duplicate ambulance, an allergy or a taken slot.
 enum LiveWork {
-  /// A stored AuditEvent would pass for the access log's, and a Bundle would hide its patients from the guard.
+  /// The types that a plain write can never store. An AuditEvent could be mistaken for an access log entry, and a
+  /// Bundle would hide its patients from the restriction check.
   static let unwritableTypes: Set<String> = [
     AuditEvents.type, "Bundle", "Subscription", R4.MedicationDispense.type, R4.Slot.type,
   ]
@@ -13,7 +14,7 @@ enum LiveWork {
     "completed", "cancelled", "stopped", "failed", "rejected", "revoked", "fulfilled", "noshow", "not-done",
     "entered-in-error",
   ]
-  /// The Booking and Referral Standard's requests to an ambulance service.
+  /// The codes for referrals to an ambulance service in the NHS Booking and Referral Standard.
   private static let ambulanceReferrals: Set<String> = ["a6t1", "a6t2", "a6t3"]
 
   /// Returns why the resource is refused, with the operations to use, or nil.
@@ -37,7 +38,7 @@ enum LiveWork {
     }
   }
 
-  /// An ambulance request in a code that is not known here must not be stored without a word.
+  /// Warns that an open ServiceRequest enters no queue. It might be an ambulance request with an unrecognised code.
   static func warning(of entry: ReceiveResources.Entry) -> EncounterWarning? {
     guard entry.type == R4.ServiceRequest.type, entry.action != .keep, isOpen(entry.json) else { return nil }
     let text: String = "the request is on record, but in no queue, so nobody here acts on it"

@@ -3,15 +3,15 @@ import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 
-/// One row of the table of operations. Its route, the checks of its input and its OperationDefinition follow from it.
+/// The definition of a FHIR operation. Its route, input validation and OperationDefinition are derived from this.
 struct Operation: Sendable {
-  /// One call of an operation.
+  /// One invocation of an operation, with its arguments.
   struct Order: Sendable {
     let writer: Writer
     let given: Arguments
     fileprivate let subject: ResourceID?
 
-    /// The resource in the path, with its home.
+    /// The id of the resource in the URL path, with its home nation resolved.
     var id: ResourceID {
       get throws {
         guard let subject else { throw Problem.badRequest("this operation needs an id in its path") }
@@ -37,7 +37,7 @@ struct Operation: Sendable {
 
   let name: String
   let type: String
-  /// False for those that make a resource from nothing.
+  /// False for operations that are invoked on a type rather than an existing resource, such as `Encounter/$takeCall`.
   let takesID: Bool
   let summary: String
   let inputs: [Parameter]
@@ -48,7 +48,7 @@ struct Operation: Sendable {
     .optional
   private static let warning = Parameter("warning", "Coding").times(0, .max)
 
-  /// Describes an operation that takes several transactions.
+  /// Defines an operation with its own `run` closure, for example one that needs several transactions.
   init<Output: OperationOutput>(
     _ name: String, on type: String, takesID: Bool = true, _ summary: String, _ inputs: [Parameter],
     run: @escaping @Sendable (Order) async throws -> Performed<Output>

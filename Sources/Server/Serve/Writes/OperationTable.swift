@@ -4,7 +4,7 @@ import QuartetFHIR
 import QuartetIdentifiers
 import QuartetJSON
 
-// The names are those of the library's operations, as in the audit.
+// All FHIR operations. They have the same names as in the encounters library and the audit trail.
 extension Operation {
   static let all: [Operation] = calls + patients + allergies + dispatch + callbacks + bookings + prescribing + messages
 

@@ -8,7 +8,7 @@ struct Parameter: Sendable {
   /// A FHIR type, such as `string`, `Reference` or `Patient`.
   let type: String
   var documentation: String?
-  /// All values that it takes, if there is such a list.
+  /// The allowed values, or empty if the parameter has no fixed list.
   var codes: [String] = []
   var (min, max): (Int, Int) = (1, 1)
 
@@ -35,7 +35,7 @@ struct Parameter: Sendable {
     return parameter
   }
 
-  /// The member of `Parameters.parameter` that holds the value.
+  /// The name of the field in `Parameters.parameter` that holds the value, such as `valueString` or `resource`.
   var member: String {
     let isResource = type.first?.isUppercase == true && !["Reference", "Coding", "Period", "Quantity"].contains(type)
     return isResource ? "resource" : "value" + type.prefix(1).uppercased() + type.dropFirst()

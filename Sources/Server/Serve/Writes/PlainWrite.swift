@@ -15,13 +15,14 @@ struct PlainWrite: Sendable {
 
   var type: String { resource["resourceType"]?.string ?? "" }
 
-  /// What a repeat must have in common with the first request.
+  /// The values that must be identical when the request is retried with the same id.
   var arguments: JSONValue {
     let query: [JSONValue] = condition.map { [.string($0.name), .string($0.value)] }
     return [.bool(isPut), .string(id?.text ?? ""), .array(query), .string(fullURL ?? ""), resource]
   }
 
-  /// Whether ``SaveResources`` takes it. That opens calls, and looks for matches in the patient's whole record.
+  /// True if ``SaveResources`` can handle this write, which must be a POST of a patient, encounter or clinical finding.
+  /// That operation opens calls, and matches conditions against the patient's whole record.
   var isOfCall: Bool {
     !isPut && SaveResources.types.contains(type)
       && (condition.isEmpty || SaveResources.Condition(condition, for: type) != nil)
@@ -73,7 +74,7 @@ struct PlainWrite: Sendable {
 }
 
 extension Problem {
-  /// Runs `work` for each entry, and says in a refusal which of several it is about.
+  /// Maps `work` over the entries. If there are several, it prefixes an error's message with the failing entry's index.
   static func forEach<Entry, Value>(of entries: [Entry], _ work: (Entry, Int) throws -> Value) throws -> [Value] {
     try entries.enumerated().map { place, entry in
       do { return try work(entry, place) } catch var problem as Problem where entries.count > 1 {

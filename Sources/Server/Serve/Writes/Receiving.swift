@@ -5,9 +5,9 @@ import QuartetIdentifiers
 import QuartetImport
 import QuartetJSON
 
-/// Stores plain writes by the import's rules, with the caller as their source.
+/// Stores plain writes under the same rules as `quartet fhir import`, treating the caller as the source system.
 extension Writer {
-  /// Each attempt that loses a race finds what the winner has created.
+  /// Limits the attempts after losing a race to create a resource. Each retry finds what the other request has created.
   private static let attemptsMax: Int = 4
 
   func receive(_ writes: [PlainWrite]) async throws -> Saved {
@@ -31,7 +31,8 @@ extension Writer {
         if error.rule == 10 { problem.message += ". If both records are one person's, use $mergePatients" }
         throw problem
       } catch let problem as Problem where problem.status == .preconditionFailed {
-        // What stands in the way may be a copy of this request, which another server has just carried out.
+        // The precondition may have failed because another server has just applied this same request. If so, return its
+        // result.
         guard let repeated = try await repeated(writes) else { throw problem }
         return repeated
       }
@@ -83,7 +84,8 @@ extension Writer {
     return try planner.operation(for: writes.map(\.arguments), secrets: store.secrets)
   }
 
-  /// Searches the patient's record for conditions that the sender's index has not met. Returns whether any is met now.
+  /// Searches the patient's record for identifier conditions that had no match in the index of the caller's own
+  /// identifiers. Updates `entries`, and returns true if any now has a match.
   private func matchInRecords(_ entries: inout [SentEntry], _ planned: ReceiveResources) async throws -> Bool {
     let new: Set<ResourceID> = Set(planned.entries.filter { $0.action == .create }.map(\.record))
     let wanted: [Int] = entries.indices.filter {
@@ -110,7 +112,7 @@ extension Writer {
     return hasFound
   }
 
-  /// Refuses a subject whose reference is to one patient, and whose identifier the caller has given to another.
+  /// Throws if a subject's reference points to one patient while its identifier is one that the caller gave to another.
   func requireFittingIdentifiers(in resources: [JSONValue]) async throws {
     let sent: Set<SourceID> = Set(resources.flatMap(call.sender.names))
     var subjects: [SourceID: Set<ResourceID>] = [:]
@@ -135,7 +137,8 @@ extension Writer {
       write.ifNoneMatch ?? .any == .any
     else { throw .notServed("this write takes one version or * in 'If-Match', and * in 'If-None-Match'") }
     var resource: JSONValue = write.resource
-    // R4 has a server ignore the id of a POST. A valid one stays, because other entries may refer to it.
+    // FHIR R4 says to ignore the id in a POST, so drop an invalid one. Keep a valid one, because other entries may
+    // refer to it.
     if ResourceID(resource["id"]?.string ?? "") == nil { resource.setMember("id", to: nil) }
     let (json, doubts): (JSONValue, [String]) = try Call.validatedWithDoubts(resource)
     var entry: SentEntry = SentEntry(json)
@@ -152,7 +155,8 @@ extension Writer {
     return (entry, doubts)
   }
 
-  /// Returns nil for a plain POST, and for a national number, by which every patient is looked up anyway.
+  /// Returns the caller's own id or identifier under which to look the resource up. Returns nil for an unconditional
+  /// POST, and for a condition on a national number, because every patient is looked up by that anyway.
   private func name(of write: PlainWrite) throws(Problem) -> SourceID? {
     if let id = write.id { return call.sender.name(write.type, id: id.text) }
     guard !write.condition.isEmpty else { return nil }
@@ -167,7 +171,8 @@ extension Writer {
     }
   }
 
-  /// Applies R4's rules for updates and conditions to what the entry's name has found.
+  /// Applies FHIR R4's rules for updates and conditional writes to the result of looking up the entry's id or
+  /// identifier.
   private func matching(_ given: SentEntry, _ write: PlainWrite, _ lookup: SenderLookup?) throws(Problem) -> SentEntry {
     var entry: SentEntry = given
     entry.match = try lookup?.onlyMatch(of: write.type)
@@ -193,7 +198,8 @@ extension Writer {
     } else if write.isPut, write.ifMatch == nil, let updated = meta?["lastUpdated"],
       let time = Instant(updated.string ?? ""), time.seconds(since: request.at) < Request.aheadMax
     {
-      // The version and the time are those of the sender's own system. The time keeps a late copy from undoing a change.
+      // Here `meta` comes from the caller's own system, so its version is ignored. Keep its `lastUpdated`, so that an
+      // older copy that arrives late cannot overwrite a newer one.
       var kept: JSONValue = entry.resource["meta"] ?? [:]
       kept.setMember("lastUpdated", to: updated)
       entry.resource.setMember("meta", to: kept)

@@ -5,26 +5,28 @@ import QuartetIdentifiers
 import QuartetImport
 import QuartetJSON
 
-/// Looks up what the resources of a plain write name: the matches of their conditions, and the targets of references
-/// that are not in the store's own form. It follows R4's rules for transactions.
+/// Resolves the conditions and references in a plain write, following FHIR R4's rules for transactions.
+///
+/// It finds the existing resources that match conditional creates. It also rewrites references that use patient
+/// numbers, searches or the caller's own ids, so that they use stored ids.
 struct Resolver: Sendable {
   typealias Found = (id: ResourceID, json: JSONValue)
 
   private let writer: Writer
   private let submissions: [Submission]
-  /// For each submission, the resource that meets its condition.
+  /// For each submission, the existing resource that matches its condition, if any.
   private(set) var existing: [StoredVersion?]
-  /// An existing patient stays as it is, so an alert that the caller has brought must not vanish without a word.
+  /// Warnings for the caller. For example, a matched patient is not updated, so a newly submitted alert is not stored.
   private(set) var warnings: [EncounterWarning] = []
-  /// The patient whom the write is about. It is nil if that one is new.
+  /// The stored patient whom the write is about. Nil if the patient is new, or no lookup was needed.
   private var patient: ResourceID?
-  /// The references to the patients who were found by a number.
+  /// A cache of the Patient reference for each NHS, CHI or H&C number that was looked up.
   private var subjects: [PatientNumber: String] = [:]
-  /// What each conditional reference has found.
+  /// A cache of the resolved target of each conditional reference.
   private var targets: [String: String] = [:]
-  /// What the caller's own ids and identifiers in references mean.
+  /// The lookup results for the caller's own ids and identifiers that occur in references.
   private var own: [SourceID: SenderLookup] = [:]
-  /// The patient's resources of the types that conditions ask for.
+  /// A cache of the patient's stored resources by type, against which conditions are matched.
   private var records: [String: [Found]] = [:]
 
   private var timeout: Interval { writer.call.timeout }
@@ -46,7 +48,8 @@ struct Resolver: Sendable {
     }
     for (place, submission) in submissions.enumerated() where submission.type != R4.Patient.type {
       guard let condition = submission.condition else { continue }
-      // A match on one patient's record must never stand in for what was sent about another.
+      // Require the same patient, so that a match in one patient's record is never returned for another patient's
+      // resource.
       guard try await namedPatient(of: submission) == patient else { throw SaveResources.severalPatients }
       let isWithdrawn = submission.json.isEnteredInError
       guard let id = try await match(submission.type, condition, alsoWithdrawn: isWithdrawn) else { continue }
@@ -55,7 +58,8 @@ struct Resolver: Sendable {
     }
   }
 
-  /// The operation compares a subject's number with its reference, but it never sees an entry that has a match.
+  /// Throws if the patient number in the subject contradicts its reference. `SaveResources` checks this for new
+  /// entries, but not for those that match an existing resource.
   private func requireOwnNumber(in submission: Submission) async throws {
     let member = submission.json.patientMember
     guard let patient, let subject = submission.json[member], let number = subject.patientNumber else { return }
@@ -90,7 +94,7 @@ struct Resolver: Sendable {
     guard case .number(let number) = submission.condition,
       let (record, identity, isStale) = try await writer.store.person(with: number, timeout: timeout)
     else { return nil }
-    // A record that is word for word what was sent is that person's, however little it says.
+    // Skip the identity check if the stored record is identical to the submitted one, however few details it has.
     var stored = record.json
     stored.setMember("id", to: nil)
     let isSame = stored.withSortedMembers == submission.json.withSortedMembers
@@ -134,7 +138,8 @@ struct Resolver: Sendable {
     }
   }
 
-  /// No index leads from an identifier to a resource, so the patient's record is searched.
+  /// Finds the resource that matches a condition by scanning the patient's record, because there is no general index of
+  /// identifiers.
   private mutating func match(_ type: String, _ condition: SaveResources.Condition, alsoWithdrawn: Bool = false)
     async throws -> ResourceID?
   {
@@ -150,7 +155,7 @@ struct Resolver: Sendable {
     return matches.first?.id
   }
 
-  // MARK: The caller's own names
+  // MARK: The caller's own ids and identifiers
 
   private mutating func lookUpOwnNames() async throws {
     let references: [JSONValue] = submissions.flatMap { submission in
@@ -163,7 +168,8 @@ struct Resolver: Sendable {
     own = Dictionary(uniqueKeysWithValues: zip(names, try await writer.call.lookUp(names)))
   }
 
-  /// - Parameter reference: one that has only an identifier must be a subject.
+  /// Returns the caller's own id or identifier that a reference uses, if any.
+  /// - Parameter reference: a FHIR Reference. If it has only an identifier, it must refer to a patient.
   private func ownName(in reference: JSONValue) -> SourceID? {
     let sender = writer.call.sender
     guard let text = reference["reference"]?.string else {
@@ -172,7 +178,8 @@ struct Resolver: Sendable {
     switch ReferenceText(String(text.trimmingPrefix(writer.call.base + "/"))) {
     case .relative(let type, let id) where ResourceID(id)?.isMadeHere == false: return sender.name(type, id: id)
     case .conditional(let type, let query):
-      // Numbers are looked up for all callers, and a patient's record is searched for the others of these types.
+      // Skip conditions that are resolved elsewhere: patient numbers are looked up across all callers, and other
+      // identifiers of `SaveResources.types` are searched for in the patient's record.
       let condition = (try? Writer.condition(query)) ?? []
       guard !SaveResources.types.contains(type) || SaveResources.Condition(condition, for: type) == nil,
         case .identifier(let system?, let value) = SaveResources.Condition(condition)
@@ -184,7 +191,8 @@ struct Resolver: Sendable {
 
   private func ownTarget(of reference: JSONValue) throws(Problem) -> String? {
     guard let name = ownName(in: reference), let lookup = own[name] else { return nil }
-    // Staff who were sent twice must not stop a finding.
+    // Leave an ambiguous reference to any other type unresolved instead of throwing. A practitioner who was sent twice
+    // must not prevent a clinical finding from being stored.
     guard lookup.matches.count == 1 || SaveResources.types.contains(name.type) else { return nil }
     return try lookup.ownMatch(of: name.type).map { "\(name.type)/\($0.survivor)" }
   }
@@ -205,7 +213,8 @@ struct Resolver: Sendable {
     if case .conditional(let type, let query) = ReferenceText(text), !SaveResources.types.contains(type),
       try ownTarget(of: json) == nil
     {
-      // The caller has stored no such resource, and the identifier says the same.
+      // No resource of this caller matches, so turn the conditional reference into an equivalent reference by
+      // identifier.
       guard json["identifier"] == nil, !query.contains(","), let (system, value) = ReferenceText.identifier(of: query)
       else { return resolved }
       resolved.setMember("reference", to: nil)
@@ -223,7 +232,8 @@ struct Resolver: Sendable {
     case .relative(let type, let id):
       var absolute: String?
       if case .absolute(let base, _, _) = ReferenceText(submission.fullURL ?? "") { absolute = "\(base)/\(type)/\(id)" }
-      // Many systems name an entry by its own id, whatever its fullUrl is.
+      // Match other entries by resource id too, because many systems refer to them that way regardless of their
+      // `fullUrl`.
       let isForeign = ResourceID(id)?.isMadeHere == false && submissions.count > 1
       let place =
         submissions.firstIndex { absolute != nil && $0.fullURL == absolute }
@@ -235,7 +245,7 @@ struct Resolver: Sendable {
       return isOwn ? try ownTarget(of: stated) ?? String(text.dropFirst(base.count + 1)) : text
     case .conditional(let type, let query):
       if let own = try ownTarget(of: stated) { return own }
-      // The operation refuses such a reference as a subject or an encounter.
+      // Leave an unsupported condition as it is. `SaveResources` rejects it if it is the subject or the encounter.
       guard let condition = SaveResources.Condition((try? Writer.condition(query)) ?? [], for: type) else {
         return text
       }
@@ -254,7 +264,8 @@ struct Resolver: Sendable {
     }
   }
 
-  /// Finds a subject by its number, unless its reference leads to a patient.
+  /// Resolves the entry's subject by its identifier or patient number, unless its reference already points to a
+  /// patient.
   private mutating func findSubjectByNumber(of entry: inout SaveResources.Entry) async throws {
     let member = entry.json.patientMember
     let type = entry.json["resourceType"]?.string ?? ""
@@ -313,7 +324,8 @@ extension Writer {
 }
 
 extension JSONValue {
-  /// The national number in a Reference's identifier. Without its system, ten digits may be any hospital's own number.
+  /// The NHS, CHI or H&C number in a Reference's identifier. The system is required, because ten digits alone could be
+  /// a hospital's local number.
   var patientNumber: PatientNumber? {
     guard let system = self["identifier"]?["system"]?.string, let value = self["identifier"]?["value"]?.string else {
       return nil

@@ -4,8 +4,8 @@ import QuartetFHIR
 import QuartetHTTP
 import QuartetJSON
 
-/// Carries out the write of one request. The arguments of its operation follow from the request alone, so that a repeat is
-/// the same operation at every server.
+/// Carries out one write request. The operation's arguments depend only on the request, so that every server recognises
+/// a retry as the same operation.
 struct Writer: Sendable {
   let call: Call
   let store: GuardedStore
@@ -13,7 +13,8 @@ struct Writer: Sendable {
 
   static let updatedTypes: [String] = [R4.Patient.type, R4.Encounter.type] + SaveResources.findingTypes
 
-  /// An imported id may stand in several nations. All must answer, or a repeat could reach another nation's resource.
+  /// Resolves an id to the stored id with its home nation. An imported id may exist in several nations, so this fails
+  /// if one does not answer. Otherwise a retry could reach a different nation's resource.
   func locate(_ type: String, _ id: ResourceID) async throws -> ResourceID {
     let id = try await call.storedID(type, id)
     let ledger = Ledger(call.pass, pins: [:])
@@ -34,7 +35,8 @@ struct Writer: Sendable {
       if type == R4.Patient.type { return try await writer.amend(located, to: given) }
       var revision = ReviseFinding(located, to: json)
       do { revision.resolved = try await Resolver(writer: self, [Submission(json)]).entries()[0].resolved } catch {
-        // Older versions stored conditional references without a match. The operation keeps the subject as it is.
+        // Tolerate references that do not resolve, because older releases stored conditional references without a
+        // match. `ReviseFinding` does not change the subject anyway.
         guard Problem(error).status == .unprocessableContent else { throw error }
       }
       return try await store.perform(revision, as: try writer.versioned(by: given))
@@ -42,22 +44,23 @@ struct Writer: Sendable {
     return await answer(.ok, performed.result, of: performed)
   }
 
-  /// Returns the stored id if the caller changes a resource that it has read here, and nil if it sends its own.
+  /// Returns the stored id if the PUT amends a resource that was read from this server. Returns nil if the caller is
+  /// sending its own resource under its own id.
   private func amended(_ type: String, _ id: ResourceID, by given: JSONValue) async throws -> ResourceID? {
     guard !id.isMadeHere else { return id }
     let matches = try await call.lookUp([call.sender.name(type, id: id.text)])[0].matches
     return matches.contains(where: \.isByStoreID) ? id : matches.first { $0.record.text == given["id"]?.string }?.record
   }
 
-  /// Turns the conditions that name no single version into the version that meets them now.
-  ///
-  /// - Parameter resource: the new version. If it names the one that it was made from, `*` leaves that in force.
+  /// Evaluates `If-None-Match`, and an `If-Match` with `*` or several tags, against the current version. For such an
+  /// `If-Match`, the returned writer expects that version.
+  /// - Parameter resource: the submitted resource. With `If-Match: *`, its `meta.versionId`, if any, still applies.
   func expecting(_ type: String, _ id: ResourceID, stating resource: JSONValue = [:]) async throws -> Writer {
     let wanted = try EntityTags("if-match", of: call.request)
     let unwanted = try EntityTags("if-none-match", of: call.request)
     guard unwanted != nil || wanted != nil && wanted?.single == nil else { return self }
     var version = try await store.newest(type, id, timeout: call.timeout).name.version
-    // A repeat is judged by the version that it has replaced.
+    // If this request was already applied, evaluate the conditions against the version that it replaced.
     if !request.isNew,
       let made = try await store.history(type, id, timeout: call.timeout).first(where: { $0.request == request.id })
     {
@@ -73,7 +76,8 @@ struct Writer: Sendable {
     return writer
   }
 
-  /// R4 keeps 404 for the resource in the path.
+  /// Runs `write`, and reports a missing reference target as 422. FHIR R4 reserves 404 for the resource in the URL
+  /// path.
   static func refusingMissingReferences<Value>(besides own: String? = nil, _ write: () async throws -> Value)
     async throws -> Value
   {
@@ -89,7 +93,8 @@ struct Writer: Sendable {
     }
   }
 
-  /// Compares with the version that the caller names, which never changes.
+  /// Replaces a patient's record. The change is validated against the version that the caller names, which is
+  /// immutable, rather than against the current one.
   func amend(_ id: ResourceID, to given: JSONValue) async throws -> Performed<VersionedID> {
     let (request, json) = (try versioned(by: given), try Call.validated(given, .whole))
     guard let patient = R4.Patient(json: json), json["id"].map({ $0.string == id.text }) ?? true else {
@@ -111,7 +116,8 @@ struct Writer: Sendable {
     return try await store.perform(AmendPatient(id, to: patient), as: request)
   }
 
-  /// Everything else in a call has rules of its own, and so an operation.
+  /// Handles a PUT of an Encounter, which may change only the complaint (`reasonCode`) unless the caller owns the
+  /// resource. Other changes to a call have their own rules, and so their own operations.
   private func amendComplaint(of id: ResourceID, to json: JSONValue, _ given: JSONValue) async throws -> HTTPResponse {
     let request = try versioned(by: given)
     guard
@@ -162,7 +168,7 @@ struct Writer: Sendable {
     }
   }
 
-  /// The write stands, so a failure to read it back must not look like a refusal.
+  /// Reads the written version back for the response. The write is already committed, so a failed read is not an error.
   func answer<Result>(_ status: HTTPStatus, _ name: VersionedID, of performed: Performed<Result>) async -> HTTPResponse
   {
     let stored = try? await store.version(name.version, name.type, name.id, timeout: call.timeout)
@@ -176,7 +182,7 @@ struct Writer: Sendable {
     let unread = JSONValue.success("\(name.location) is stored, but it could not be read back.", warnings: warnings)
     var response = stored.map { HTTPResponse.fhir(status, $0) } ?? .fhir(status, unread)
     switch call.request.preference("return") {
-    // A warning must reach the caller, and the headers may not hold all.
+    // Send a body despite `return=minimal` if there are warnings, because the headers may not hold them all.
     case "minimal" where warnings.isEmpty: response.body = []
     case "minimal", "operationoutcome":
       response.body = JSONValue.success("\(name.location) is stored.", warnings: warnings).serialized()
@@ -198,7 +204,8 @@ extension HTTPResponse {
     return response
   }
 
-  /// Proxies and clients refuse long headers. An answer that may have more warnings has them in its body too.
+  /// Limits the `X-Warning-Text` headers, because proxies and clients reject long headers. Responses that may have more
+  /// warnings also list them in the body.
   private static let warningTextsMax: Int = 8
 
   mutating func add(_ warnings: [EncounterWarning]) {
