@@ -8,7 +8,8 @@ import Testing
 
 @testable import QuartetGateway
 
-/// `Tests/run --long alerts` checks when the rules fire. This suite checks that what they name exists.
+/// Checks that the metrics and other names in the alert rules exist. `Tests/run --long alerts` checks when the rules
+/// fire.
 @Suite("The alert rules")
 struct AlertRuleTests {
   /// The text of each rule, which begins with its name.
@@ -20,7 +21,7 @@ struct AlertRuleTests {
     try #require(!rules.isEmpty)
   }
 
-  /// Returns the samples of a node that has TLS, backups, a forecast for its disk and a caller that met its share.
+  /// Returns the metric samples of a node with TLS, backups, a disk forecast and a caller that exceeded its quota.
   private func samples() async -> [Substring] {
     var facts = NodeStatus.Facts()
     facts.diskFullIn = .seconds(60)
@@ -54,7 +55,8 @@ struct AlertRuleTests {
   @Test("Each rule uses only metrics and labels that a node exports")
   func metrics() async {
     let samples = await samples()
-    // `ServeScenarios` looks for the metrics of a FHIR server. Those of timers are the node exporter's.
+    // Skip rules on the FHIR server's metrics, which `ServeScenarios` checks, and on the node exporter's metrics for
+    // timers.
     let otherPrefixes = ["quartet_serve_", "quartet_archive_", "node_systemd_", "node_textfile_"]
     for rule in rules where !otherPrefixes.contains(where: rule.contains) {
       let selectors = rule.matches(of: /(quartet_\w+)(?:\{(.*?)\})?/)

@@ -4,10 +4,10 @@ import Testing
 
 @testable import QuartetGateway
 
-/// What a real etcd answers to requests that it refuses: gRPC's code and the text, from `api/v3rpc/rpctypes/error.go` and the
-/// checks of `api/v3rpc/key.go` in github.com/etcd-io/etcd, branches release-3.4 and release-3.6.
+/// Compares the gateway's errors with a real etcd's gRPC codes and texts. Those come from `api/v3rpc/rpctypes/error.go`
+/// and `api/v3rpc/key.go` in github.com/etcd-io/etcd, branches release-3.4 and release-3.6.
 @Suite struct EtcdErrorTests {
-  /// The two gateways that etcd has had write an error each in their way.
+  /// The two versions of etcd's JSON gateway, which format errors differently.
   enum Generation: CaseIterable {
     /// grpc-gateway 1, up to etcd 3.5.
     case first
@@ -35,7 +35,8 @@ import Testing
   private static let put = #"{"request_put":{"key":"Zm9v"}}"#
   private static let many = Array(repeating: #"{"request_range":{"key":"Zm9v"}}"#, count: 129).joined(separator: ",")
 
-  /// Of a store whose key `foo` was put at revisions 2 and 3 and that is compacted at 3.
+  /// Requests that etcd refuses, given a keyspace where `foo` was put at revisions 2 and 3, and which is compacted at
+  /// 3.
   static let refusals = [
     Refusal("kv/range", "{}", 3, "etcdserver: key is not provided"),
     Refusal("kv/put", #"{"value":"YQ=="}"#, 3, "etcdserver: key is not provided"),

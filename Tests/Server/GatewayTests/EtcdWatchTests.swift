@@ -72,7 +72,7 @@ struct EtcdWatchTests {
     let newest = try await put("a")
     let early = create("a", from: newest + 50).replacing("}}", with: #","progress_notify":true}}"#)
     #expect(try await first(2, of: early).map(revision) == [newest, newest])
-    // A change waits whenever the watch asks, so no update is ever empty.
+    // Write a key before each of the watch's polls, so that no update is ever empty.
     keyspace.intercept { [keyspace] _ in
       keyspace.damage([.put(key: "a", value: "x", wantsPrevious: false)])
       return .normal

@@ -34,7 +34,7 @@ struct GuardTests {
   @Test("A body is read no further than its limit of values, and the largest transaction fits")
   func values() async {
     let gateway = gateway(FakeCluster())
-    // The list never ends, so a parser that read on would name another fault.
+    // The array is unterminated, so a parser that did not stop at the limit would report a syntax error instead.
     let answer = await gateway.post("kv/put", #"{"key":["# + String(repeating: "0,", count: 20_000))
     #expect(answer.code == 400)
     #expect(answer.json["explanation"]?.string?.contains("more than 10000 values") == true)
@@ -66,7 +66,7 @@ struct GuardTests {
     let gateway = gateway(FakeCluster())
     let body = #"{"key":"Zm9v","serializable":true}"#
     #expect(await gateway.post("kv/range", body).json["header"]?["age_is_least"] == nil)
-    // The fake cluster has no leader for reads that allow more than a minute.
+    // The fake cluster acts as if it had no leader when a read accepts data more than a minute old.
     #expect(await gateway.post("kv/range", body, ["X-Max-Age-Ms": "90000"]).json["header"]?["age_is_least"] == true)
   }
 

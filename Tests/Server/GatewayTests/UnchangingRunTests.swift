@@ -9,7 +9,7 @@ import Testing
   private static func range(_ more: String) -> String { #"{"request_range":{"key":"\#(base64("a"))"\#(more)}}"# }
   private static func compare(_ key: String, _ rest: String) -> String { #"{"key":"\#(base64(key))",\#(rest)}"# }
 
-  /// Transactions that change nothing in a store with the keys `a` (put twice, at 2 and 4) and `b` (at 3).
+  /// Transactions that change nothing, given the keys `a` (put at revisions 2 and 4) and `b` (put at revision 3).
   static let unchanging = [
     "{}",
     #"{"success":[\#(range(""))]}"#,
@@ -31,7 +31,7 @@ import Testing
     return cluster
   }
 
-  /// The answer without what tells where it was given.
+  /// Returns the response's JSON without its `header` fields, which depend on the node and revision.
   private func content(_ response: HTTPResponse) -> JSONValue {
     var json = response.json
     json.setMember("header", to: nil)
@@ -58,7 +58,7 @@ import Testing
     let answer = await gateway.post("kv/txn", body)
     #expect(answer.json["header"]?["revision"]?.string == "4")
     #expect(!cluster.calls.contains { $0.kind == .write })
-    // With a name it has to be in the log.
+    // With a request id, the transaction must go through the Raft log, and so gets a new revision.
     let logged = await gateway.post("kv/txn", body, ["X-Request-ID": "a"])
     #expect(logged.json["header"]?["revision"]?.string == "5")
     #expect(content(answer) == content(logged))

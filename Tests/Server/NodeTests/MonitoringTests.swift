@@ -8,7 +8,7 @@ import Testing
 @testable import QuartetNode
 
 struct MonitoringTests {
-  /// Makes one check a second, which fails where the pattern has an x.
+  /// Simulates one health check per second, failing at each `x` in the pattern, and returns the resulting log lines.
   private func lines(_ pattern: String) -> [String] {
     var tracker = OutageTracker<Int>()
     for (second, mark) in pattern.enumerated() {

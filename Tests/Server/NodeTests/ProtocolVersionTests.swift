@@ -8,7 +8,7 @@ import Testing
 
 @testable import QuartetNode
 
-/// A client that says exactly what a test wants, over a socket that blocks.
+/// A minimal client that sends exactly the frames that a test specifies, over a blocking socket.
 private final class PlainClient {
   private let descriptor: Int32
   private var received: [UInt8] = []
@@ -35,7 +35,7 @@ private final class PlainClient {
     try #require(Glibc.send(descriptor, bytes, bytes.count, Int32(MSG_NOSIGNAL)) == bytes.count)
   }
 
-  /// The bytes of the reply, without the frame's length.
+  /// Sends a request, and returns the reply's bytes without the length prefix.
   func ask(_ body: ClientRequest.Body) throws -> [UInt8] {
     number += 1
     var writer = ByteWriter()
@@ -86,7 +86,7 @@ struct ProtocolVersionTests {
     let greeting = try ClientReply(decoding: try client.ask(.hello(ClientHello(versions: offered, name: "test"))))
     #expect(greeting.body == .hello(version: agreed))
     let bytes = try client.ask(.status)
-    // The version of a reply stands behind its kind. The status last changed in version 4.
+    // Bytes 1 and 2 of a reply, after its kind, hold its format version. The status format last changed in version 4.
     #expect(bytes[1...2] == [UInt8(min(agreed, 4)), 0])
     guard case .status(let status) = try ClientReply(decoding: bytes).body else {
       Issue.record("no status")

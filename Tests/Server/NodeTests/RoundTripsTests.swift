@@ -39,7 +39,7 @@ struct RoundTripsTests {
     #expect(trips.to("wales-1", at: at(5)) == .zero)
     trips.received(reply(7), at: at(12))
     #expect(trips.to("wales-1", at: at(12)) == .milliseconds(12))
-    // One a second is enough; its next answer counts.
+    // Only one heartbeat per second is timed, so the one at 50 ms is ignored and the one at 1,050 ms is measured.
     trips.sent(beat(8), to: wales, at: at(50))
     trips.received(reply(8), at: at(51))
     #expect(trips.to("wales-1", at: at(51)) == .milliseconds(12))

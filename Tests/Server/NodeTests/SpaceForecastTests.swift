@@ -5,7 +5,8 @@ import Testing
 
 @Suite("How long the free space lasts")
 struct SpaceForecastTests {
-  /// Measures every minute, and returns the last forecast in hours. 1,000 bytes count as low.
+  /// Samples the free space every minute, and returns the last forecast in hours. The low-space threshold is 1,000
+  /// bytes.
   private func hoursLeft(after minutes: Int, free: (_ minute: Int) -> Int) -> Int64? {
     var forecast = SpaceForecast(lowSpaceBytes: 1_000, at: .zero)
     let told = (0...minutes).map { forecast.timeLeft(free: UInt64(free($0)), at: .zero + .seconds(Int64($0) * 60)) }
@@ -15,7 +16,7 @@ struct SpaceForecastTests {
   @Test("It counts until the node is low, by the pace of a whole day")
   func pace() {
     #expect(hoursLeft(after: 120) { 1_000 + 60 * 216 + 120 - $0 } == 216)
-    // All is written in the first half of each day, and the night is just ending.
+    // The data grows only in the first half of each day, and the forecast is made at the end of the idle half.
     func daily(_ minute: Int) -> Int { 1_000 + 1_440 * 12 - minute / 1_440 * 1_440 - min(minute % 1_440, 720) * 2 }
     #expect(hoursLeft(after: 3 * 1_440, free: daily) == 216)
     #expect(hoursLeft(after: 120) { 1_010 - $0 } == 0)
