@@ -73,7 +73,7 @@ package final class FHIRServer: Sendable {
   /// - Parameters:
   ///   - status: returns the JSON of `quartet cluster status`, with its verdict.
   ///   - survey: asks the nodes for their status.
-  ///   - log: never gets a path, a query or a body, which may hold a patient's data.
+  ///   - log: receives log lines. They never contain a path, query or body, which may hold patient data.
   package init(
     _ settings: Settings, client: QuartetClient, status: @escaping @Sendable () async -> JSONValue,
     survey: @escaping @Sendable () async -> NodeSurvey = { NodeSurvey() }, log: @escaping @Sendable (LogLine) -> Void

@@ -116,8 +116,9 @@ extension Call {
 
   /// Requires and logs a reason before a change that may remove the protection of a restricted patient's data.
   /// - Parameters:
-  ///   - successor: the patient to whom a link or merge gives the data. That is care, so a failed check does not stop it.
-  ///   - reason: one that the operation itself states.
+  ///   - successor: the patient who receives the data in a link or merge. Care depends on those, so they proceed even
+  ///     if the restriction could not be checked.
+  ///   - reason: the operation's own reason, which is used if there is no break-glass reason.
   func permitLifting(from subject: Access.Subject, to successor: Access.Subject? = nil, reason: String? = nil)
     async throws(Problem)
   {

@@ -190,8 +190,8 @@ struct CallDetails: Sendable {
 
   /// Returns the patient's part of the details: identity, alerts, allergies, notes, medicines and recent calls.
   /// - Parameters:
-  ///   - mask: stands in for what the guard withholds.
-  ///   - shown: gains the other records whose data the answer has.
+  ///   - mask: the placeholder for data that a restriction hides, or nil if the caller may see it.
+  ///   - shown: the subjects for the access log. The records whose allergies are returned are appended to it.
   private func person(in encounter: StoredVersion, hasMoved: Bool, mask: JSONValue?, shown: inout [Access.Subject])
     async -> JSONValue
   {
