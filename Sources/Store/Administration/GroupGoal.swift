@@ -20,9 +20,9 @@ public struct GroupGoal: Hashable, Sendable {
 
     public var description: String {
       switch self {
-      case .unknownNode(let node): "node \(node) is to hold a replica but has no row"
-      case .notAMember(let node, let state): "node \(node) is to hold a replica but is \(state.rawValue)"
-      case .otherStore(let node): "node \(node) is to hold a replica on another store than its row names"
+      case .unknownNode(let node): "node \(node) is assigned a replica but is missing from the cluster metadata"
+      case .notAMember(let node, let state): "node \(node) is assigned a replica but is \(state.rawValue)"
+      case .otherStore(let node): "node \(node) is assigned a replica in a data directory other than its recorded one"
       }
     }
   }

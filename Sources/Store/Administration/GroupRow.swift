@@ -26,7 +26,7 @@ public struct GroupRow: Hashable, Sendable {
       var reader = try RowReader(value, named: "members")
       replica = try reader.replica("replica")
       node = try reader.text("node", "a node's name") { NodeID($0) }
-      store = try reader.text("store", "the 32 hexadecimal digits of a store", storeID)
+      store = try reader.text("store", "the 32 hexadecimal digits of a data directory id", storeID)
       role = try reader.text("role", "voter, learner or witness") { text in roleNames.first { $0.name == text }?.role }
       others = reader.others
     }

@@ -61,13 +61,14 @@ public enum MembershipWait: Hashable, Sendable, CustomStringConvertible {
     case .newcomers(let absentees): list(absentees)
     case .desiredMajority(let shortfall): "the desired voters could accept no writes: \(shortfall)"
     case .place(let present, let shortfall):
-      "\(present) must stop voting before its successor can learn, but without it \(shortfall)"
+      "\(present) must stop voting before its replacement can join, but without it \(shortfall)"
     case .losses(let losses):
-      "after this step the group could no longer lose \(losses.map(\.description).joined(separator: " or ")): "
+      "after this step the group would not tolerate the loss of \(losses.map(\.description).joined(separator: " or ")): "
         + "bring back the node that failed, or repeat the last 'quartet cluster add', 'replace', 'remove' or 'apply' "
         + "with --accept-loss-of '\(losses.map(\.description).joined(separator: ", "))'"
-    case .moved(let replica): "the rows want replica \(replica) on another node or store; it needs a new replica id"
-    case .room: "the group has \(Limits.membersMax) members, no more fit"
+    case .moved(let replica):
+      "the cluster metadata moves replica \(replica) to another node or data directory; it needs a new replica id"
+    case .room: "the group has \(Limits.membersMax) members, which is the maximum: remove one first"
     }
   }
 }

@@ -70,7 +70,7 @@ public struct Roster: Sendable {
   public func member(_ id: NodeID) throws(Refusal) -> NodeRow {
     guard let row = nodes[id], row.state == .member else {
       let names = members.map(\.node.id.name).joined(separator: ", ")
-      throw Refusal(description: "\(id) is no member of the cluster; members are \(names)")
+      throw Refusal(description: "\(id) is not a member of the cluster; members are \(names)")
     }
     return row
   }
@@ -79,7 +79,7 @@ public struct Roster: Sendable {
   public mutating func admit(_ node: NodeDescription, store: Identifier) throws {
     guard rows.suppliers[node.supplier.label]?.state ?? .readmitted == .readmitted else {
       throw Refusal(
-        description: "supplier \(node.supplier) was isolated: its nodes come back by 'quartet cluster readmit'")
+        description: "supplier \(node.supplier) was isolated: add its nodes with 'quartet cluster readmit'")
     }
     try admit(node, store: store, as: .voter)
   }
@@ -88,7 +88,7 @@ public struct Roster: Sendable {
   public mutating func admit(_ node: NodeDescription, store: Identifier, as role: MemberRole) throws {
     guard !nodes.values.contains(where: { $0.store == store || $0.replaced.contains(store) }) else {
       throw Refusal(
-        description: "the store of \(node.id) has been in this cluster: start the node with an empty data directory")
+        description: "\(node.id) has data from an earlier membership: start the node with an empty data directory")
     }
     nodes[node.id] = try nodes[node.id]?.replacing(with: store, on: node) ?? NodeRow(node: node, store: store)
     let replica = GroupRow.Replica(replica: next.replica, node: node.id, store: store, role: role)
@@ -139,7 +139,7 @@ public struct Roster: Sendable {
     let row = try member(node.id)
     guard row.node.nation == node.nation, row.node.supplier == node.supplier else {
       throw Refusal(
-        description: "\(node.id) stands in \(row.node.nation) and is run by \(row.node.supplier); to change that, "
+        description: "\(node.id) is in \(row.node.nation) and is run by \(row.node.supplier); to change that, "
           + "replace it by a node with an empty data directory")
     }
     nodes[node.id] = try row.with(node: node)

@@ -16,7 +16,7 @@ public enum RowError: Error, Hashable, Sendable, CustomStringConvertible {
 
   public var description: String {
     switch self {
-    case .notJSON(let error): "the value is no JSON: \(error)"
+    case .notJSON(let error): "the value is not JSON: \(error)"
     case .notAnObject(let name): "'\(name)' must be an object"
     case .missing(let name): "'\(name)' is missing"
     case .invalid(let name, let expected): "'\(name)' must be \(expected)"

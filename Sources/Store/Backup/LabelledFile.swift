@@ -150,7 +150,7 @@ package struct LabelledFile {
   var indexedChecksum: UInt64? { indexed.map { Self.checksum($0.description) } }
 
   package var damaged: ArchiveError {
-    ArchiveError(.damaged, "'\(path)' is damaged: its bytes are not those that were written")
+    ArchiveError(.damaged, "'\(path)' is corrupt: its bytes are not those that were written")
   }
 
   private func opened<Result>(_ read: (any File) throws -> Result) throws -> Result {
@@ -203,7 +203,7 @@ package struct LabelledFile {
     let isFinished =
       tail.count == Self.tailBytes && Array(tail.suffix(Self.ending.count)) == Self.ending
     guard isFinished else {
-      throw ArchiveError(.unfinished, "'\(path)' is cut off, or its writer was interrupted")
+      throw ArchiveError(.unfinished, "'\(path)' is truncated, or its writer was interrupted")
     }
     return ByteReader(tail)
   }

@@ -9,7 +9,7 @@ struct SeriesWriter {
   /// Why a series cannot go on.
   enum Break: String, Error {
     case compacted = "compaction has deleted rows that were not backed up"
-    case otherHistory = "the node has another history than its backup. A restore will ask which is right"
+    case otherHistory = "the node's history has diverged from its backup. A restore will ask which is right"
   }
 
   struct WrittenFile {

@@ -42,7 +42,7 @@ struct Disagreement: Error {
 
   private var lines: [String] {
     guard !chosen.names.isEmpty else {
-      return ["the rows of \(other.names) do not give the state that was noted for revision \(revision)."]
+      return ["the rows of \(other.names) do not match the digest that was recorded for revision \(revision)."]
     }
     return [
       "the sources have two histories of \(keyspace), which differ by revision \(revision):", chosen.line, other.line,
@@ -70,7 +70,7 @@ struct Disagreement: Error {
 
   /// The warning that replaces the error if the recovery point is before the known divergence.
   var warning: String {
-    "\(other.names) had another history of \(keyspace) by revision \(revision). "
+    "\(other.names) had a divergent history of \(keyspace) by revision \(revision). "
       + "Its requests are not listed as undone, and may run again"
   }
 }

@@ -144,7 +144,7 @@ final class KeyspaceRestore {
       ? "revocations of that time may be missing: check them" : "their requests may run again"
     report.warnings.append(
       "the revisions \(position.rawValue + 1) to \(end) of \(sources.keyspace) "
-        + "are not whole in any source, so \(consequence)")
+        + "are not complete in any source, so \(consequence)")
   }
 
   // MARK: Up to the recovery point
@@ -264,7 +264,7 @@ final class KeyspaceRestore {
     if distrustedRows.count > 0 {
       report.warnings.append(
         "\(sources.keyspace) keeps rows that distrusted names have written (\(distrustedRows.count), the last at "
-          + "\(UTCText.time(distrustedRows.last))): choose an earlier point, or revert them in the new cluster")
+          + "\(UTCText.time(distrustedRows.last))): restore to an earlier time, or revert them in the new cluster")
     }
     guard let file else { return }
 

@@ -135,7 +135,7 @@ struct KeyspaceSources {
   private func firstChoice(for point: Restoring.Point) throws -> Choice {
     guard !ranked.isEmpty || !series.isEmpty else {
       throw ArchiveError(
-        .notThere, "the sources have nothing of \(keyspace); --keyspace restores the others")
+        .notThere, "the sources have no data for \(keyspace); use --keyspace to restore the others")
     }
 
     let known = known

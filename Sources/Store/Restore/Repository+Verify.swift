@@ -71,7 +71,7 @@ extension Repository {
       } else if hasGaps {
         verdict.faults.append(error)
       } else {
-        verdict.notes.append("\(error); no mark counts it as backed up yet")
+        verdict.notes.append("\(error); its writer has not recorded it as backed up yet")
       }
     }
 
@@ -136,7 +136,7 @@ extension Repository {
       _ = try BackupMark(file)
     } catch {
       if error.code == .unfinished {
-        verdict.notes.append("\(error); a mark holds no data")
+        verdict.notes.append("\(error); a mark holds no data, only the writer's progress")
       } else {
         verdict.faults.append(error)
       }

@@ -44,11 +44,11 @@ struct RestoredControl {
 
     let grantsBeganLater = wasOpenAtPoint && !isOpenAtEnd
     if grantsBeganLater {
-      notes.append("there were no grants at the point, so the newest ones hold")
+      notes.append("there were no grants at the recovery point, so the newest ones apply")
     }
     for supplier in Self.parsed(rows).suppliers.values where supplier.state == .isolated {
       notes.append(
-        "supplier \(supplier.name) stays isolated: found the new cluster without its nodes")
+        "supplier \(supplier.name) stays isolated: bootstrap the new cluster without its nodes")
     }
     for drain in parsedNewest.drains.values {
       notes.append("the drain of \(drain.name) is not restored: repeat 'quartet cluster drain' if you still need it")
@@ -107,9 +107,9 @@ struct RestoredControl {
 
     rows[key] = atPoint[key]
     if atPoint[key] == nil {
-      notes.append("the role \(name) was defined after the point, and is dropped")
+      notes.append("the role \(name) was defined after the recovery point, and is dropped")
     } else if atPoint[key] != newest[key] {
-      notes.append("the role \(name) is as it was at the point, but was changed or removed later")
+      notes.append("the role \(name) is as it was at the recovery point, but was changed or removed later")
     }
   }
 
@@ -141,7 +141,7 @@ struct RestoredControl {
     rows[.revokedName(name)] = Value(row.bytes)
 
     if history.activities[name.description] == nil {
-      notes.append("\(name) has changed no rights after the point: check the name and the point")
+      notes.append("\(name) has changed no permissions after the recovery point: check the name and that point")
     }
   }
 
@@ -152,8 +152,8 @@ struct RestoredControl {
     let later = kept.revoked.filter { parsedAtPoint.revoked[$0.key] == nil }.values
     for name in Set(later.map { RestoredAccess.shortName($0.name) }) where kept.administrators.contains(name) {
       notes.append(
-        "a key of the administrator \(name) was revoked after the point, and stays so. If it is the present one, "
-          + "make another with 'quartet cert person' and --new-key before you found the cluster")
+        "a key of the administrator \(name) was revoked after the recovery point, and stays revoked. If it is in use, "
+          + "make another with 'quartet cert person' and --new-key before you bootstrap the cluster")
     }
   }
 
@@ -164,7 +164,7 @@ struct RestoredControl {
     let distrusted = history.distrusted.map(\.description)
     for grantee in lost where !distrusted.contains(grantee) {
       notes.append(
-        "\(grantee) was an administrator at the point, and was shut out later. "
+        "\(grantee) was an administrator at the recovery point, and lost that access later. "
           + "If a thief did that, see 'An administrator's key is stolen' in RECOVERY.md")
     }
 
@@ -175,7 +175,7 @@ struct RestoredControl {
     for grantee in heirs {
       grant(grantee, (kept.grants[grantee] ?? []) + [Role.administrator.name])
       notes.append(
-        "no administrator of the point is left, so \(grantee) keeps that role from later")
+        "no administrator from the recovery point is left, so \(grantee), who became one later, keeps that role")
     }
     if heirs.isEmpty, !distrusted.isEmpty {
       refusal = ArchiveError(.refused, "nobody would be left to administer the new cluster: add --administrator NAME")
@@ -201,7 +201,7 @@ struct RestoredControl {
     for name in wanted.sorted() {
       if !parsedAtPoint.administrators.contains(name) {
         notes.append(
-          "\(name) was no administrator at the point. It needs a certificate of exactly that name, from an "
+          "\(name) was not an administrator at the recovery point. It needs a certificate of that exact name from an "
             + "authority that was made with --administrators. Otherwise nobody can administer the new cluster")
       }
       // Refuse instead of lifting the revocation: an attacker may have made it, but it may also be what keeps an

@@ -29,7 +29,7 @@ extension Restoring {
 
   func warningsOfClusters(otherThan cluster: Identifier) -> [String] {
     repositories.filter { $0.cluster != cluster }.map {
-      "'\($0.directory)' is of another cluster than the survivors, and was not used. "
+      "'\($0.directory)' and the survivors belong to different clusters, so it was not used. "
         + "It was last written at \(UTCText.time($0.written))"
     }
   }
@@ -38,7 +38,7 @@ extension Restoring {
     let until = source.outline.asOf ?? .zero
     guard until.milliseconds < time.milliseconds else { return [] }
     return [
-      "\(keyspace) is certain only until \(UTCText.time(until)), because its later backups are compacted. "
+      "\(keyspace) is known to be complete only until \(UTCText.time(until)), because its later backups are compacted. "
         + "Changes from then to \(UTCText.time(time)) may be missing"
     ]
   }
@@ -56,7 +56,8 @@ extension Restoring {
             + "They may be forged: --without \(node) leaves them out")
       }
       for survivor in survivors where survivor.storeID == store {
-        warnings.append("'\(survivor.path)' is of \(node), whose supplier is isolated. It may be forged: leave it out")
+        warnings.append(
+          "'\(survivor.path)' belongs to \(node), whose supplier is isolated. It may be forged: leave it out")
       }
     }
     return warnings.sorted()

@@ -163,7 +163,7 @@ package struct Restoring {
     let cluster = first.genesis.cluster
     let backupsFit = repositories.isEmpty || repositories.contains { $0.cluster == cluster }
     guard backupsFit else {
-      throw ArchiveError(.contradiction, "the backups are of another cluster than '\(first.path)'")
+      throw ArchiveError(.contradiction, "the backups and '\(first.path)' belong to different clusters")
     }
     return cluster
   }

@@ -192,7 +192,7 @@ final class SurvivingHistory: RowSource {
     do throws(ReadError) {
       return try reader?.export(after: position)
     } catch {
-      throw ArchiveError(.damaged, "a state in '\(owner.node.path)' is damaged: leave that directory out")
+      throw ArchiveError(.damaged, "a state file in '\(owner.node.path)' is corrupt: leave that directory out")
     }
   }
 }

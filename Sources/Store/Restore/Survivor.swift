@@ -67,7 +67,7 @@ final class Survivor {
       log = try store.log.makeReader()
     } catch {
       lock?.release()
-      throw ArchiveError(.damaged, "'\(path)' cannot be used; leave it out, or mend this: \(error)")
+      throw ArchiveError(.damaged, "'\(path)' cannot be used; leave it out, or fix this: \(error)")
     }
 
     guard let genesis = record.genesis else {

@@ -30,7 +30,7 @@ public struct CheckedSettings: Hashable, Sendable {
     }
 
     public func text(_ key: String) -> String {
-      guard case .text(let text) = setting(key).value else { preconditionFailure("'\(key)' is no text") }
+      guard case .text(let text) = setting(key).value else { preconditionFailure("'\(key)' is not text") }
       return text
     }
 
@@ -40,7 +40,7 @@ public struct CheckedSettings: Hashable, Sendable {
     }
 
     public func integer(_ key: String) -> Int {
-      guard case .integer(let value) = setting(key).value else { preconditionFailure("'\(key)' is no integer") }
+      guard case .integer(let value) = setting(key).value else { preconditionFailure("'\(key)' is not an integer") }
       return Int(value)
     }
 
@@ -50,12 +50,12 @@ public struct CheckedSettings: Hashable, Sendable {
     }
 
     public func boolean(_ key: String) -> Bool {
-      guard case .boolean(let value) = setting(key).value else { preconditionFailure("'\(key)' is no boolean") }
+      guard case .boolean(let value) = setting(key).value else { preconditionFailure("'\(key)' is not a boolean") }
       return value
     }
 
     public func duration(_ key: String) -> Interval {
-      guard case .duration(let value) = setting(key).value else { preconditionFailure("'\(key)' is no duration") }
+      guard case .duration(let value) = setting(key).value else { preconditionFailure("'\(key)' is not a duration") }
       return value
     }
 
@@ -66,27 +66,27 @@ public struct CheckedSettings: Hashable, Sendable {
 
     /// Bytes.
     public func size(_ key: String) -> Int {
-      guard case .size(let value) = setting(key).value else { preconditionFailure("'\(key)' is no size") }
+      guard case .size(let value) = setting(key).value else { preconditionFailure("'\(key)' is not a size") }
       return Int(value)
     }
 
     public func nodeName(_ key: String) -> NodeID {
-      guard let id = NodeID(text(key)) else { preconditionFailure("'\(key)' is no node's name") }
+      guard let id = NodeID(text(key)) else { preconditionFailure("'\(key)' is not a node's name") }
       return id
     }
 
     public func nation(_ key: String) -> Nation {
-      guard let nation = Nation(typed: text(key)) else { preconditionFailure("'\(key)' is no nation") }
+      guard let nation = Nation(typed: text(key)) else { preconditionFailure("'\(key)' is not a nation") }
       return nation
     }
 
     public func supplier(_ key: String) -> Supplier {
-      guard let supplier = Supplier(text(key)) else { preconditionFailure("'\(key)' is no supplier") }
+      guard let supplier = Supplier(text(key)) else { preconditionFailure("'\(key)' is not a supplier") }
       return supplier
     }
 
     public func labels(_ key: String) -> [NodeLabel] {
-      guard let labels = Knob.labels(text(key)) else { preconditionFailure("'\(key)' is no list of labels") }
+      guard let labels = Knob.labels(text(key)) else { preconditionFailure("'\(key)' is not a list of labels") }
       return labels
     }
   }

@@ -49,7 +49,7 @@ public struct ClusterDescription: Hashable, Sendable {
     let growing = nodes.indices.prefix(Limits.membersMax).map { ClusterDescription(nodes: Array(nodes[...$0])).problems }
     return all.map { problem in
       let line = growing.firstIndex { $0.contains(problem) }.map { lines[$0] } ?? lines.last ?? 0
-      return SettingsProblem(line: line, .relation(what: problem, mend: "mend the [[node]] tables"))
+      return SettingsProblem(line: line, .relation(what: problem, mend: "correct the [[node]] tables"))
     }
   }
 }

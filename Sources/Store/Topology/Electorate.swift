@@ -94,7 +94,7 @@ public struct Electorate: Hashable, Sendable {
     public var description: String {
       let name = value.isEmpty ? "the nodes without \(dimension)" : "\(dimension) \(value)"
       return losesData
-        ? "\(name) holds the data that only witnesses would be left without"
+        ? "losing \(name) would leave only witnesses, which hold no data"
         : "\(name) has \(votes) of \(voters) voters; at most \(max(0, mayLose)) may be lost"
     }
   }

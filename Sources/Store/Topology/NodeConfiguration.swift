@@ -187,22 +187,22 @@ public struct NodeConfiguration: Hashable, Sendable {
     let most = raft.electionMin * 3 / 2
     require(
       raft.electionMax >= most, "raft", "election-max",
-      "election-max is under one and a half times election-min, so candidates would meet again and again",
+      "election-max is under one and a half times election-min, so elections would often end in split votes",
       "write at least \(shown(most))")
     // chrony's default for the rate at which a clock is set right is 83,333 ppm.
     let slewed = raft.electionMin / 6
     require(
       raft.maxDrift >= slewed, "raft", "max-drift",
-      "max-drift is under a sixth of election-min, so a clock that is being set right could make a lease too long",
+      "max-drift is under a sixth of election-min, so a clock that is being corrected could make a lease too long",
       "write at least \(shown(slewed))")
     let drift = raft.electionMin / 4
     require(
       raft.maxDrift <= drift, "raft", "max-drift",
-      "max-drift is over a quarter of election-min, so no lease would be left to read under",
+      "max-drift is over a quarter of election-min, so leader leases would be too short for reads",
       "write at most \(shown(drift))")
     let cap = 2 * storage.checkpointPages * Self.pageBytes
     require(
-      storage.walCapBytes >= cap, "storage", "wal-cap", "wal-cap is under two checkpoints, so readers would be cut off",
+      storage.walCapBytes >= cap, "storage", "wal-cap", "wal-cap is under two checkpoints, so reads would be cancelled",
       "write at least \(SettingsValue.size(Int64(cap)))")
     require(
       service.httpIdle <= service.httpRequestMax, "service", "http-idle",

@@ -54,14 +54,14 @@ public struct SettingsDocument: Hashable, Sendable {
     let key = String(line.prefix(while: isInName))
     var rest = line.drop(while: isInName).trimmed
     guard !key.isEmpty, rest.popFirst() == "=" else {
-      throw SyntaxFault("the line is neither comment nor `key = value` nor table")
+      throw SyntaxFault("the line is not a comment, a `key = value` pair or a table header")
     }
     if let dot = key.firstIndex(of: ".") {
-      throw SyntaxFault("a key has no dot", "write `\(key[dot...].dropFirst()) = …` below the line [\(key[..<dot])]")
+      throw SyntaxFault("a key must not contain a dot", "write `\(key[dot...].dropFirst()) = …` below the line [\(key[..<dot])]")
     }
     rest = rest.trimmed
     let value = try SettingsValue.read(&rest)
-    guard rest.isEnd else { throw SyntaxFault("something stands behind the value") }
+    guard rest.isEnd else { throw SyntaxFault("there is unexpected text after the value") }
     if let other = tables[tables.count - 1].entries.first(where: { $0.key == key }) {
       problems.append(SettingsProblem(line: number, .duplicateKey(key: key, first: other.line)))
     } else {
@@ -78,7 +78,7 @@ public struct SettingsDocument: Hashable, Sendable {
     // Entries below a line that cannot be read belong to a table of no known name, which the schema passes over.
     let readable = !name.isEmpty && closing == opening && rest.dropFirst(closing).isEnd
     tables.append(Table(name: readable ? name : Self.unreadable, isRepeated: opening == 2, line: number, entries: []))
-    if !readable { throw SyntaxFault("the line begins like a table and is none") }
+    if !readable { throw SyntaxFault("the line is not a valid table header") }
   }
 
   /// No name of a table in a file can be this.

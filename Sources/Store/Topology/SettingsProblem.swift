@@ -34,8 +34,8 @@ public struct SettingsProblem: Error, Hashable, Sendable, CustomStringConvertibl
     switch kind {
     case .syntax(let what, _): what
     case .unknownTable(let name, _): "there is no table '\(name)'"
-    case .duplicateTable(let name, let first): "table '\(name)' stands at line \(first) already"
-    case .tableForm(let name, let repeated): "table '\(name)' \(repeated ? "is repeated" : "stands only once")"
+    case .duplicateTable(let name, let first): "table '\(name)' is already defined at line \(first)"
+    case .tableForm(let name, let repeated): "table '\(name)' \(repeated ? "needs double brackets" : "needs single brackets")"
     case .missingTable(let name): "there is no [[\(name)]]"
     case .unknownKey(let key, _): "there is no key '\(key)' here"
     case .duplicateKey(let key, let first): "key '\(key)' is set at line \(first) already"

@@ -68,7 +68,7 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
     }
     let word = String(line.prefix { $0 != "#" }.trimmed)
     line = line.drop { $0 != "#" }
-    guard !word.isEmpty else { throw SyntaxFault("no value stands behind `=`", "add one, or take the line out") }
+    guard !word.isEmpty else { throw SyntaxFault("there is no value after `=`", "add one, or take the line out") }
     return SettingsValue(word: word) ?? .word(word)
   }
 

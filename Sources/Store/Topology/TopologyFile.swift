@@ -74,7 +74,7 @@ public struct TopologyFile: Hashable, Sendable {
         }
         let address = "\(host):\(basePort + Self.portsPerNode * position + offset)"
         if !Knob.isAddress(address, portFrom: 1) {
-          let mend = "mend host or base-port, or give the node its own addresses"
+          let mend = "correct host or base-port, or give the node its own addresses"
           let odd = TypedText.oddCharacter(in: host.unicodeScalars).map { "host has \($0)" }
           let what = odd ?? "host and base-port give no address here"
           problems.append(SettingsProblem(line: table.line, .relation(what: what, mend: mend)))
@@ -97,7 +97,7 @@ public struct TopologyFile: Hashable, Sendable {
       case .label(let name) where nodes.contains { $0.label(name) != nil }: return goal
       default:
         let mend = "write supplier, nation or a label that nodes have, each with +node for one node more"
-        let what = TypedText.oddCharacter(in: word.unicodeScalars).map { "it has \($0)" } ?? "'\(word)' is no goal"
+        let what = TypedText.oddCharacter(in: word.unicodeScalars).map { "it has \($0)" } ?? "'\(word)' is not a goal"
         problems.append(
           SettingsProblem(line: settings[""].line(of: "survives"), .relation(what: "survives: \(what)", mend: mend)))
         return nil
@@ -120,7 +120,7 @@ public struct TopologyFile: Hashable, Sendable {
         continue
       }
       let odd = TypedText.oddCharacter(in: word.unicodeScalars).map { "it has \($0)" }
-      let what = rule.map { "\($0.nation) stands twice" } ?? odd ?? "'\(word.drop(while: \.isWhitespace))' is no nation"
+      let what = rule.map { "\($0.nation) is listed twice" } ?? odd ?? "'\(word.drop(while: \.isWhitespace))' is not a nation"
       let mend = "write england, scotland, wales or northern-ireland, each with +node if wanted and commas between, or none"
       problems.append(SettingsProblem(line: line, .relation(what: "ruled-at-home: \(what)", mend: mend)))
     }

@@ -125,7 +125,7 @@ package struct AccessChange {
   {
     for name in token.roles { _ = try role(name) }
     guard !rows.tokens.values.contains(where: { $0.principal == token.principal }) else {
-      throw .refused("there is a token \(token.principal): run 'quartet token renew', or choose another name")
+      throw .refused("token \(token.principal) already exists: run 'quartet token renew', or choose another name")
     }
     return try newSecret(of: token, now: now, level: level)
   }
@@ -185,7 +185,9 @@ package struct AccessChange {
     guard !names.isEmpty else {
       throw OperatingError(.notApplied, "unknownToken", "there is no token '\(name)'; see 'quartet token list'")
     }
-    guard names.count == 1 else { throw .usage("say which one: \(names.joined(separator: " or "))") }
+    guard names.count == 1 else {
+      throw .usage("several tokens match; say which one: \(names.joined(separator: " or "))")
+    }
     return found.map { ($0.key, $0.value) }
   }
 }

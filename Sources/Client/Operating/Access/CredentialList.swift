@@ -33,7 +33,8 @@ package struct CredentialList: Sendable {
   private static func contribution(of node: NodeAnswer, at now: WallTime) -> Contribution {
     guard let status = node.status else { return .missing(reason: "it does not answer: \(node.failure)") }
     guard status.detail?.facts?.certificates != nil else {
-      let cause = status.version == Versions.program ? "does not know your role yet" : "may be too old to tell"
+      let cause =
+        status.version == Versions.program ? "does not know your role yet" : "may be too old to list certificates"
       return .missing(reason: "it runs \(status.version), and \(cause)")
     }
     return .seen(since: WallTime(milliseconds: now.milliseconds - status.uptime.milliseconds))

@@ -57,7 +57,7 @@ package struct RevocationCheck {
       if let status = try? await client.status(at: "\(address)"), status.cluster == own { statuses.append(status) }
     }
     if let loss = Self.lostMajority(among: statuses, leaves: out.contains) {
-      let taken = out.isEmpty ? "" : "it takes out \(out.sorted().joined(separator: ", ")), and "
+      let taken = out.isEmpty ? "" : "it would exclude \(out.sorted().joined(separator: ", ")), and "
       throw OperatingError(
         .notApplied, "noMajority",
         "nothing was revoked: \(taken)\(loss). First give nodes new certificates, or bring back those that are down")

@@ -17,7 +17,7 @@ package struct CallerReport: Sendable {
       }
       guard let ofLeader = told.first(where: { $0.node == leader }) else {
         untold.append(
-          (keyspace.name, "its leader \(leader) does not answer, or is older than 0.4.0 and keeps no shares"))
+          (keyspace.name, "its leader \(leader) does not answer, or is older than 0.4.0 and has no quotas"))
         continue
       }
       // Include other nodes' records of exceeded quotas, because former leaders and HTTP gateways refuse callers too.

@@ -45,12 +45,12 @@ extension ClusterView {
       let late = backup.keyspaces.filter { $0.lag > Self.lagMax }.map(\.name)
       if late.allSatisfy(cutOffKeyspaces.contains) {
         return "the backups of \(node.name) are \(Quantities.text(backup.lag)) behind, but only in "
-          + "\(WriteProblem.list(late)), which is out of touch"
+          + "\(WriteProblem.list(late)), which seems to be partitioned"
       }
       let cause = backup.keyspaces.contains(where: \.isCopying) ? "a full copy is being written, or " : ""
       return
         "the backups of \(node.name) are \(Quantities.text(backup.lag)) behind: \(cause)its storage is slow or hangs, "
-        + "or the node hears no leader"
+        + "or the node has no contact with a leader"
     }
   }
 }

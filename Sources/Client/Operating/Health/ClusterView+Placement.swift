@@ -61,14 +61,14 @@ extension ClusterView {
     keyspaces.compactMap { keyspace in
       guard let home = keyspace.home, keyspace.leader != nil, keyspace.change.isEmpty else { return nil }
       guard keyspace.isRuledAtHome else {
-        return "\(keyspace.name) is not ruled at home as wished. Bring its nodes back if it has too few. "
-          + "'quartet cluster apply' with this program chooses its voters anew"
+        return "\(keyspace.name) lacks its configured local quorum. Bring its nodes back if it has too few, "
+          + "then run 'quartet cluster apply' with this version to choose its voters again"
       }
       let isKnown = home.members.allSatisfy { node($0)?.status != nil }
       guard isKnown, !writers.isEmpty, !writers.contains(where: { home.members.contains($0.node.name) }) else {
         return nil
       }
-      return "no node in \(keyspace.name) writes backups, so none would hold what is written there during a cut"
+      return "no node in \(keyspace.name) writes backups, so its writes during a partition would have no backup"
     }
   }
 
@@ -78,24 +78,26 @@ extension ClusterView {
   package func placementLine(of keyspace: KeyspaceHealth) -> String {
     let share = "\(keyspace.homeVoters.count) of \(keyspace.voters.count) voters"
     guard keyspace.isRuledAtHome else {
-      return "\(keyspace.name) is NOT ruled at home now: it has \(share), so a cut would stop its writes."
+      return "\(keyspace.name) has NO local quorum now: it has \(share), so a partition would stop its writes."
     }
-    return "\(keyspace.name) is ruled at home, with \(share). \(prospect(of: keyspace))"
+    return "\(keyspace.name) has a local quorum, with \(share). \(prospect(of: keyspace))"
   }
 
   private func prospect(of keyspace: KeyspaceHealth) -> String {
     if cutOffKeyspaces.contains(keyspace.name) {
       return
-        "It is out of touch, and may be taking writes there. Restore nothing until you know that its nodes are lost."
+        "It is unreachable, but may be taking writes there. Restore nothing until you know that its nodes are lost."
     }
     let margin = keyspace.marginInCut
     if isInsideCut(of: keyspace) {
-      return "Only its own nodes answer, so it seems to be cut off. "
-        + (margin.writesPossible ? "It goes on writing." : "To make it write, start its voters there that are down.")
+      return "Only its own nodes answer, so it seems to be partitioned. "
+        + (margin.writesPossible ? "It goes on writing." : "To resume writes, start its local voters that are down.")
         + " Restore nothing, and stop no voter there."
     }
-    guard margin.writesPossible else { return "A cut would stop its writes NOW: too few of its voters there work." }
-    let spare = margin.nodes == 0 ? "no node" : "\(margin.nodes) node\(margin.nodes == 1 ? "" : "s")"
-    return "Cut off, it goes on writing and may lose \(spare)."
+    guard margin.writesPossible else {
+      return "Too few of its local voters are healthy, so a partition would stop its writes."
+    }
+    let spare = margin.nodes == 0 ? "no node failure" : "\(margin.nodes) node failure\(margin.nodes == 1 ? "" : "s")"
+    return "In a partition it keeps writing and tolerates \(spare)."
   }
 }

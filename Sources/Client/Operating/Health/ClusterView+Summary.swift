@@ -8,7 +8,7 @@ extension ClusterView {
   package var summary: String {
     let silent = nodes.filter { $0.status == nil }.map(\.name)
     if !isAnswered, let refusing = nodes.first(where: \.isUnauthorised) {
-      return "No node tells its status to this caller: \(refusing.failure)."
+      return "No node reports its status to this caller: \(refusing.failure)."
     }
     guard silent.count < nodes.count else { return "No node answers: from here nothing can be read or written." }
     guard !keyspaces.isEmpty else { return "Nothing can be read or written: " + adviceForBlankNodes(silent: silent) }
@@ -24,11 +24,11 @@ extension ClusterView {
     let well = keyspaces.count { $0.problem == nil }
     if problems.isEmpty { return well == 1 ? "The keyspace takes writes." : "All \(well) keyspaces take writes." }
     if well == 0, let own = keyspaces.first(where: isInsideCut), let problem = own.problem {
-      return "No keyspace takes writes from here, and no node abroad answers. In \(own.name), \(problem.cause)."
+      return "No keyspace takes writes from here, and no other nation answers. In \(own.name), \(problem.cause)."
     }
     if well == 0, problems.count == 1 { return Self.sentence("No keyspace takes writes", problems[0].problem) }
     if well == 1, let own = keyspaces.first(where: { $0.problem == nil && isInsideCut(of: $0) }) {
-      return "\(own.name) takes writes. The other keyspaces take none from here: no node abroad answers."
+      return "\(own.name) takes writes. The other keyspaces take none from here: no other nation answers."
     }
     let cutOff = cutOffKeyspaces
     var sentences = problems.map { problem, names in
@@ -48,7 +48,7 @@ extension ClusterView {
       return "the nodes that answer are blank. Start \(WriteProblem.list(silent)): the cluster's data may be there."
     }
     let isRestored = nodes.contains { $0.status?.facts.restored.isEmpty == false }
-    return "no node belongs to a cluster. 'quartet cluster init\(isRestored ? " --restored" : "")' founds one."
+    return "no node belongs to a cluster. 'quartet cluster init\(isRestored ? " --restored" : "")' creates one."
   }
 
   private static func sentence(_ start: String, _ problem: WriteProblem) -> String {
@@ -57,7 +57,7 @@ extension ClusterView {
 
   /// Describes the further failures that every keyspace can tolerate without stopping writes.
   package var marginLine: String {
-    guard let narrowest else { return "nothing: no node tells of a keyspace" }
+    guard let narrowest else { return "nothing: no node reports a keyspace" }
     if narrowest.problem == nil, keyspaces.contains(where: \.isRuledAtHome) {
       // With a local quorum the keyspaces have different voters, so combine the margins of all of them.
       return SurvivalMargin(ofAll: keyspaces.map { $0.standing() }).text
@@ -76,7 +76,7 @@ extension ClusterView {
     let domains = roomy.map(\.description).joined(separator: " or ")
     let ruled = keyspaces.filter(\.isRuledAtHome).map(\.name)
     let goals = rows.goals.map { goal in
-      let exception = goal.dimension == .nation && !ruled.isEmpty ? " but for \(WriteProblem.list(ruled))" : ""
+      let exception = goal.dimension == .nation && !ruled.isEmpty ? " except for \(WriteProblem.list(ruled))" : ""
       return "\(goal.word) is \(meets(goal) ? "met" + exception : "NOT met now")"
     }
     return (roomy.isEmpty ? [] : ["After the loss of any one \(domains), one more node may be lost."])
@@ -107,5 +107,7 @@ extension KeyspaceHealth {
 extension SurvivalMargin {
   /// Describes the margin of a keyspace that currently takes writes. `writesPossible` can still be false, because the
   /// margin counts only voters that could be relied on after a failure.
-  var text: String { writesPossible ? description : "no node: too few voters are healthy, caught up and have room" }
+  var text: String {
+    writesPossible ? description : "no node: too few voters are healthy, caught up and have disk space"
+  }
 }

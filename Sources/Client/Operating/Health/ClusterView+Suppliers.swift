@@ -24,7 +24,8 @@ extension ClusterView {
         lines.append(
           isolation.state == .isolated
             ? "Supplier \(name) is isolated \(since)"
-            : "Supplier \(name) returns, and its nodes do not vote yet: 'quartet cluster readmit supplier \(name)' ends that."
+            : "Supplier \(name) is being readmitted, and its nodes do not vote yet: "
+              + "finish with 'quartet cluster readmit supplier \(name)'."
         )
       } else {
         proofs.append(
@@ -32,13 +33,13 @@ extension ClusterView {
       }
     }
     guard !keyspaces.isEmpty else { return lines }
-    lines.append("Loss last proven by a drill: \(proofs.joined(separator: ", "))")
+    lines.append("Last supplier failure drill: \(proofs.joined(separator: ", "))")
     let cuts = Nation.allCases.compactMap { nation in
       rows.drills[DrillRow.label(of: nation)].map {
         "\(nation) \(UTCText.time($0.at)) (pause \(Quantities.text($0.pause)))"
       }
     }
-    return cuts.isEmpty ? lines : lines + ["Cut last drilled: \(cuts.joined(separator: ", "))"]
+    return cuts.isEmpty ? lines : lines + ["Last partition drill: \(cuts.joined(separator: ", "))"]
   }
 
   var accessWarnings: [String] {

@@ -39,7 +39,7 @@ extension ClusterView {
   private var leaderWarnings: [String] {
     let isInside = keyspaces.contains(where: isInsideCut)
     return keyspaces.filter { $0.leader == nil }.map(\.name).map { name in
-      "\(name) has no leader" + (isInside || cutOffKeyspaces.contains(name) ? " on this side of the cut" : "")
+      "\(name) has no leader" + (isInside || cutOffKeyspaces.contains(name) ? " on this side of the partition" : "")
     }
   }
 
@@ -47,7 +47,7 @@ extension ClusterView {
     guard !dissenters.isEmpty else { return [] }
     return [
       "a divergent history with other members runs on \(WriteProblem.list(dissenters)). Both sides have changed their "
-        + "members, so either may win when they meet, and this status shows only one. Stop the nodes of the side that you "
+        + "members, so either may win on reconnecting, and this status shows only one. Stop the nodes of the side that you "
         + "give up: see 'Split brain' in RECOVERY.md"
     ]
   }
@@ -91,11 +91,13 @@ extension ClusterView {
 
   private func troubles(of node: NodeAnswer) -> [String] {
     if node.isOfOtherCluster {
-      return ["\(node.name) is of another cluster: \(node.failure). See 'A disk of another cluster' in RECOVERY.md"]
+      return [
+        "\(node.name) belongs to another cluster: \(node.failure). See 'A disk of another cluster' in RECOVERY.md"
+      ]
     }
     guard let status = node.status else {
       if let silence = silence(of: node.name), silence <= KeyspaceHealth.doubleSilenceMax, isHeard(node.name) {
-        return ["\(node.name) is unreachable from here, although the leaders hear it: \(node.failure)"]
+        return ["\(node.name) is unreachable from here, although the leaders reach it: \(node.failure)"]
       }
       let silence = silence(of: node.name).map { " for \(Quantities.text($0))" } ?? ""
       return ["\(node.name) is unreachable\(silence): \(node.failure)"]
@@ -108,7 +110,7 @@ extension ClusterView {
     if !status.notServing.isEmpty {
       lines.append("\(node.name) does not serve: \(status.notServing)")
     } else if !deaf.isEmpty, revoked[node.name] == nil {
-      lines.append("\(node.name) runs, but its leader does not hear it in \(WriteProblem.list(deaf))")
+      lines.append("\(node.name) runs, but has no contact with its leader in \(WriteProblem.list(deaf))")
     }
     if status.isLowOnSpace {
       lines.append("\(node.name) is low on disk space: \(Quantities.bytes(status.diskFree)) are free")
@@ -120,7 +122,7 @@ extension ClusterView {
     for group in status.groups
     where group.role == "quarantined" || (group.role == "suspended" && status.notServing.isEmpty) {
       let progress =
-        " (\(Quantities.bytes(group.received)) of \(Quantities.bytes(group.receiving)) of a new state have come)"
+        " (\(Quantities.bytes(group.received)) of \(Quantities.bytes(group.receiving)) of a snapshot received)"
       lines.append("\(node.name) is \(group.role) in \(group.keyspace)\(group.receiving > 0 ? progress : "")")
     }
     return lines

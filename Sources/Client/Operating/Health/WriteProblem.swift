@@ -32,7 +32,7 @@ package enum WriteProblem: Hashable {
 
     fileprivate var cause: String {
       let needed = Electorate.quorum(of: voters)
-      var text = "\(able) of \(voters) voters can take them, \(needed) are needed"
+      var text = "\(able) of \(voters) voters are available, \(needed) are needed"
       let more = needed - able
       let wanted = absent.filter { !isolated.contains($0) }
       if !wanted.isEmpty { text += ": bring back \(more < wanted.count ? "\(more) of " : "")\(list(wanted))" }
@@ -42,7 +42,7 @@ package enum WriteProblem: Hashable {
           ". \(idle) more \(idle == 1 ? "runs but takes" : "run but take") no part; 'Look at' in the status says why"
       }
       guard waitsWithoutEnd else { return text }
-      return text + ". An older copy or an empty disk cannot stand in for a lost one, so writes wait without end for "
+      return text + ". An older copy or an empty disk cannot replace a lost disk, so writes wait indefinitely for "
         + "a node that may never return"
     }
   }
@@ -80,8 +80,8 @@ package enum WriteProblem: Hashable {
   var rest: String {
     switch self {
     case .noMajority(let shortage) where shortage.waitsWithoutEnd || shortage.isMajorityAbsent:
-      "Reads are answered where a stale answer will do. If the nodes are lost for good, see 'Quorum loss' in RECOVERY.md."
-    case .noMajority, .noLeader, .leaderUnreachable, .full: "Reads are answered where a stale answer will do."
+      "Only stale reads are answered. If the nodes are lost for good, see 'Quorum loss' in RECOVERY.md."
+    case .noMajority, .noLeader, .leaderUnreachable, .full: "Only stale reads are answered."
     case .noRoom: "Reads and deletes go on. Revert any damage before you compact: see 'Full disks' in RECOVERY.md."
     case .refusedByLeader: ""
     }

@@ -42,7 +42,7 @@ package struct ChangeVerdict {
     guard let voters = keyspace.leader?.group.voters else {
       let cause =
         change.record.view.cutOffKeyspaces.contains(keyspace.name)
-        ? "is ruled at home and out of touch, and members change only when it is back" : "has no leader"
+        ? "has a local quorum and is unreachable, so members cannot change until it reconnects" : "has no leader"
       throw OperatingError(
         .unavailable, "unavailable", "\(keyspace.name) \(cause); see 'quartet cluster status', then repeat")
     }
@@ -65,7 +65,7 @@ package struct ChangeVerdict {
     switch forecast.obstacle {
     // Waiting for a new node from an earlier change is no reason to refuse. The cluster status names that node.
     case nil, .newcomers: break
-    case let obstacle?: throw OperatingError.refused("in \(keyspace.name) the change could not end: \(obstacle)")
+    case let obstacle?: throw OperatingError.refused("in \(keyspace.name) the change could not complete: \(obstacle)")
     }
     existingLosses.formUnion(forecast.existingLosses)
     // Name the keyspace if it has a local quorum, because its voters, and so its risks, differ from the others'.
@@ -82,9 +82,11 @@ package struct ChangeVerdict {
   package var lost: [String] { outlook.lost }
 
   package var lines: [String] {
-    let even = "\(members.count) voters bear no more lost nodes than \(members.count - 1); one more would help."
+    let tolerated: Int = (members.count - 1) / 2
+    let failures: String = tolerated == 1 ? "1 failure" : "\(tolerated) failures"
+    let even = "\(members.count) voters tolerate \(failures), as \(members.count - 1) would; one more voter would help."
     return ["May be lost afterwards: \(margin)"]
-      + (lost.isEmpty ? [] : ["That is without \(WriteProblem.list(lost)), which the change does not mend."])
+      + (lost.isEmpty ? [] : ["That is without \(WriteProblem.list(lost)), which will still be out of service."])
       + (members.count.isMultiple(of: 2) ? [even] : [])
   }
 

@@ -59,7 +59,7 @@ struct ChangeWatch {
       if !keyspace.change.isEmpty { return keyspace.change }
       let known = leader.status.detail?.controlRevision ?? .zero
       return known >= revision && Set(leader.group.voters) == wanted(in: keyspace.name)
-        ? "" : "the leader has not begun"
+        ? "" : "the leader has not begun the change"
     }
     guard lines.isEmpty else { return lines }
     // Also wait for each new voter to learn of its promotion, which happens shortly after the leader knows.
@@ -69,7 +69,7 @@ struct ChangeWatch {
       }
       return voters.contains { $0.store == node.status?.store } && view.isHeard(node.name)
         && own?.allSatisfy { $0.voters.contains(node.name) } == false
-    }.map { "\($0.file.name) has yet to hear that it votes" }
+    }.map { "\($0.file.name) does not know yet that it is a voter" }
   }
 
   private func checkStillWanted(_ client: QuartetClient, _ view: ClusterView) async throws {
@@ -77,7 +77,7 @@ struct ChangeWatch {
       Set(rows.nodes.values.filter { $0.state == .member }.map(\.store)) != Set(members.map(\.store))
     else { return }
     throw OperatingError(
-      .partly, "superseded", "a later change of members has followed this one; see 'quartet cluster status'",
+      .partly, "superseded", "a later membership change has superseded this one; see 'quartet cluster status'",
       outcome: .applied)
   }
 }

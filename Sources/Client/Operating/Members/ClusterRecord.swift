@@ -38,7 +38,7 @@ package struct ClusterRecord {
     self.view = view
     let cluster = editor.cluster
     guard let member = view.nodes.first(where: { $0.status?.cluster == cluster && !$0.isRelayed }) else {
-      throw OperatingError(.unavailable, "unavailable", "no node tells its status; try again")
+      throw OperatingError(.unavailable, "unavailable", "no node reports its status; try again")
     }
     genesis = try Genesis(decoding: try await client.identity(at: member.file.client).genesis)
   }

@@ -11,7 +11,7 @@ package enum FeatureLevel {
   package static func common(to nodes: [NodeAnswer]) throws(OperatingError) -> UInt16 {
     let silent = nodes.filter { $0.status == nil }.map(\.file.name)
     guard silent.isEmpty else {
-      throw .refused("no answer from \(WriteProblem.list(silent)): start, replace or remove, then repeat")
+      throw .refused("no answer from \(WriteProblem.list(silent)): start, replace or remove each, then repeat")
     }
     let highest = nodes.compactMap(\.status?.detail?.featureLevel).max() ?? 1
     let older = nodes.filter { $0.status?.detail?.featureLevel != highest }.map(\.file.name)
@@ -28,7 +28,7 @@ package enum FeatureLevel {
       let view = await ClusterView.ask(client, file)
       waits = view.byKeyspace { keyspace in
         guard let leader = keyspace.leader else { return "there is no leader" }
-        return leader.era == 0 && keyspace.change.isEmpty ? "the leader has not begun" : keyspace.change
+        return leader.era == 0 && keyspace.change.isEmpty ? "the leader has not begun the change" : keyspace.change
       }
       if view.keyspaces.isEmpty { waits = ["no node answers"] }
       return waits.isEmpty

@@ -37,7 +37,7 @@ package enum FoundingCheck {
     let holders = founders.filter { !$0.facts.restored.isEmpty }
     guard let first = holders.first else { return nil }
     func refuse(_ reason: String) -> OperatingError {
-      OperatingError(.notApplied, "restoredStates", "nothing was founded: \(reason)")
+      OperatingError(.notApplied, "restoredStates", "no cluster was created: \(reason)")
     }
     let mend = "Stop it, copy all files restored-*.db of one restore into its data directory, and start it"
     for holder in holders {
@@ -47,7 +47,7 @@ package enum FoundingCheck {
           "\(holder.node) has the restored states of \(WriteProblem.list(names)), not of all keyspaces. \(mend)")
       }
       if let other = holder.facts.restored.first(where: { !first.facts.restored.contains($0) }) {
-        throw refuse("\(holder.node) has another restored state of \(other.keyspace) than \(first.node). \(mend)")
+        throw refuse("\(holder.node) and \(first.node) have different restored states of \(other.keyspace). \(mend)")
       }
     }
     guard holders.count > founders.count / 2 else {
@@ -63,7 +63,7 @@ package enum FoundingCheck {
     let isolated = founders.filter { suppliers.contains(Principal.label(ofSupplier: $0.supplier)) }
     if let one = isolated.first {
       throw refuse(
-        "supplier \(one.supplier) is isolated in the restored data. Found the cluster without "
+        "supplier \(one.supplier) is isolated in the restored data. Bootstrap the cluster without "
           + "\(WriteProblem.list(isolated.map(\.node))); 'quartet cluster readmit' with --nodes adds them later")
     }
     return Restoration(holders: holders.map(\.store), starts: first.facts.restored)
@@ -72,7 +72,7 @@ package enum FoundingCheck {
   private static func refusal(_ reason: String) -> OperatingError {
     OperatingError(
       .notApplied, "clusterExists",
-      "nothing was founded: \(reason). A blank node joins it by 'quartet cluster replace' or 'quartet cluster add'. "
+      "no cluster was created: \(reason). A blank node joins it by 'quartet cluster replace' or 'quartet cluster add'. "
         + "For a separate cluster, take the other cluster's nodes out of the settings and restart")
   }
 }

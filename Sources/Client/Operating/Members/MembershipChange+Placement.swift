@@ -33,7 +33,7 @@ extension MembershipChange {
       : "it needs \(rule.sparesNode ? "three" : "two") nodes there, and three suppliers among its voters. "
         + "Add or replace a node"
     throw .refused(
-      "\(rule.word) could not be ruled at home: \(cause), or give the rule up. For that, leave it out of "
+      "\(rule.word) could not have a local quorum: \(cause), or give the rule up. For that, leave it out of "
         + "'ruled-at-home' or write \"none\" there, and run 'quartet cluster apply'")
   }
 
@@ -42,10 +42,10 @@ extension MembershipChange {
       let old = record.rows.groups[placement.keyspace]
       guard old?.home?.rule != placement.rule || old?.voters != Set(placement.voters.map(\.id)) else { return nil }
       guard placement.isMet else {
-        return "let every node vote in \(placement.keyspace): it cannot be ruled at home now"
+        return "let every node vote in \(placement.keyspace): it cannot have a local quorum now"
       }
       let names = WriteProblem.list(placement.voters.map(\.id.name))
-      return "rule \(placement.keyspace) at home: \(names) vote in its keyspace, and the other nodes learn"
+      return "give \(placement.keyspace) a local quorum: \(names) vote in its keyspace, and the rest are learners"
     }
     return moves + nationsGivenUp.map { "let every node vote in \($0) again" }
   }
@@ -57,14 +57,14 @@ extension MembershipChange {
       [
         "If \(nation) loses a majority of its keyspace's voters for good, as with all its nodes, the whole cluster must "
           + "be restored. Writes that had not left the nation are then lost, so give it a backup writer.",
-        "While \(nation) is cut off, nobody outside can write to its keyspace, so there is no mutual aid. It hears "
-          + "of no revocation meanwhile.",
+        "While \(nation) is partitioned, nobody outside can write to its keyspace, so there is no mutual aid. "
+          + "Revocations do not reach it meanwhile.",
       ]
     }
     if nations.contains(.england) {
       lines.append(
-        "Ruling england at home harms the other three nations. It registers all NHS numbers and electronic "
-          + "prescriptions, so its cut would stop both everywhere.")
+        "A local quorum in england harms the other three nations. It registers all NHS numbers and electronic "
+          + "prescriptions, so its partition would stop both everywhere.")
     }
     return lines
   }

@@ -74,7 +74,7 @@ package struct MembershipChange {
     guard new.node.id == old else {
       guard address != nil else {
         throw OperatingError.refused(
-          "at \(listed) answers \(new.node.id); if it is to replace \(old), add --by \(listed)")
+          "the node at \(listed) is \(new.node.id); if it is to replace \(old), add --by \(listed)")
       }
       guard roster.nodes[new.node.id]?.state != .member else {
         throw OperatingError.refused("\(new.node.id) is a member already, so it cannot replace \(old)")
@@ -133,7 +133,8 @@ package struct MembershipChange {
   mutating func admit(_ new: Newcomer, as node: NodeDescription, isReturning: Bool = false) throws {
     guard new.matches(node) else {
       throw OperatingError.refused(
-        "at \(node.clientAddress) answers \(Self.text(new.node)), not \(Self.text(node)): correct the file or its settings"
+        "the node at \(node.clientAddress) is \(Self.text(new.node)), not \(Self.text(node)): "
+          + "correct the file or its settings"
       )
     }
     let voters = record.view.keyspaces.compactMap(\.leader?.group).flatMap { $0.voters + $0.outgoing }
@@ -144,11 +145,11 @@ package struct MembershipChange {
     if let row = roster.nodes[node.id], row.state == .member, new.store == row.store || isHeard(row) {
       guard record.view.revoked[node.id.name] == nil else {
         throw OperatingError.refused(
-          "at \(node.clientAddress) answers the revoked \(node.id) itself: start a blank node on another machine, "
+          "the node at \(node.clientAddress) is the revoked \(node.id) itself: start a blank node on another machine, "
             + "and give its address")
       }
       throw OperatingError.refused(
-        "\(node.id) still runs with its old store: stop it, and start the new node with an empty data directory")
+        "\(node.id) still runs with its old data: stop it, and start the new node with an empty data directory")
     }
     guard new.isBlank else {
       throw OperatingError.refused("\(node.id) holds data of a cluster: start it with an empty data directory")
@@ -178,7 +179,7 @@ package struct MembershipChange {
       } else if old?.store == row.store {
         lines.append("record the addresses and labels of \(id), at \(row.node.clientAddress)")
       } else {
-        let verb = old?.state == .member ? "replace the store of" : "add"
+        let verb = old?.state == .member ? "replace the data directory of" : "add"
         lines.append("\(verb) \(Self.text(row.node)) at \(row.node.clientAddress)")
         if row.node.labels.isEmpty, before.members.contains(where: { !$0.node.labels.isEmpty }) {
           lines.append("leave \(id) without labels; 'quartet cluster apply' records them")

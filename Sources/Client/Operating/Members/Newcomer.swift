@@ -16,7 +16,7 @@ struct Newcomer {
 
   init(at text: String, _ client: QuartetClient) async throws {
     guard let address = try? Address(parsing: text) else {
-      throw OperatingError.usage("'\(text)' is no address: give the node's client address, such as 10.1.3.2:7400")
+      throw OperatingError.usage("'\(text)' is not an address: give the node's client address, such as 10.1.3.2:7400")
     }
     let status: NodeStatus
     do {

@@ -34,7 +34,7 @@ package struct Drill {
   package init(nation: Nation, _ client: QuartetClient, _ file: ClusterFile) async throws {
     let record = try await ClusterRecord(client, file)
     let nodes = record.view.nodes.filter { $0.file.nation == nation.description }
-    guard !nodes.isEmpty else { throw OperatingError.refused("no node stands in \(nation)") }
+    guard !nodes.isEmpty else { throw OperatingError.refused("there is no node in \(nation)") }
     try self.init("nation \(nation)", SupplierCut(nation: nation, purpose: .drill), nodes, client, record)
   }
 
@@ -58,15 +58,16 @@ package struct Drill {
     if let stopped = view.keyspaces.first(where: { $0.problem != nil }) {
       throw OperatingError(
         .notApplied, "mayNotBeLost",
-        "there is no drill while \(stopped.name) takes no writes from here: see 'quartet cluster status'")
+        "a drill cannot start while \(stopped.name) takes no writes from here: see 'quartet cluster status'")
     }
     let lost = Set(silenced)
     let margins = view.keyspaces.map { $0.name == own?.name ? $0.marginInCut : $0.margin(without: lost) }
     guard view.writesPossible, margins.allSatisfy(\.writesPossible) else {
-      let event = order.nation == nil ? "loss" : "cut"
+      let event = order.nation == nil ? "loss" : "partition"
       throw OperatingError(
         .notApplied, "mayNotBeLost",
-        "there is no drill, because the \(event) of \(subject) would stop writes. May be lost now: \(view.marginLine)")
+        "the drill was not started, because the \(event) of \(subject) would stop writes. "
+          + "May be lost now: \(view.marginLine)")
     }
   }
 
@@ -76,7 +77,7 @@ package struct Drill {
     let pause = try await PauseMeter.during(client, view.keyspaces.map(\.name)) { meter in
       if case let stuck = try await meter.keyspacesWithoutWrites(within: .seconds(10)), !stuck.isEmpty {
         throw OperatingError(
-          .unavailable, "unavailable", "there is no drill: \(WriteProblem.list(stuck)) took no write")
+          .unavailable, "unavailable", "the drill was not started: \(WriteProblem.list(stuck)) took no write")
       }
       meter.reset()
       if case let refusals = await tell(.drill), let failure = refusals.first?.error {
@@ -87,7 +88,7 @@ package struct Drill {
       say("the other nodes do not talk to \(WriteProblem.list(silenced))")
       var stuck = try await meter.keyspacesWithoutWrites(within: .seconds(5))
       if stuck.isEmpty {
-        say("every keyspace takes writes \(isRuledAtHome ? "despite the cut of" : "without") \(subject)")
+        say("every keyspace takes writes \(isRuledAtHome ? "despite the partition of" : "without") \(subject)")
         // Keep checking writes, and stop early if they stall. The nodes outside a nation cannot see whether it keeps
         // its local quorum, so only this command can abort that drill.
         let end = Clock.now() + length
@@ -102,7 +103,8 @@ package struct Drill {
       }
       throw OperatingError(
         .partly, "drillFailed",
-        "the \(order.nation == nil ? "loss" : "cut") of \(subject) is NOT proven: \(reason). The drill is over; see 'quartet cluster status'"
+        "tolerance of the \(order.nation == nil ? "loss" : "partition") of \(subject) is NOT proven: \(reason). "
+          + "The drill is over; see 'quartet cluster status'"
       )
     }
     let editor = try await ControlEditor(client)

@@ -37,7 +37,8 @@ package struct SupplierIsolation {
     let label = Principal.label(ofSupplier: name)
     guard caller?.supplier != label else {
       throw OperatingError(
-        .notApplied, "ownCertificate", "this would lock you out: your certificate is of that supplier. Use another's")
+        .notApplied, "ownCertificate",
+        "this would lock you out: your certificate belongs to that supplier. Use another supplier's certificate")
     }
     var (view, members) = await Self.askOthers(than: label, client, file, timeout: ClusterView.quickTimeout)
     if view.nodes.contains(where: \.mayBeSlow), Self.lostMajority(in: view) != nil {
@@ -140,14 +141,16 @@ package struct SupplierIsolation {
   /// The plan as shown to the operator, one line for each change.
   package var steps: [String] {
     let shares = Dictionary(grouping: voters, by: \.supplier).sorted { $0.key < $1.key }.map { "\($0) \($1.count)" }
-    var lines = caller == nil ? [] : ["refuse every certificate and token of supplier \(supplier), also its services'"]
+    var lines =
+      caller == nil
+      ? [] : ["refuse every certificate and token of supplier \(supplier), including those of its services"]
     if !leaving.isEmpty { lines.append("cut off and remove \(WriteProblem.list(leaving))") }
     lines.append("keep \(voters.count) voters (\(shares.joined(separator: ", ")))")
     for (nation, voters) in placements {
       let home = voters?.count { $0.nation == nation } ?? 0
       lines.append(
-        voters.map { "keep \(nation) ruled at home, with \(home) of \($0.count) voters" }
-          ?? "let every node vote in \(nation): it cannot be ruled at home without the supplier")
+        voters.map { "keep the local quorum of \(nation), with \(home) of \($0.count) voters" }
+          ?? "let every node vote in \(nation): it cannot have a local quorum without the supplier")
     }
     if view.rows.level ?? genesis.featureLevel < 2 {
       lines.append("raise the feature level to 2, which ends the upgrade")
@@ -173,7 +176,7 @@ package struct SupplierIsolation {
       let keys = try await cut()
       say("the other nodes have cut supplier \(supplier) off")
       let (change, revision) = try await record(reason, keys)
-      say("the isolation is recorded; the nodes finish it also if this command ends")
+      say("the isolation is recorded; the nodes finish it even if this command ends")
       // Use all of the supplier's nodes instead of `leaving`. When the command is repeated, `leaving` is empty although
       // they may still vote.
       let gone = change.roster.nodes.values.filter { $0.node.supplier.label == supplier.label }.map(\.node.id.name)

@@ -120,7 +120,7 @@ package struct SupplierReadmission {
     let isNew = row.accepted != learning.record.rows.suppliers[label]?.accepted
     let names = WriteProblem.list(learners)
     return (isNew ? ["accept the new authority of supplier \(row.name)"] : []) + learning.steps
-      + (learners.isEmpty ? [] : ["let \(names) learn, compare their data with the others', and then let them vote"])
+      + (learners.isEmpty ? [] : ["let \(names) catch up, compare their data with the others', and then let them vote"])
   }
 
   package func run(accepting losses: [NamedLoss], timeout: Interval, say: (String) -> Void) async throws {
@@ -168,7 +168,7 @@ package struct SupplierReadmission {
           guard let group = keyspace.replica(name)?.group else { return "\(name) has not joined yet" }
           return group.receiving > 0
             ? "\(name) has \(Quantities.bytes(group.received)) of \(Quantities.bytes(group.receiving))"
-            : "\(name) learns"
+            : "\(name) is catching up"
         }
         return late.joined(separator: "; ")
       }

@@ -222,7 +222,7 @@ package struct Revert {
 
       for compare in transaction.compares { attempt.waiting[compare.key] = nil }
       written += transaction.success.count
-      progress("\(keyspace): \(written) of \(written + attempt.waiting.count) keys are back")
+      progress("\(keyspace): \(written) of \(written + attempt.waiting.count) keys reverted")
     }
   }
 
