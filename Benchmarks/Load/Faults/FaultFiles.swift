@@ -13,7 +13,7 @@ struct FaultFiles {
     try LocalFiles.makeDirectory(self.logs)
   }
 
-  /// Runs a command to its end, and keeps its errors with the logs.
+  /// Runs a command to completion, and saves its standard error in the log directory.
   func run(_ words: [String]) throws {
     _ = try Children.all.output(words, log: "\(logs)/commands.log")
   }

@@ -1,15 +1,15 @@
 import QuartetSimulator
 
-/// How often something happened.
+/// The number of times that a named fault or situation occurred in a simulation.
 struct NamedCount {
   let name: String
   var count: Int
 }
 
-/// The counts of one run as people are shown them. What its profile can never meet is left out.
+/// The fault and coverage counts of one simulation, for display. Those that cannot occur in its profile are omitted.
 struct SeedCounts {
   var faults: [NamedCount]
-  /// The rare situations, and what is planned like a fault and does no harm.
+  /// Counts of rare situations that the run reached, and of harmless injected events such as leadership transfers.
   var probes: [NamedCount]
 }
 

@@ -4,7 +4,7 @@ import QuartetCLI
 import QuartetNetwork
 import QuartetSimulator
 
-/// What a command line asks of the simulator.
+/// The parsed command line of `quartet simulate`.
 struct SimulationPlan {
   enum Work {
     case one(SimulationOptions)
@@ -13,17 +13,17 @@ struct SimulationPlan {
     case listDefects
   }
 
-  /// Seeds that are run one by one, all in the same way.
+  /// A batch of seeds that are all run with the same options.
   struct Seeds {
     enum Source {
       case range(ClosedRange<UInt64>)
-      /// Random ones, until the moment.
+      /// Random seeds, until the deadline.
       case fresh(until: Moment)
     }
     var source: Source
     var profile: SimulationProfile
     var defect: PlantedDefect?
-    /// The file that keeps the runs; nil: none does.
+    /// The path of the file that records the finished runs (`--record`), if any.
     var record: String?
   }
 
@@ -114,6 +114,6 @@ struct SimulationPlan {
 extension SimulationPlan.Seeds {
   func request(_ seed: UInt64) -> SimulationOptions { SimulationOptions(seed: seed, profile: profile, defect: defect) }
 
-  /// How many there are; nil when time decides.
+  /// The number of seeds, or nil if the batch runs until a deadline.
   var count: UInt64? { if case .range(let range) = source { range.upperBound - range.lowerBound + 1 } else { nil } }
 }

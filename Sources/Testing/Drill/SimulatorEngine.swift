@@ -2,10 +2,10 @@ import QuartetBase
 package import QuartetCLI
 import QuartetSimulator
 
-/// What `quartet simulate` runs its seeds with. Tests put a made-up world in the place of the simulator.
+/// Runs the seeds of `quartet simulate`. Tests replace the real simulator with a stub.
 package struct SimulatorEngine: Sendable {
   var defects: [PlantedDefect]
-  /// This program, which is started again for each job. Nil if everything runs in this process.
+  /// The program to launch for each worker process, or nil to run everything in this process.
   var executable: String?
   /// Runs one seed. The lines of its trace go to `onLine` as they come.
   var run: @Sendable (SimulationOptions, _ onLine: @escaping (String) -> Void) throws -> SimulationReport
@@ -31,7 +31,7 @@ package struct SimulatorEngine: Sendable {
 }
 
 extension SimulationOptions {
-  /// The command that repeats this run and tells everything that happens.
+  /// The command line that replays this run with a full trace.
   var replay: String {
     let standard = SimulationOptions(seed: seed)
     var words = ["quartet", "simulate", "--seed", "\(seed)"]
@@ -49,6 +49,6 @@ extension SimulationOptions {
 }
 
 extension SimulationReport {
-  /// Stands for a rule where the process ended instead.
+  /// The name that is reported in place of a violated invariant when the simulator's process crashes.
   static let crash = "crash"
 }

@@ -10,7 +10,7 @@ struct PartialFailure {
 
   enum Kind: Hashable {
     case unreachableForClients
-    /// Messages that carry data are lost. If that happens only between nodes, the probes pass.
+    /// Messages that carry data are dropped. If this affects only traffic between nodes, health probes still succeed.
     case dropsLargeMessages(ofClientsToo: Bool)
     case slow
     case stuck(Thread)
@@ -36,7 +36,7 @@ struct PartialFailure {
 
   let kind: Kind
   let nodes: [Int]
-  /// How many more times the clients must write and read. Later rounds find leadership that went back to these nodes.
+  /// The remaining rounds of client writes and reads. Later rounds detect leadership returning to the faulty nodes.
   var roundsLeft: Int = 3
 
   func blocks(_ thread: Thread, of node: Int) -> Bool { kind == .stuck(thread) && nodes.contains(node) }

@@ -1,8 +1,8 @@
-/// A mistake of a store or a client that the simulator makes at its own boundary, to show that it would be found. Mistakes
-/// inside the programs that run on nodes are a patch: see `Tests/Mistakes`.
+/// A deliberate bug in the simulated storage or client, which shows that the simulator's checks would detect it. Bugs
+/// inside the node's own code are injected by a patch instead: see `Tests/Mistakes`.
 public enum PlantedDefect: String, Hashable, Sendable, CaseIterable {
-  // Of logs:
-  /// The log device says "durable" before it is.
+  // Defects in the Raft log:
+  /// The log reports a write as durable before it is.
   case acknowledgesBeforeDurable
   /// Votes are not written.
   case forgetsVotes
@@ -10,24 +10,24 @@ public enum PlantedDefect: String, Hashable, Sendable, CaseIterable {
   case forgetsTerms
   /// The last entry of each write is not durable.
   case losesLastEntry
-  /// The boot count is raised in memory alone.
+  /// The boot count is incremented in memory, but not persisted.
   case forgetsBootCount
 
-  // Of state files:
-  /// A state file says that more would survive than will.
+  // Defects in state files:
+  /// A state file reports more entries as durable than would survive a crash.
   case overstatesDurable
-  /// A state file's header survives without the rows that it describes.
+  /// A state file's header survives a crash without the rows that it describes.
   case splitsHeaderFromRows
-  /// Sessions do not survive with the rest of the state file.
+  /// Client sessions are lost in a crash, while the rest of the state file survives.
   case losesSessions
-  /// Snapshots hold neither sessions nor remembered requests.
+  /// Snapshots omit sessions and idempotency keys.
   case exportsWithoutRequests
 
-  // Of clients:
-  /// A client gives a command that it sends again no name, so that no session can tell that it is the same.
+  // Defects in clients:
+  /// A client resends a command without identifying it, so the cluster cannot deduplicate it.
   case forgetsSessions
-  /// The absence of a request's record is no condition of an encounter operation's transaction.
+  /// An encounter operation's transaction omits the check that its request has not already been recorded.
   case forgetsRequestRecords
-  /// Nor is it one that resources are as they were read.
+  /// An encounter operation's transaction omits the check that the resources it read are unchanged.
   case forgetsResourceVersions
 }

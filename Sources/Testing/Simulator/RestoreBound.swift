@@ -2,12 +2,13 @@ import QuartetBase
 import QuartetRaft
 import QuartetWire
 
-/// The sets of voters, actual or desired, that each group has had since its last ended membership change.
+/// The sets of voters, actual or desired, that each group has had since its last completed membership change.
 ///
-/// Restored disks are tolerated only while a majority of each of these sets is healthy.
+/// Quartet tolerates disks that are rolled back to old copies only while a majority of each of these sets is healthy.
+/// The simulator keeps its faults within that limit.
 struct RestoreBound {
   private struct Voters: Equatable {
-    /// The set counts until an entry of a later era is committed.
+    /// The era (membership change number) of this set. The set applies until an entry of a later era is committed.
     let era: UInt32
     let stores: Set<Identifier>
   }

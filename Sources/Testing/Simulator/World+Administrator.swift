@@ -6,30 +6,33 @@ import QuartetReplica
 import QuartetTopology
 import QuartetWire
 
-/// What the administrator of profile `members` wants.
+/// The state of the simulated administrator, who requests membership changes in the `members` profile.
 struct Administrator {
-  /// By node: the store that is to be a member; nil for none.
+  /// For each node, the id of the data directory that should be a member, or nil if the node should be removed.
   var wanted: [Identifier?]
-  /// By node: the store that it runs on.
+  /// For each node, the id of its current data directory.
   var stores: [Identifier]
-  /// By node: stores that are gone, and that a configuration may still name.
+  /// For each node, the ids of lost data directories that a Raft configuration may still list.
   var lost: [Int: [Identifier]] = [:]
-  /// The disk that was lost last. It may turn up again.
+  /// The most recently lost disk, which the simulator may start again later.
   var oldDisk: (node: Int, disk: any NodeDisk)?
-  /// The rows of the last look. They seldom change.
+  /// A cache of the cluster metadata that was last read, raw and decoded. It seldom changes.
   var seen: (items: [KeyValue], rows: ControlRows)?
-  /// The isolation that is yet to be recorded.
+  /// A supplier's isolation that has not been written to the cluster metadata yet.
   var isolation: SupplierRow?
-  /// In the order of the nations.
+  /// The desired local quorums, sorted by nation.
   var homeRules: [HomeRule] = []
-  /// What the logs of a node hold when it has just joined.
+  /// The initial Raft log of each group, as a node has it just after joining.
   let founded: [NodeLogs.Log]
 }
 
-/// Profile `members`: nodes lose their disks, are replaced, removed and added. The administrator only writes control rows,
-/// and does not wait for one change before the next. Leaders do the rest.
+/// Simulates membership changes in the `members` profile: nodes lose their disks, and are replaced, removed and added.
+///
+/// The administrator only writes the desired members to the cluster metadata, without waiting for the previous change
+/// to finish. The groups' leaders carry the changes out.
 extension World {
-  /// The histories of clients know nothing of the administrator's rows in `system`.
+  /// The groups that clients use. `system` is excluded if there is an administrator, whose writes to it would be
+  /// missing from the clients' histories.
   var clientGroups: [Genesis.Group] { administrator == nil ? genesis.groups : Array(genesis.groups.dropFirst()) }
 
   func appointAdministrator() {
@@ -39,14 +42,14 @@ extension World {
     queue.schedule(.administer, at: now + .seconds(1))
   }
 
-  /// Whether the administrator has acted in place of `mischief`.
+  /// May perform an administrative action instead of the scheduled fault `mischief`. Returns true if it did.
   func administers(insteadOf mischief: Mischief) -> Bool {
     guard administrator != nil else { return false }
     if plan.isPlaced, random.oneIn(administrator?.homeRules == [] ? 2 : 10) { changeHomeRules() }
     if plan.isPlaced, random.oneIn(4), beginSiege() { return true }
     switch mischief {
     case .membership, .expel, .aimAtElection, .aimAtChange, .duel, .wipe, .double, .rot: break
-    // A bare majority must serve only if no disk is restored.
+    // Never roll a disk back ahead of a ``BareMajority`` phase, because a bare quorum is then not guaranteed to serve.
     case .restoreBackup where laggard != nil: break
     default: guard random.oneIn(laggard == nil ? 5 : 2) else { return false }
     }
@@ -57,19 +60,20 @@ extension World {
     return true
   }
 
-  /// Removes all other nodes and adds these, as far as the guard allows it now.
+  /// Requests that exactly these nodes be members, skipping any change that is not safe at the moment.
   func want(_ members: [Int]) {
     for node in everyone {
       if !members.contains(node) { dismiss(node) } else if administrator?.wanted[node] == nil { renew(node) }
     }
   }
 
-  /// Nodes that vote in every configuration that may be in force or may follow. They must outnumber the lost ones.
+  /// Counts the intact members, other than `nodes`, that vote in every configuration that may be current or pending.
+  /// They must outnumber the nodes that have lost their data.
   func steady(without nodes: [Int]) -> Int {
     survival.sound.count { !nodes.contains($0) && administrator?.wanted[$0] != nil && survival.votesEverywhere($0) }
   }
 
-  /// Whether the stores of these nodes may be lost for good.
+  /// Returns true if the cluster can tolerate the permanent loss of these nodes' data directories.
   func mayLose(storesOf nodes: [Int], keeping least: Int) -> Bool {
     guard plan.isPlaced else { return steady(without: nodes) > max(least, survival.lost.union(nodes).count) }
     let staying = everyone.filter { administrator?.wanted[$0] != nil && !nodes.contains($0) }
@@ -121,7 +125,7 @@ extension World {
     do { try writeRows() } catch { violation = violation ?? "members: no rows can be written: \(error)" }
   }
 
-  /// The rows as the leader of `system` has them.
+  /// Reads the cluster metadata from the leader of `system`. Returns nil if no leader is available.
   func controlRows() throws -> (leader: Int, rows: ControlRows)? {
     let system = genesis.groups[0].group
     guard let leader = leader(of: system), nodes[leader].pausedUntil == nil, let reader = nodes[leader].readers[system],
@@ -180,10 +184,12 @@ extension World {
     arrive(leader, .client(token, .propose(keyspace: ControlKey.keyspace, command: command.bytes)))
   }
 
-  /// The disk of a replaced node is found and started, and answers at the node's address half of the time.
+  /// At random, starts a second process from a replaced node's old disk. It answers at the node's address half of the
+  /// time.
   private func startOldDisk(of node: Int) {
     guard let old = administrator?.oldDisk, old.node == node, twins == 0, !isHealing, random.oneIn(2) else { return }
-    // Rows that admit the old store may still be on their way. Then it would join by right.
+    // Require that the metadata already lists the new data directory. Otherwise a write that admits the old one may
+    // still be in flight, and the old disk would join legitimately.
     let row = (try? controlRows())?.rows.nodes[nodes[node].id]
     guard row?.store == administrator?.stores[node] else { return }
     note("the old disk of \(nodes[node].id) is started")
@@ -191,7 +197,8 @@ extension World {
     restart(addTwin(of: node, on: old.disk))
   }
 
-  /// A blank node stores what it was sent, and goes on as a member.
+  /// Makes a blank node a member: it persists the genesis record and the cluster metadata that it received, and
+  /// restarts.
   func join(_ node: Int, _ incarnation: Int, _ control: ControlCopy) {
     guard isCurrent(node, incarnation), !nodes[node].disk.isFull, let stores = nodes[node].stores else { return }
     do {
@@ -206,7 +213,7 @@ extension World {
     restart(node)
   }
 
-  /// Where the voters are not the wanted ones, or their change has not ended; empty otherwise.
+  /// Describes why the requested membership change is not complete yet. Empty if it is complete.
   var unfinishedChange: String {
     guard let wanted = administrator?.wanted.compactMap({ $0 }).sorted() else { return "" }
     for (slot, group) in genesis.groups.enumerated() {

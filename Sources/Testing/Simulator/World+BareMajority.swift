@@ -4,14 +4,15 @@ import QuartetRaft
 import QuartetReplica
 import QuartetWire
 
-/// A phase between the faults and the healing, in which just enough voters work. They must serve every keyspace.
+/// A simulation phase between the faults and full recovery, in which only a minimal quorum of voters works. That quorum
+/// must serve every keyspace.
 struct BareMajority {
   let nodes: [Int]
-  /// Other nodes that answer, but whose disks hang. The rest is down.
+  /// Nodes outside the quorum that respond, but whose disks hang. All remaining nodes are down.
   let hung: [Int]
-  /// In lived time.
+  /// When the quorum must have served, in elapsed simulated time (`World.lived`).
   let deadline: Interval
-  /// The slots of the groups that have not acknowledged a write yet.
+  /// The groups that have not acknowledged a write yet, as indexes into `genesis.groups`.
   var unserved: [Int]
 }
 
@@ -34,7 +35,7 @@ extension World {
     bareMajority.map { !$0.nodes.contains(node) && !$0.hung.contains(node) } ?? (node == laggard)
   }
 
-  /// Returns whether the phase has begun.
+  /// Starts the ``BareMajority`` phase, if a lagging node was chosen for it. Returns true if the phase started.
   func beginBareMajority() -> Bool {
     guard laggard != nil else { return false }
     laggard = nil
@@ -55,7 +56,8 @@ extension World {
     return true
   }
 
-  /// The most outdated voter, and as few others as every configuration needs that may be in force.
+  /// Chooses a minimal set of nodes that includes the most outdated voter, and is a quorum in every configuration that
+  /// may be current.
   private func drawBareMajority() -> [Int] {
     func entries(_ node: Int) -> UInt64 {
       genesis.groups.reduce(0) { $0 + checks.facts.logs.last(node, $1.group).rawValue }
@@ -76,7 +78,8 @@ extension World {
       if !known.hung.isEmpty { meet(.servedBesideHungDisks) }
       return endBareMajority()
     }
-    // A leader may go on to voters among which these nodes are a minority. Then plain Raft would stop too.
+    // A membership change may have left these nodes without a quorum. That is no violation, because plain Raft would
+    // stop too.
     guard survival.suffice(known.nodes) else {
       meet(.bareMajorityOutgrown)
       return endBareMajority()

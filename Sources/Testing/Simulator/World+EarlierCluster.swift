@@ -4,11 +4,11 @@ import QuartetRaft
 import QuartetReplica
 import QuartetWire
 
-/// The cluster that ran on the same machines before a restore. While a node is down, its machine runs from the disk of
-/// that time, and answers whoever greets it.
+/// Simulates the cluster that ran on the same machines before a restore. While a node is down, its machine runs from
+/// the earlier cluster's disk, and answers handshakes from the current nodes.
 struct EarlierCluster {
   let genesis: Genesis
-  /// Its nodes run 0.3.0, which refuses a peer without showing which cluster it belongs to.
+  /// True if the earlier cluster runs version 0.3.0, which refuses a peer without saying which cluster it belongs to.
   let runsOlderProgram: Bool
   var processes: [Int: Replicas] = [:]
 
@@ -46,7 +46,8 @@ struct EarlierCluster {
 }
 
 extension World {
-  /// A node dials a machine whose own node is down. It must not lose its vote by what it hears there.
+  /// Connects `node` to a machine that runs from the earlier cluster's disk. The refusal that it gets there must not
+  /// take it out of service.
   func dialEarlierDisk(on machine: Int, from node: Int) {
     guard earlierCluster != nil, !network.isCut(from: node, to: machine), nodes[node].pausedUntil == nil,
       nodes[node].replicas?.isDisowned == false, let hello = nodes[node].hello(to: nodes[machine].id),

@@ -3,7 +3,9 @@ import QuartetRaft
 import QuartetReplica
 import QuartetWire
 
-/// How far a leader is in opening an era.
+/// The steps by which a leader completes a membership change and starts a new era (the high bits of the Raft term).
+///
+/// It appends a configuration stamped with the new era, commits that, campaigns in the era, and is elected.
 enum EraStep: CaseIterable {
   case stamped, committed, campaigning, elected
 
@@ -28,14 +30,16 @@ enum EraStep: CaseIterable {
   }
 }
 
-/// Ends membership changes where no control rows do, and kills leaders that open an era.
+/// Simulates era changes, which complete membership changes. It starts them itself in simulations without cluster
+/// metadata, and kills leaders in the middle of them.
 extension World {
-  /// The number of the group's last membership change that has ended.
+  /// Returns the era of the group's last committed entry, which is the number of its last completed membership change.
   func endedEra(of group: GroupID) -> UInt32 { checks.facts.committed(group).entries.last?.term.era ?? 0 }
 
   func needsStamp(_ group: GroupID) -> Bool { restoreBound.voters(of: group, since: endedEra(of: group)).count > 1 }
 
-  /// It runs seldom, so that many faults and further changes fall between a change and its stamp.
+  /// Completes pending membership changes by proposing configurations stamped with the next era. This runs only every
+  /// two seconds, so that many faults and further changes occur before a change completes.
   func stampChanges() {
     guard !isHealing else { return }
     queue.schedule(.stampsAreDue, at: now + .seconds(2))
@@ -56,7 +60,7 @@ extension World {
 
   func aimAtEra(_ node: Int, _ slot: Int, _ replica: ReplicaInspection) {
     guard let step = huntedEraStep, EraStep(replica) == step else { return }
-    // The delay decides whether the step is on the leader's disk.
+    // Kill the leader after a random delay, so that this step may or may not have reached its disk.
     queue.schedule(.strikeEra(node: node, slot: slot), at: now + random.interval(.zero, plan.fsyncMax))
   }
 
@@ -68,7 +72,7 @@ extension World {
     count(.changeInterrupted)
     meet(step.probe)
     crash(node, restartAfter: random.interval(.milliseconds(1), plan.timing.electionMax * 4))
-    // Sometimes its successor is killed too.
+    // Sometimes kill the next leader too.
     if random.oneIn(3) { huntEra() } else { huntedEraStep = nil }
   }
 }

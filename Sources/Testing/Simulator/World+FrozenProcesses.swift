@@ -3,21 +3,23 @@ import QuartetRaft
 import QuartetReplica
 import QuartetWire
 
-/// A process as a hypervisor's snapshot holds it, with its machine's memory.
+/// A node's in-memory state, as captured by a VM snapshot.
 struct FrozenProcess {
   let replicas: Replicas
-  /// What its clock showed.
+  /// The node's monotonic clock when the snapshot was taken.
   let reading: Moment
   let links: [LinkID]
 }
 
-/// Machines that are put back to a snapshot with their memory. The process goes on with what it knew then, its links break
-/// one after the other, and until it has met a peer it cannot know.
+/// Simulates machines that are rolled back to a VM snapshot that includes memory. The process resumes with its old
+/// state, and its connections then break one by one. It cannot detect the rollback until it connects to a peer.
 extension World {
-  /// The process of a node as it is now; nil when it is not in a state to be copied: what a device is at would be lost.
+  /// Captures a node's in-memory state. Returns nil at random, and whenever the node cannot be captured, for example
+  /// because I/O in progress would be lost.
   func freeze(_ node: Int) -> FrozenProcess? {
     let it = nodes[node]
-    // A leader that trusts its clock answers by it before it has met anybody.
+    // Skip simulations in which leaders rely on their clocks. A rolled-back leader would answer reads by its old clock
+    // before it had contacted any peer.
     guard plan.haltEvery != nil, plan.clocks.fastest == plan.clocks.slowest, it.disk is MemoryNodeDisk,
       let replicas = it.replicas, it.jobs == 0, !it.log.isBusy, it.log.queue.isEmpty, !it.state.isBusy,
       it.state.queue.isEmpty, it.pausedUntil == nil, it.interruption == nil, it.unfinished.isEmpty, !it.clock.isHalted,
@@ -29,7 +31,7 @@ extension World {
       links: it.outbound.map(\.link.link) + it.inbound.keys.sorted { $0.rawValue < $1.rawValue })
   }
 
-  /// Lets the process of a snapshot go on in place of the one that has just begun on its disk.
+  /// If the node was rolled back with its memory, replaces its newly started process with the captured one.
   func goOnFrozen(_ node: Int) {
     guard let process = nodes[node].frozen else { return }
     nodes[node].frozen = nil
@@ -44,8 +46,8 @@ extension World {
     }
   }
 
-  /// Whether a process that was put back with its memory does not know it yet. Clients reach it once it does: the age
-  /// that it tells of a stale answer is wrong until then.
+  /// Returns true if the node was rolled back with its memory and has not detected that yet. Clients are kept away from
+  /// it meanwhile, because it would report the wrong age for stale reads.
   func isUnaware(_ node: Int) -> Bool {
     guard let start = nodes[node].staleStart else { return false }
     if nodes[node].hello(to: nodes[node].id)?.bootCount == start, !leadsAfterHealing(node) { return true }
@@ -53,7 +55,8 @@ extension World {
     return false
   }
 
-  /// A process never finds out about a snapshot that is less than a second old. Clients must reach it if it leads.
+  /// Returns true if the node leads a group more than three seconds after the faults ended. Clients must then reach it
+  /// even if it has not detected its rollback, because a rollback of under a second is never detected.
   private func leadsAfterHealing(_ node: Int) -> Bool {
     guard let healed, now - healed > .seconds(3), core.contains(node) else { return false }
     return genesis.groups.contains { leader(of: $0.group) == node }

@@ -4,9 +4,11 @@ import QuartetRaft
 import QuartetReplica
 import QuartetWire
 
-/// Profile `members`: a supplier is isolated while its nodes run on. It returns when one of them gets a blank disk.
+/// Simulates isolating a supplier while its nodes keep running, in the `members` profile. The supplier starts to return
+/// when one of its nodes gets a blank disk.
 extension World {
-  /// Returns false if the cluster could not bear it now.
+  /// Isolates the node's supplier. Returns false, and does nothing, if the cluster could not tolerate that at the
+  /// moment.
   func isolate(supplierOf node: Int) -> Bool {
     let supplier = plan.topology.places[node].supplier
     let own = plan.topology.nodes(of: supplier)
@@ -15,7 +17,7 @@ extension World {
     else { return false }
     note("\(supplier) is isolated")
     count(.supplierIsolated)
-    // Each isolation needs a date of its own.
+    // Use the event count as the timestamp, because isolations are told apart by their timestamps.
     administrator?.isolation = SupplierRow(
       name: supplier, by: "", at: WallTime(milliseconds: Int64(eventCount)), reason: "", former: [])
     for node in own {
@@ -24,7 +26,8 @@ extension World {
       administrator?.wanted[node] = nil
       administrator?.lost[node, default: []].append(before.stores[node])
     }
-    // Some nodes miss the cut, and learn of the isolation from the rows alone.
+    // Order the other nodes to disconnect from the supplier. Some miss the order, and learn of the isolation only from
+    // the cluster metadata.
     for other in everyone where !own.contains(other) && nodes[other].isUp && !random.oneIn(5) {
       let token = ClientToken(connection: World.noConnection, number: eventCount)
       arrive(other, .client(token, .cut(SupplierCut(supplier: supplier, purpose: .isolation))))
@@ -32,7 +35,8 @@ extension World {
     return true
   }
 
-  /// Returns the supplier's row, by its label, for as long as it is not recorded.
+  /// Applies a pending isolation to `roster`, and returns the supplier row to write, keyed by supplier. Returns no rows
+  /// once the cluster metadata records the isolation.
   func recordIsolation(in roster: inout Roster, _ rows: ControlRows) throws -> [String: SupplierRow] {
     guard let row = administrator?.isolation else { return [:] }
     guard rows.suppliers[row.name]?.at != row.at else {
@@ -43,7 +47,8 @@ extension World {
     return [row.name: row]
   }
 
-  /// Lets the learners of a returning supplier vote. It does not wait for them: leaders must.
+  /// At random, promotes a returning supplier's learners to voters in `roster`. It does not wait for them to catch up,
+  /// because that is the leaders' job.
   func recordPromotions(in roster: inout Roster, _ rows: ControlRows) throws -> [String: SupplierRow] {
     guard var row = rows.suppliers.values.filter({ $0.state == .returning }).min(by: { $0.name < $1.name }),
       random.oneIn(3)

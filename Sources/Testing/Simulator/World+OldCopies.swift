@@ -4,24 +4,26 @@ import QuartetReplica
 import QuartetStorage
 import QuartetWire
 
-/// Disks that are put back to earlier copies, as a hypervisor's snapshot or a backup does it.
+/// Simulates disks that are rolled back to earlier copies, as by a VM snapshot or a backup.
 ///
-/// The bound: from the start of such a copy until it has caught up, nodes that are lost, put back, down, standing still or cut
-/// off leave a majority of every set of voters in the ``RestoreBound``. Within it nothing that was acknowledged may be missing.
+/// No acknowledged write may be lost as long as faults stay within this bound: until the copy has caught up, a majority
+/// of every set of voters in ``RestoreBound`` is healthy. A node is unhealthy if it has lost its data, or is rolled
+/// back, down, paused or partitioned.
 extension World {
-  /// A node's disk as it was.
+  /// An earlier copy of a node's disk.
   struct Backup {
     let node: Int
     let disk: any NodeDisk
-    /// By group: what its log held.
+    /// Each group's Raft log at the time of the copy.
     let logs: [NodeLogs.Log]
-    /// By group: who voted then.
+    /// Each group's voters at the time of the copy.
     let voters: [[ReplicaID]]
-    /// Where the machine's memory was copied as well.
+    /// The process's in-memory state, if the copy includes memory.
     let process: FrozenProcess?
   }
 
-  /// Restores as many of the backups together as the bound allows.
+  /// Rolls back as many nodes at once as ``RestoreBound`` allows. If there are no disk copies yet, it makes some
+  /// instead.
   func restoreBackup() {
     guard !backups.isEmpty else { return makeBackups() }
     var chosen: [Backup] = []
@@ -30,7 +32,8 @@ extension World {
       guard survival.sound.contains(node), !(disks?.guardian.isDamaged(node) ?? false), !hasRot(node),
         mayHit(chosen.map(\.node) + [node])
       else { continue }
-      // Copies from before a change of voters could elect each other, which only a ``Relapse`` can judge.
+      // Add a further copy only if the voters have not changed since it was made. Older copies could elect each other
+      // and cause a split brain, which only the ``Relapse`` scenario can check.
       if chosen.isEmpty || backup.voters == voters(knownTo: node) { chosen.append(backup) }
     }
     guard !chosen.isEmpty else { return }
@@ -62,7 +65,8 @@ extension World {
     }
     let chosen = shuffled(running).prefix(1 + random.below(3))
     for node in chosen {
-      // Processes that go back together with their memory do not see it on each other's clocks.
+      // Capture the memory of at most one node. Processes that are rolled back together cannot detect it by comparing
+      // their clocks.
       let process = node == chosen.first ? freeze(node) : nil
       note("a \(process == nil ? "backup" : "snapshot with its memory") of \(nodes[node].id) is made")
       let disk =
@@ -81,7 +85,8 @@ extension World {
     genesis.groups.compactMap { nodes[node].replicas?.configuration(of: $0.group) }.map { $0.incoming + $0.outgoing }
   }
 
-  /// A copy from a time at which nobody else voted asks nobody.
+  /// Returns true if the node is the only voter of some group. A copy from such a time is unsafe, because it would skip
+  /// the rejoin protocol.
   private func isSoleVoter(_ node: Int) -> Bool {
     genesis.groups.contains { group in
       nodes[node].replicas?.configuration(of: group.group).map { configuration in
@@ -91,7 +96,7 @@ extension World {
     }
   }
 
-  /// Sees whether a copy has caught up wherever it is a member.
+  /// Checks whether a rolled-back node has caught up in all its groups, and schedules another check if not.
   func lookAtCopy(_ node: Int) {
     guard returning.contains(node) else { return }
     let isBack =
@@ -105,7 +110,8 @@ extension World {
     observe(.caughtUp(node: node))
   }
 
-  /// A copy that hears nobody takes itself for whole after a while, and is not.
+  /// Returns true if the node has committed everything that was committed before its rollback. Its own view is not
+  /// enough: a node that reaches no peer eventually assumes that it is up to date.
   private func hasWhatItMissed(_ node: Int) -> Bool {
     let status = nodes[node].replicas?.groupStatus(at: reading(node)) ?? []
     return zip(genesis.groups, missed[node] ?? []).allSatisfy { group, commit in
@@ -113,9 +119,9 @@ extension World {
     }
   }
 
-  // MARK: The bound
+  // MARK: Keeping faults within the tolerated bound
 
-  /// Nodes that run, are what they promised to be, and hear each other.
+  /// The nodes that are running, have not lost or rolled back their data, and can all reach each other.
   private var healthy: [Int] {
     var healthy = survival.sound.filter { node in
       nodes[node].isUp && nodes[node].pausedUntil == nil && !nodes[node].clock.isHalted && !returning.contains(node)
@@ -137,7 +143,8 @@ extension World {
     return canServe(left) && keep(restoreBound, left)
   }
 
-  /// Whether the copies that are catching up would be within this bound.
+  /// Returns true if no rolled-back node is catching up, or if healthy nodes are a majority of every voter set in
+  /// `bound`.
   func tolerates(_ bound: RestoreBound) -> Bool { returning.isEmpty || keep(bound, healthy) }
 
   private func keep(_ bound: RestoreBound, _ healthy: [Int]) -> Bool {
@@ -149,7 +156,7 @@ extension World {
     }
   }
 
-  /// While a copy is catching up, only as much goes wrong as the bound allows.
+  /// Crashes, pauses or partitions one more node while a rolled-back node catches up, if ``RestoreBound`` allows it.
   func harmBesideCopies() {
     let victims = healthy.filter { mayHit([$0]) }
     guard !victims.isEmpty else { return }

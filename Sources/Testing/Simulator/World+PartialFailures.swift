@@ -3,14 +3,15 @@ import QuartetRaft
 import QuartetReplica
 import QuartetWire
 
-/// The last phase of a world: once it has recovered, one supplier half fails for good, and clients must still be served.
+/// The last phase of a simulation. After the cluster has recovered, one supplier suffers a permanent partial failure,
+/// and clients must still be served.
 extension World {
   /// Longer than a simulated leader waits before it transfers to a preferred node.
   private static let pauseBetweenRounds: Interval = .seconds(4)
 
   var mayFailPartially: Bool { FaultKind.clientPortsClosed.occurs(in: options.profile) }
 
-  /// Makes the clients write and read again under the failure. Returns false if the world is over.
+  /// Starts the next round of client writes and reads under the partial failure. Returns false if no round is left.
   func continuePartialFailure() -> Bool {
     let pause = partialFailure == nil ? Interval.zero : World.pauseBetweenRounds
     if partialFailure == nil { beginPartialFailure() }
@@ -42,7 +43,8 @@ extension World {
     }
   }
 
-  /// Returns the nodes of a supplier that leads a keyspace, and without which two suppliers with a quorum are left.
+  /// Picks a supplier that leads a keyspace, and returns its nodes. The remaining nodes must form a quorum and span at
+  /// least two suppliers.
   private func drawSupplierToFail() -> [Int]? {
     for leader in shuffled(clients.compactMap { self.leader(of: $0.group) }) {
       let others = core.filter { nodes[$0].supplier != nodes[leader].supplier }
@@ -61,7 +63,7 @@ extension World {
     partialFailure?.blocks(thread, of: node) == true
   }
 
-  /// A probe that does not pass gets no answer, and times out.
+  /// Simulates a health probe of another node's client port. A blocked probe gets no answer, and times out.
   func send(_ probe: ClientProbe, from node: Int) {
     guard let target = plan.topology.position(of: probe.node), nodes[target].isUp, nodes[target].pausedUntil == nil,
       let there = network.way(from: node, to: target, random: &random),

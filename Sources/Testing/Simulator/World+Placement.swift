@@ -6,21 +6,22 @@ import QuartetReplica
 import QuartetTopology
 import QuartetWire
 
-/// A ruled nation that is cut off while nothing else goes wrong, until it has committed an entry.
+/// A test of a local quorum: its nation is partitioned, with no other faults, and must commit an entry by the deadline.
 struct Siege {
   let slot: Int
   let inside: [Int]
   let cut: Int
-  /// No log went further when the cut began.
+  /// The highest log index on any node when the partition began.
   let lastIndex: UInt64
   let deadline: Moment
 }
 
-/// Profile `members`, in placed worlds: the administrator rules nations at home, and gives that up again.
+/// Simulates an administrator who adds and removes local quorums, in the `members` profile when `plan.isPlaced` is set.
 extension World {
-  /// Whether the rows say what the administrator wants, and every group has carried them out.
+  /// True if the cluster metadata matches the administrator's desired placement, and every group has applied it.
   ///
-  /// A ruled keyspace may have three voters, and any node may become one. So a placed world loses stores only then.
+  /// Simulations with local quorums destroy data directories only while this is true, because such a keyspace may have
+  /// only three voters, and a pending change could make any node one of them.
   var isPlacedAsWanted: Bool { survival.lost.isEmpty && administrator?.isolation == nil && unfinishedChange.isEmpty }
 
   func changeHomeRules() {
@@ -35,7 +36,8 @@ extension World {
     administrator?.homeRules = rules
   }
 
-  /// The stores that are to vote in a keyspace. It is nil while the rows are not as the administrator wants them.
+  /// Returns the ids of the data directories that should vote in a keyspace, or nil while the cluster metadata does not
+  /// have the desired local quorums.
   func wantedVoters(of keyspace: String, among wanted: [Identifier]) -> [Identifier]? {
     guard plan.isPlaced else { return wanted }
     guard let rows = (try? controlRows())?.rows, rows.homeRules == administrator?.homeRules else { return nil }
@@ -45,7 +47,8 @@ extension World {
 
   // MARK: Old copies
 
-  /// Begins a ``Relapse`` whose copies are the home voters of a ruled keyspace, from before all nodes voted there again.
+  /// Begins a split-brain scenario (``Relapse``) from a local quorum. The disks of the nation's voters are copied, the
+  /// local quorum is removed so that all nodes vote again, and then the copies are started.
   func beginRelapseAtHome() -> Bool {
     let nations = plan.topology.nations.filter { plan.topology.nodes(in: $0).count >= 2 }
     guard let nation = nations.min(by: { $0.rawValue < $1.rawValue }), siege == nil, isPlacedAsWanted,
@@ -78,7 +81,7 @@ extension World {
   func backUpHomeVoters(of nation: Nation) {
     let voters = wantedVoters(of: nation.description, among: []) ?? []
     let restored = plan.topology.nodes(in: nation).filter { administrator?.wanted[$0].map(voters.contains) == true }
-    // The copies must be a majority of these voters, and a minority of all nodes.
+    // The copied nodes must be a majority of the keyspace's current voters, but a minority of all nodes.
     guard restored.count > voters.count / 2, restored.count * 2 < everyone.count else { return relapse = nil }
     count(.homeRulesChanged)
     relapse?.restored = restored
@@ -87,16 +90,16 @@ extension World {
     enter(.unrules, for: .seconds(15))
   }
 
-  // MARK: Sieges
+  // MARK: Partitioning a nation with a local quorum
 
-  /// Returns whether one has begun.
+  /// Partitions a nation that has a local quorum, if the cluster is stable. Returns true if it did.
   func beginSiege() -> Bool {
     guard let rules = administrator?.homeRules, !rules.isEmpty, isCalm, isPlacedAsWanted else { return false }
     let nation = rules[random.below(rules.count)].nation
     let inside = plan.topology.nodes(in: nation)
     guard let slot = genesis.groups.firstIndex(where: { $0.keyspace == nation.description }),
       let leader = leader(of: genesis.groups[slot].group),
-      // The commands, too, end only when the move of the voters is committed.
+      // Require that the change of voters is committed, since the real administrative commands also wait for that.
       nodes[leader].replicas?.groupDetails(at: reading(leader))[slot].change.isEmpty == true,
       let voters = nodes[leader].replicas?.configuration(of: genesis.groups[slot].group)?.members.filter(\.votes),
       voters.count(where: { $0.nation == nation }) > voters.count / 2,

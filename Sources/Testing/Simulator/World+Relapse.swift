@@ -4,56 +4,57 @@ import QuartetRaft
 import QuartetReplica
 import QuartetWire
 
-/// A supplier restores backups from before the cluster grew, and starts them together behind a cut.
+/// A split-brain scenario: several nodes are rolled back to disk copies from before the cluster grew, and are started
+/// together behind a network partition.
 ///
-/// The copies are a majority of the voters that they know, so they elect leaders of their own. The other nodes are a
-/// majority of the present voters. Every rule holds for them throughout, and the copies must follow them in the end.
+/// The copies are a majority of the old voters, so they elect their own leaders. The other nodes are a majority of the
+/// current voters. All invariants must hold for those nodes throughout, and the copies must follow them in the end.
 struct Relapse {
   enum Stage {
-    /// The voters are brought down to the old ones. Then the backups are made.
+    /// The voters are being reduced to `oldVoters`. Then the disks are copied.
     case shrinks
     /// Every node becomes a voter again.
     case grows
-    /// Of a relapse with a ``Shrinking``: it is under way.
+    /// The optional `Shrinking` phase is in progress, at this step.
     case waits(Shrinking)
-    /// In a placed world, a nation is being ruled at home. Then the backups of its voters are made.
+    /// This nation is being given a local quorum. Then its voters' disks are copied.
     case rules(Nation)
-    /// The rule is being given up.
+    /// The local quorum is being removed.
     case unrules
-    /// The change is on every disk soon.
+    /// A short wait, so that the membership change reaches every disk.
     case settles
-    /// The copies run behind a cut.
+    /// The copies run behind a network partition.
     case rivals
-    /// The copies hear the others, until one of them learns the era.
+    /// The copies briefly receive messages from the other nodes, until one of them learns of the newer era.
     case glimpses
-    /// They are partitioned again, for long enough to elect.
+    /// The copies are partitioned again, for long enough to hold an election.
     case partedAgain
-    /// The cut is mended.
+    /// The partition is healed, and the copies must adopt the cluster's history.
     case meets
   }
 
-  /// The nodes that are restored, and the voters at the time of their backups.
+  /// `restored` lists the nodes that are rolled back, and `oldVoters` the voters at the time of their disk copies.
   var restored: [Int]
   let oldVoters: [Int]
   /// The voters after the cluster has grown.
   let grown: [Int]
-  /// Whether the backups are made later, in a ``Shrinking`` from the grown voters back to the old ones.
+  /// True if the disks are copied later, while a change from `grown` back to `oldVoters` is stalled (see `Shrinking`).
   let isOfWaitingChange: Bool
   var stage = Stage.shrinks
   var stageEnds: Moment
   var oldDisks: [any NodeDisk] = []
-  /// What the nodes had before the copies took their place.
+  /// The up-to-date disks that the copies replaced. The nodes get them back when the scenario ends.
   var putAway: [World.Backup] = []
-  /// The eras of the cluster when the copies started.
+  /// Each group's era (membership change number) when the copies started.
   var eras: [GroupID: UInt32] = [:]
   /// How many more of the other nodes may crash.
   var crashesLeft: Int
-  /// By node and group: the most bytes of a snapshot that the copy has received.
+  /// The furthest that a snapshot transfer to each copy has got, in bytes, by node and group.
   var received: [Int: [GroupID: UInt64]] = [:]
 }
 
 extension World {
-  /// Returns whether a relapse has begun. A world has at most one.
+  /// Starts the split-brain scenario if it is due, and returns true if it did. It runs at most once in a simulation.
   func beginRelapse() -> Bool {
     guard let after = plan.relapseAfter, !hasRelapsed, lived >= after, lived < options.faultyTime / 2,
       [.core, .members].contains(options.profile), everyone.count >= 5, survival.lost.isEmpty, rotten.isEmpty,
@@ -97,7 +98,8 @@ extension World {
     case .waits(let step): continueShrinking(known, step, isOver: isOver)
     case .settles: if isOver { startOldDisks(known) }
     case .rivals:
-      // Only a copy of a present member is let in by the other nodes, so that one is to lead.
+      // After a stalled change, only the first copy is still a member, and the other nodes accept no other. So move
+      // leadership to that one.
       stirRivals(known.restored, towards: known.isOfWaitingChange ? nodes[known.restored[0]].id.name : "")
       guard isOver else { return }
       if known.isOfWaitingChange { countChangeAmongCopies(known) }
@@ -115,11 +117,12 @@ extension World {
     }
   }
 
-  /// In the smallest pieces, the snapshots of all groups take longer than the faults of a world last.
+  /// How long the copies may take to adopt the cluster's history. With the smallest chunk sizes, transferring all
+  /// groups' snapshots outlasts the simulation's fault phase, so the limit is that whole phase.
   private var timeToYield: Interval { plan.knobs.snapshotChunkBytes < 1_000 ? options.faultyTime : .seconds(30) }
 
-  /// Gives the copies their time anew when a snapshot has come further than any before. A network that reorders pieces,
-  /// which TCP does not, lets only one piece through for each repeated offer.
+  /// Extends the copies' deadline, and returns true, if a snapshot transfer has got further than before. Transfers can
+  /// be slow because the simulated network, unlike TCP, reorders chunks, so that each repeated offer delivers only one.
   private func gainsGround(_ known: Relapse) -> Bool {
     var received = known.received
     for node in known.restored {
@@ -141,16 +144,19 @@ extension World {
 
   // MARK: Changing the voters
 
-  /// A real member has a control row, and sends the rows to an old copy that does not know it. A world without an
-  /// administrator changes Raft's configurations directly and has no rows, so a copy would refuse such a node for ever.
-  /// There, these nodes must become learners before the backups are made.
+  /// Returns the nodes that some node in `copies` does not know.
+  ///
+  /// In production, an old copy learns of new members from the cluster metadata. A simulation without an administrator
+  /// changes Raft configurations directly and has no metadata, so a copy would refuse an unknown node for ever. Such
+  /// nodes must therefore become learners before the disks are copied.
   private func nodesUnknown(to copies: [Int]) -> [Int] {
     everyone.filter { node in
       copies.contains { nodes[$0].isUp && nodes[$0].replicas?.placement(of: nodes[node].id) == nil }
     }
   }
 
-  /// Takes the next step towards these voters in all groups. Returns whether the change has ended, and they know it.
+  /// Takes the next step towards these voters in all groups. Returns true once the change is complete and every voter
+  /// has applied it.
   func steer(to voters: [Int], introducing learners: [Int] = []) -> Bool {
     if administrator != nil {
       want(voters)
@@ -214,7 +220,8 @@ extension World {
   private func beginGlimpse(_ known: Relapse) {
     note("the copies hear the other nodes for a moment")
     network.heal()
-    // Copies that are not heard are not refused either, so only the ban keeps them from electing.
+    // Sometimes keep dropping the copies' outgoing messages. The other nodes then cannot refuse them, so only the ban
+    // on campaigning in a newer era stops the copies from electing a leader.
     if random.oneIn(2) {
       let pairs = World.between(known.restored, others(than: known.restored))
       _ = network.cut(pairs.filter { known.restored.contains($0.from) }, .oneWayPartition)
@@ -235,7 +242,8 @@ extension World {
     enter(.meets, for: timeToYield)
   }
 
-  /// The rivals take writes and move their leadership, so that their logs and terms may pass those of the others.
+  /// Sends writes and leadership transfers to the copies' leaders, so that their logs and terms may overtake the real
+  /// cluster's.
   private func stirRivals(_ rivals: [Int], towards successor: String) {
     for node in rivals {
       for (group, pulse) in zip(genesis.groups, nodes[node].pulses) where pulse.role == .leader {
@@ -251,7 +259,7 @@ extension World {
     }
   }
 
-  /// The others must stand firm through their own restarts and elections.
+  /// At random, crashes an up-to-date node. Those nodes must keep their history through restarts and elections.
   private func harmBesideRivals(_ known: Relapse) {
     let sound = others(than: known.restored).filter { nodes[$0].isUp }
     guard known.crashesLeft > 0, !sound.isEmpty, random.oneIn(3) else { return }
@@ -260,7 +268,8 @@ extension World {
     crash(sound[random.below(sound.count)], restartAfter: random.interval(.milliseconds(1), .milliseconds(1_000)))
   }
 
-  /// The rules know nothing of what the copies hold, so the nodes get their own disks back, as older copies.
+  /// Ends the scenario. The invariant checkers have not tracked the copies' data, so each node gets back the disk that
+  /// it had before, which is treated as an ordinary rollback.
   func endRelapse() {
     guard let known = relapse else { return }
     relapse = nil
@@ -274,7 +283,7 @@ extension World {
 }
 
 extension Relapse {
-  /// Only the copies write it.
+  /// A key that is written only in the copies' divergent history.
   static let key = Key("rival")
   fileprivate static let write: [UInt8] = Command(
     envelope: Envelope(),

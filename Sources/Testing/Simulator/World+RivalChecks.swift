@@ -4,14 +4,15 @@ import QuartetRaft
 import QuartetReplica
 import QuartetWire
 
-/// The invariants for the copies of a ``Relapse``. The other checkers know only one history, and do not see them.
+/// Checks invariants on the old disk copies in a split-brain scenario (``Relapse``). The other checkers track a single
+/// history, so they ignore these nodes.
 extension World {
   static let rivalReadConnection = World.noConnection - 1
 
-  /// Whether the term is of the era that the copies lacked at their start, or later.
+  /// Returns true if the term belongs to the era that the real cluster had when the copies started, or to a later one.
   func isOfClusterEra(_ term: Term, in group: GroupID) -> Bool { relapse?.eras[group].map { term.era >= $0 } ?? false }
 
-  /// Whether the copy has an entry there that the cluster's history lacks.
+  /// Returns true if the node's entry at `index` is divergent, that is, not part of the real cluster's history.
   private func isOwnEntry(_ index: LogIndex, of node: Int, in group: GroupID) -> Bool {
     guard index > .genesis, let term = nodes[node].replicas?.term(of: group, at: index),
       !isOfClusterEra(term, in: group)
@@ -20,7 +21,7 @@ extension World {
     return nodes[node].replicas?.mark(of: group, at: index).map { $0.hash != entry.hash } ?? (term != entry.term)
   }
 
-  /// Counts the probe once, so that the report shows a number of seeds.
+  /// Counts a coverage probe at most once per run, so that the report shows how many seeds reached it.
   private func meetOnce(_ probe: Probe) { probes[probe.rawIndex] = 1 }
 
   func judgeRival(_ node: Int, slots: [Int]) {
@@ -53,7 +54,8 @@ extension World {
     fail(node, "acknowledges \(index) of \(group) in term \(message.term), where it has an entry of its own")
   }
 
-  /// Asks the copies that know the era for the key that only their own history has.
+  /// Sends a linearizable read to each divergent copy that has learnt of the newer era. The key exists only in the
+  /// divergent history, so returning it is a violation.
   func readFromRivals(_ rivals: [Int]) {
     let token = ClientToken(connection: World.rivalReadConnection, number: eventCount)
     let request = ReadRequest(consistency: .linearizable, query: .rows([Relapse.key], revision: .zero))
@@ -72,7 +74,7 @@ extension World {
     fail(node, "knows the era, and answers a linearizable read from its own history")
   }
 
-  /// Whether the copy serves the cluster's state in every group.
+  /// Returns true if the node has abandoned its divergent history, and serves the real cluster's state in every group.
   func hasYielded(_ node: Int) -> Bool {
     genesis.groups.enumerated().allSatisfy { slot, group in
       guard slot < nodes[node].pulses.count, let header = nodes[node].replicas?.stateInService(slot) else {

@@ -3,17 +3,19 @@ import QuartetRaft
 import QuartetReplica
 import QuartetWire
 
-/// The part of a ``Relapse`` in which seven voters become three, and the backups are made while that change waits.
+/// The steps of a variant of the split-brain scenario (``Relapse``): the disks are copied while a change from seven
+/// voters to three is stalled.
 ///
-/// Four nodes are restored, and one of them is among the three. The copies have rows that want the change. So they drop
-/// the seventh voter by themselves, and have a configuration that keeps all of today's voters, perhaps at a higher index.
+/// Four nodes are later rolled back, one of which is among the three. Their metadata still requests the change, so they
+/// remove the seventh voter by themselves. Their configuration then includes all the real cluster's voters, possibly at
+/// a higher log index.
 enum Shrinking {
-  /// The two voters that are not restored are cut off, so that the change cannot end.
+  /// The two remaining voters that will not be rolled back are partitioned, so that the change cannot complete.
   case isCutOff(cut: Int)
-  /// The rows reach the other nodes.
+  /// The change has been requested, and the cluster metadata is reaching the other nodes.
   case isRecorded(cut: Int)
   case goesOn
-  /// The two voters cut their logs and restart, and so forget who was removed.
+  /// Those two voters compact their logs and restart, and so forget which nodes were removed.
   case isForgotten
 }
 

@@ -7,7 +7,8 @@ import QuartetRig
 import QuartetStorage
 import QuartetTopology
 
-/// A node whose disk loses power and fails as its settings ask, and whose clock is wrong.
+/// Starts a node with fault injection: power loss and disk errors from its settings, and clock skew from the
+/// environment.
 enum DrillNode {
   static func start(_ configuration: NodeConfiguration) throws -> RunningNode {
     Allocator.keepMemory()
@@ -28,9 +29,10 @@ enum DrillNode {
     return try NodeStorage.openStores(configuration, on: files, warn: warn)
   }
 
-  /// Seconds by which the environment sets the node's clock fast, or, below zero, slow.
+  /// The offset of the node's wall clock in seconds. A negative value sets it back.
   private static var clockAhead: Int64 { getenv("QUARTET_CLOCK_AHEAD").flatMap { Int64(String(cString: $0)) } ?? 0 }
 
-  /// With this in the environment disks say that they have synced and have not, and tests of durability must find losses.
+  /// True if fsync should report success without syncing. Durability tests use this to prove that they detect lost
+  /// writes.
   private static var syncIsNoop: Bool { getenv("QUARTET_SYNC_IS_NOOP").map { String(cString: $0) == "1" } ?? false }
 }

@@ -2,11 +2,14 @@ import QuartetBase
 import QuartetRaft
 import QuartetReplica
 
-/// A replica that holds every committed entry is never banned, so the ban prevents no election that Raft would allow.
+/// Checks that a replica that holds every committed entry is never banned from campaigning.
+///
+/// The ban is part of the protection against split brain (see the Raft README). This invariant shows that it prevents
+/// no election that plain Raft would allow.
 struct BanSparesCompleteLogs: Rule {
   static let name = "ban"
 
-  /// The highest commit index that any replica has shown, and its entry if that was in memory.
+  /// For each group, the highest commit index seen on any replica, with that entry's mark if it was in memory.
   private var newest = ByGroup<(index: LogIndex, mark: LogMark?)>((.genesis, nil))
 
   mutating func judge(_ observation: Observation, _ facts: Facts) -> String? {
@@ -14,7 +17,8 @@ struct BanSparesCompleteLogs: Rule {
     if replica.commit > newest[replica.group].index { newest[replica.group] = (replica.commit, replica.committed) }
     guard replica.isBanned else { return nil }
     let (index, mark) = newest[replica.group]
-    // A snapshot is on the disk before the replica uses it, so it counts only by the commit index.
+    // The replica is complete if the newest committed entry is in its log, or its commit index has reached that entry.
+    // A snapshot counts only through the commit index, because it is on disk before the replica starts to use it.
     let isInLog = mark != nil && facts.appended[node, replica.group].mark(at: index)?.hash == mark?.hash
     guard isInLog || replica.commit == index else { return nil }
     return "node \(node + 1) is banned in term \(replica.term) of \(replica.group), and holds all that is committed"

@@ -1,8 +1,8 @@
 import QuartetBase
 import QuartetRaft
 
-/// A replica id stands for one store, and an id that has left its group never comes back (trap 8). A leader that followed
-/// outdated control rows would bring one back.
+/// Checks that a replica id stays bound to one data directory, and that an id removed from its group never returns
+/// (known trap 8 in the Raft README). A leader that acted on outdated cluster metadata would bring one back.
 struct OneStoreForEachReplica: Rule {
   static let name = "one store for each replica"
 

@@ -1,17 +1,17 @@
 import QuartetBase
 import QuartetEncounters
 
-/// Remembers the deaths and restrictions that were acknowledged, and judges what became of them.
+/// Checks that acknowledged patient alerts (deceased or restricted) are neither lost nor ignored.
 ///
-/// No wish denies an alert. So each one must be on the record that stays in the end, and every order that was asked for
-/// after it must have been refused or warned.
+/// The simulated workload never withdraws an alert. So at the end each alert must be on the patient's surviving record,
+/// and every prescription, dispense or booking requested after it must have been refused or given a warning.
 struct AlertLedger {
-  /// What was acknowledged up to some moment.
+  /// The alerts and patient merges that had been acknowledged at one point in time.
   private struct Knowledge {
     var alerts: [ResourceID: [PatientAlert]] = [:]
     var survivors: [ResourceID: ResourceID] = [:]
 
-    /// The alerts of all records that are known to be of one person with this one.
+    /// Returns the alerts of the patient record `id` and of all records known to be merged with it.
     func alerts(ofPersonWith id: ResourceID) -> [PatientAlert] {
       let all = alerts.filter { survivor(of: $0.key) == survivor(of: id) }.flatMap(\.value)
       return [.deceased, .restricted].filter(all.contains)
@@ -39,10 +39,11 @@ struct AlertLedger {
     known.survivors[duplicate] = survivor
   }
 
-  /// Call it before the wish is sent for the first time.
+  /// Records an operation with the alerts acknowledged so far. Call this before the operation is first sent.
   mutating func wished(_ name: String, as requests: [Identifier]) { wishes.append((name, requests, known)) }
 
-  /// Returns the first alert that was lost or passed in silence.
+  /// Describes the first alert that was lost, or that an operation ignored without a warning. Returns nil if there is
+  /// none.
   func violation(in store: SettledStore) -> String? {
     for (patient, alerts) in known.alerts.sorted(by: { $0.key < $1.key }) {
       let kept = store.person(patient)?.alerts ?? []
@@ -50,7 +51,8 @@ struct AlertLedger {
     }
     var judged: Set<Identifier> = []
     for wish in wishes {
-      // A wish that settles another has the same requests, which may have been carried out before it.
+      // Check each request only against the alerts known when it was first sent. An operation that resolves an earlier
+      // one's unknown outcome reuses its request ids, and they may have been applied already.
       for request in wish.requests where judged.insert(request).inserted {
         guard let record = store.record(of: request), Self.orders.contains(record.operation),
           let patient = record.patient, !record.warnings.contains(where: { $0.code == .unchecked })

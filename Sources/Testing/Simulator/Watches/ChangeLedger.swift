@@ -2,9 +2,10 @@ import QuartetBase
 import QuartetClient
 import QuartetModel
 
-/// Keeps every change of one keyspace as it is committed, and holds leases and locks to their promises.
+/// Records every committed change of one keyspace, to verify what watchers receive, and checks the guarantees of key
+/// leases and locks.
 struct ChangeLedger {
-  /// Holders of the lock write their token here, behind their fence.
+  /// The key to which lock holders write their fencing token, on condition that they still hold the lock.
   static let guardedKey = Key("guarded")
 
   private var changes: [StateRow] = []
@@ -15,7 +16,7 @@ struct ChangeLedger {
   private(set) var expired: [LeaseID: Moment] = [:]
   private var lastToken: UInt64 = 0
 
-  /// Returns how the entry breaks a rule, or nil.
+  /// Records a committed entry. Returns a description of the invariant that it violates, or nil.
   mutating func note(_ committed: Committed, at now: Moment) -> String? {
     var step: LeaseStep?
     if case .transaction(let transaction)? = committed.command?.body { step = transaction.leaseStep }
@@ -55,7 +56,7 @@ struct ChangeLedger {
     live[row.key] = row.value == nil ? nil : row
   }
 
-  /// Whether a watcher has got exactly what was committed.
+  /// Returns true if a watcher received exactly the changes that were committed in this range of keys and revisions.
   func matches(_ got: [KeyChange], _ range: KeyRange, after: Revision, through: Revision, withPrevious: Bool) -> Bool {
     let first = changes.lastIndex { $0.revision <= after }.map { $0 + 1 } ?? 0
     let due = changes.indices[first...].filter { changes[$0].revision <= through && range.contains(changes[$0].key) }

@@ -3,12 +3,13 @@ import QuartetClientCore
 import QuartetModel
 import QuartetWire
 
-/// A client of profile `watches` that takes a lease and a lock, writes behind its fence, and at times stands still or gives up.
+/// A simulated client in the `watches` profile. It acquires a key lease and a lock, and makes writes that are fenced by
+/// the lock. At random it stalls or abandons the lease.
 struct SimulatedHolder {
   var lease: LeaseID?
   var token: Revision?
   var sent = (transaction: Transaction(success: []), at: Moment.zero)
-  /// Until when each of its leases must live, by the answers that it has got.
+  /// The earliest time at which each lease may expire, according to the grants and renewals that this client received.
   var promised: [LeaseID: Moment] = [:]
 }
 
@@ -38,7 +39,7 @@ extension World {
     switch random.below(12) {
     case 0: return Transaction(.revoke(lease))
     case 1...4: return Transaction(.renew(lease))
-    // Other clients put and delete these keys too.
+    // Attach the lease to a key that other clients also put and delete.
     case 5, 6: return put(workload.keys[random.below(workload.keys.count)], 1, isLeased: true)
     default:
       let fence = Compare(key: Self.lockKey, relation: .equal, target: .createRevision(holder.token ?? .zero))

@@ -5,10 +5,10 @@ import QuartetModel
 import QuartetRaft
 import QuartetWire
 
-/// A client of profile `watches` that follows a range with the production cursor.
+/// A simulated client in the `watches` profile, which watches a key range with the production `WatchCursor`.
 struct SimulatedWatcher {
   var cursor: WatchCursor
-  /// The longest that it takes before it asks again.
+  /// The longest pause between two polls.
   let pauseMax: Interval
   var asked = Moment.zero
 }
@@ -16,7 +16,7 @@ struct SimulatedWatcher {
 extension World {
   private static let maxAge = Interval.seconds(2)
 
-  /// Adds watchers and lock holders. Each has a machine of its own.
+  /// Adds watchers and lock holders, each with its own client state machine.
   func addWatchersAndHolders() {
     for number in 0..<(6 + random.below(4)) {
       let (position, group) = (clients.count, clientGroups[number / 2 % min(2, clientGroups.count)])
@@ -38,7 +38,7 @@ extension World {
     let key = workload.keys[random.below(workload.keys.count)]
     var query = ChangeQuery(
       range: [.all, KeyRange(only: key), KeyRange(start: key, end: nil)][random.below(3)], after: revision)
-    // A small limit splits revisions.
+    // Use a small page limit, so that the changes of one revision can span several pages.
     (query.wantsPrevious, query.limit, query.wait) = (random.oneIn(2), random.below(4), .milliseconds(900))
     return SimulatedWatcher(cursor: WatchCursor(query), pauseMax: .milliseconds([1, 1, 100, 4_000][random.below(4)]))
   }
@@ -61,7 +61,7 @@ extension World {
       if let problem = take(reply, into: &watcher, clients[position].group) {
         violation = violation ?? "watches: \(problem)"
       }
-      // A new watcher has a range that the leader does not know yet.
+      // Sometimes switch to a new random range, to test a watch that the leader has not seen before.
       if !isHealing, watcher.cursor.query.skip == 0, random.oneIn(8) {
         watcher = newWatcher(after: watcher.cursor.query.after)
       }
@@ -75,7 +75,7 @@ extension World {
     queue.schedule(.clientActs(client: position), at: now + pause)
   }
 
-  /// Returns how the answer breaks a rule, or nil.
+  /// Passes a reply to the watcher's cursor. Returns a description of the invariant that the reply violates, or nil.
   private func take(_ reply: ClientReply, into watcher: inout SimulatedWatcher, _ group: GroupID) -> String? {
     let (log, query) = (checks.facts.committed(group), watcher.cursor.query)
     guard case .changes(let page, let staleness) = reply.body,
@@ -94,12 +94,12 @@ extension World {
       ? nil : "a watcher at \(page.through) of \(group) is not behind, and lacks \(due)"
   }
 
-  /// How far a node's clock may be off after so long, in this world.
+  /// Returns the largest error that a node's clock can accumulate over `length`, from simulated drift and jumps.
   func clockError(over length: Interval) -> Interval {
     length * plan.clocks.fastest / 500_000 + plan.clocks.stepMax * Int64(checks.faults[FaultKind.clockLeap.rawIndex])
   }
 
-  /// Says which watcher or lease has not come to its end. It is empty if all have.
+  /// Describes a watcher that has not caught up or a lease that has not expired. Empty if there is neither.
   var unfinishedWatching: String {
     for (position, watcher) in watchers.sorted(by: { $0.key < $1.key }) {
       let last = checks.facts.committed(clients[position].group).last
