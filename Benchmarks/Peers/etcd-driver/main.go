@@ -1,7 +1,7 @@
 // etcd-driver puts load on an etcd cluster through clientv3 over gRPC, for quartet-bench, which reads what it prints and the
 // samples that it leaves.
 //
-// It prints "ready" when keys are there, waits for "go", then prints "window" and "end" where the measured time begins and ends,
+// It prints "ready" once set up, waits for "go", then prints "window" and "end" where the measured time begins and ends,
 // "progress N" each second with the operations done so far, and "done" when the samples are written. Asked "leader" it prints
 // "leader NAME". Times in the samples are nanoseconds since "go".
 //
@@ -57,7 +57,7 @@ var (
 
 const prefix = "bench/"
 
-// What the run has come to, for "status".
+// The progress of the run, which the "status" command reports.
 var (
 	origin   atomic.Value
 	newest   int64 = -1
@@ -92,7 +92,7 @@ func die(what string, err error) {
 	os.Exit(1)
 }
 
-// Ranks from 0 with probability as 1/(rank+1)^0.99, as YCSB draws them.
+// zipf draws ranks from 0 upwards with probability proportional to 1/(rank+1)^0.99, as YCSB does.
 type zipf struct {
 	count     int
 	zeta, eta float64
@@ -186,7 +186,7 @@ func (c *loadClient) key() int {
 	return c.random.Intn(*keys)
 }
 
-// What is known of a write that failed: only what was refused before it was proposed is certain.
+// outcome classifies a failed write. It is known not to be applied only if etcd refused it before proposing it.
 func outcome(err error) string {
 	if status.Code(err) == codes.ResourceExhausted {
 		return "notApplied"
@@ -337,7 +337,7 @@ func fillKeys(store *clientv3.Client) []event {
 					die("the keys could not be put", err)
 				}
 				for position, value := range values {
-					// Before everything else: the run's clock has not begun.
+					// Negative times order these writes before the run, whose clock has not started yet.
 					if *keepHistory {
 						parts[worker] = append(parts[worker], event{"put", key(first + position), digest(value), "", "ok", -2, -1, -1})
 					}
@@ -365,7 +365,7 @@ func parseMix() (mix []share) {
 	return
 }
 
-// Answers questions and tells when to begin.
+// listen handles the commands that quartet-bench sends on standard input.
 func listen(store *clientv3.Client, start chan bool) {
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
@@ -456,7 +456,7 @@ func leader(store *clientv3.Client) string {
 	return "?"
 }
 
-// Lets an open loop's arrivals in on a thread of its own: the runtime's timers may be a millisecond late.
+// pace schedules the operations of an open loop. It sleeps on its own OS thread, as Go's timers may be 1 ms late.
 func pace(arrivals chan time.Time, start time.Time, length time.Duration) {
 	runtime.LockOSThread()
 	for number := 0; ; number++ {
