@@ -4,7 +4,8 @@ groups:
   - name: quartet
     rules:
       - alert: QuartetRefusesWrites
-        # The leader measures its writes. The other nodes decide only if no leader is scraped.
+        # Prefer the leader's value, because it measures actual writes. Use the other nodes' only if no leader is
+        # scraped.
         expr: >-
           (max by (job, keyspace) (quartet_group_takes_writes and ignoring (role) quartet_group_role{role="leader"} == 1)
           or max by (job, keyspace) (quartet_group_takes_writes)) == 0
@@ -16,7 +17,7 @@ groups:
           runbook: RECOVERY.md#writes-are-refused
 
       - alert: QuartetLeadersChangeOften
-        # A membership change begins an era, which adds about 2^32 to the term.
+        # Ignore huge jumps: a membership change adds about 2^32 to the Raft term.
         expr: max by (job, keyspace) (delta(quartet_group_term[10m]) < 2^31) > 8
         labels:
           severity: warning
@@ -25,7 +26,7 @@ groups:
           runbook: RECOVERY.md#partial-failure-of-a-node
 
       - alert: QuartetClientPortsAreBlocked
-        # Nodes cannot tell whether services are cut off too, so readiness stays green and this is not critical.
+        # Only a warning: nodes cannot tell whether services are blocked too, so they still report themselves ready.
         expr: max by (job) (quartet_client_ports_blocked) == 1
         for: 10s
         labels:
@@ -44,7 +45,7 @@ groups:
           runbook: RECOVERY.md#a-node-is-down
 
       - alert: QuartetHasNoSpareNode
-        # Only leaders have this metric, so the range bridges elections.
+        # Only leaders export this metric, so last_over_time covers the gap during an election.
         expr: min by (job) (max by (job, keyspace) (last_over_time(quartet_group_spare_voters[30s]))) <= 0
         for: 10m
         labels:
@@ -67,7 +68,8 @@ groups:
           runbook: RECOVERY.md#a-node-is-down
 
       - alert: QuartetNodeIsUnreachable
-        # A partitioned node reports all others, so the majority decides. Nodes of 0.5.0 have only the second metric.
+        # A partitioned node reports all its peers as down, so use the majority's view. Nodes of version 0.5.0 export
+        # only quartet_peer_connected.
         expr: >-
           avg by (job, peer, peer_supplier) (quartet_peer_responding) < 0.5
           or on (job, peer) avg by (job, peer) (quartet_peer_connected) < 0.5
@@ -94,7 +96,7 @@ groups:
           runbook: RECOVERY.md#a-node-is-down
 
       - alert: QuartetPeerLinkIsDown
-        # This covers links between nodes that each still reach half of their peers.
+        # Fires for a single broken link, between two nodes that each still reach at least half of their peers.
         expr: >-
           quartet_peer_connected == 0
           and on (job, peer) avg by (job, peer) (quartet_peer_connected) >= 0.5
@@ -236,7 +238,7 @@ groups:
           runbook: RECOVERY.md#a-certificate-expires
 
       - alert: QuartetCertificateExpiresNow
-        # Once it has expired, scrapes fail, and only the last value tells why.
+        # Scrapes fail once the certificate has expired, so use the last value that was scraped.
         expr: last_over_time(quartet_certificate_expiry_timestamp_seconds[1h]) - time() < 3 * 86400
         labels:
           severity: critical
@@ -247,7 +249,7 @@ groups:
           runbook: RECOVERY.md#a-certificate-expires
 
       - alert: QuartetCallerCertificateExpiresSoon
-        # A caller need not come to every node or server, so its newest certificate counts.
+        # Use each caller's newest certificate, because some nodes or servers may not have seen the renewed one.
         expr: >-
           min by (job) (max by (job, caller) (quartet_caller_certificate_expiry_timestamp_seconds))
           - time() < 30 * 86400
@@ -374,7 +376,7 @@ groups:
           runbook: RECOVERY.md#a-timer-fails
 
       - alert: QuartetTimerIsOverdue
-        # Each job touches a file when it succeeds. The ranges bridge a reboot of its machine.
+        # Each job touches a file when it succeeds. last_over_time covers the gap while its machine reboots.
         expr: >-
           label_replace(
           time() - last_over_time(node_textfile_mtime_seconds{file=~".*quartet-renew.prom"}[1h]) > 2 * 86400 or
@@ -388,7 +390,8 @@ groups:
           runbook: RECOVERY.md#a-timer-fails
 
       - alert: QuartetArchivingIsBehind
-        # FHIR servers have this metric once the cluster has an archive. One missed night alerts on the next afternoon.
+        # FHIR servers export this metric once the cluster has an archive. With 36 hours, one missed nightly run raises
+        # the alert on the following afternoon.
         expr: time() - max by (job) (quartet_archive_last_run_timestamp_seconds) > 36 * 3600
         for: 15m
         labels:

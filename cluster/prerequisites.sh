@@ -1,6 +1,6 @@
 # Sourced by the scripts that build Quartet. It installs the system libraries that they need, and the tools that they name.
 
-# What Tests/Machines, cluster/package and cluster/deploy need.
+# The tools that Tests/Machines, cluster/package and cluster/deploy need.
 machine_tools=(
   ip:iproute2 nft:nftables vde_switch:vde-switch wirefilter:vde-wirefilter dpkg-shlibdeps:dpkg-dev curl jq openssl
 )
@@ -31,8 +31,8 @@ install_prerequisites() {
   "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "${missing[@]}"
 }
 
-# The scripts share one build only while they pass the same options. Debug information and a second pass over each module
-# would cost a tenth of the build each.
+# All scripts must pass these same options to share one build. Debug information and the separate emit-module pass are
+# off, because each would add a tenth to the build time.
 build_options=(-c release -Xswiftc -enable-testing -debug-info-format none -Xswiftc -no-emit-module-separately-wmo)
 
 # Makes the quick build of the program, and sets 'quartet' to its path. Call it in the project's root.

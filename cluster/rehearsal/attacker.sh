@@ -1,4 +1,4 @@
-# Sourced by cluster/rehearse: what is done with the stolen key. It stays within the key's role, call-handling.
+# Sourced by cluster/rehearse: the attacker's actions. They use only the stolen certificate's role, call-handling.
 
 ransom_note='Your files are encrypted.'
 most_flood_megabytes=64
@@ -27,7 +27,8 @@ read_records() {
     --tls-certificate stolen/service.pem
 }
 
-# The administrator's certificate stands in for any later way to the rows.
+# Checks what the stolen key file still decrypts. The administrator's certificate simulates an attacker who regains
+# access to the rows.
 try_stolen_key_file() {
   details_read_by quartet > still-readable
   say "The stolen key file now opens $(wc -l < still-readable) names, numbers and addresses."
@@ -66,13 +67,13 @@ start_flood() {
   flooder=$!
 }
 
-# Call this when the key is refused, so that the count is final.
+# Stops the flood and counts its writes. Call this once the stolen key is refused, so that the count is final.
 end_flood() {
   end_group "$flooder"
   flooded=$(quartet kv range r/Communication/flood- --prefix --count --keyspace england)
 }
 
-# The cluster may slow a put down or refuse it. The flood goes on with the next one.
+# Writes 1 MiB values with the stolen key. It ignores errors, because the cluster may throttle or refuse a put.
 flood() {
   local count
   for ((count = 1; count <= most_flood_megabytes; count++)); do

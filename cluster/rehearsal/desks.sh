@@ -1,4 +1,4 @@
-# Sourced by cluster/rehearse: the desks of suppliers A and C, and the journal of what they were told.
+# Sourced by cluster/rehearse: the simulated services ("desks") of suppliers A and C, and a journal of their responses.
 #
 # The file 'journal' has a line for each attempt at an operation:
 #   REQUEST OPERATION NATION SENT ENDED OUTCOME [RESOURCE VERSION]
@@ -8,7 +8,7 @@ declare -A call_services=([england]=X26 [scotland]=SD001 [wales]=7A1AU [northern
 declare -A ambulance_services=([england]=RX7 [scotland]=SA999 [wales]=RT4 [northern-ireland]=ZT999)
 declare -A priorities=([england]=C2 [scotland]=red [wales]=red [northern-ireland]=C2)
 
-# Each desk works on one call at a time. If an operation is refused, it puts the call aside and takes the next.
+# The number of calls in progress at once. A call with a refused operation is put aside, and does not count.
 desk_count=5
 
 open_desks() {
@@ -18,7 +18,7 @@ open_desks() {
   desks=$!
 }
 
-# Lets the calls in hand come to their end. An operation that still fails after a minute is given up.
+# Stops taking new calls, and waits for those in progress. Operations that still fail after a minute are abandoned.
 close_desks() {
   rm desks-are-open
   local deadline=$((SECONDS + 60))
@@ -50,7 +50,7 @@ work_on_call() {
     --service "$nation/${ambulance_services[$nation]}" --priority "${priorities[$nation]}" --to 'by the bandstand'
   local task=$resource
   perform claim $dispatch dispatch claim "$task" --for 10m
-  # Nobody else claims the task, so this claim is its first.
+  # The claim number (--lease) is 1, because nobody else has claimed the task.
   perform send $dispatch encounter allocate "$task" --unit "A$call" --lease 1
   perform prescribe $prescribing encounter prescribe "$encounter" \
     --medicine 322236009 --display Paracetamol --dosage 'two tablets' --pharmacy FH123 --organisation X26
@@ -58,12 +58,12 @@ work_on_call() {
   perform close $calls encounter close "$encounter" --outcome 19712007 --tell W97003
 }
 
-# The type of the resource of which each operation makes one new version.
+# For each operation, the type of the resource that gets one new version.
 declare -A resource_types=(
   [open]=Encounter [request]=Task [claim]=Task [send]=Task [prescribe]=MedicationRequest [clear]=Task [close]=Encounter
 )
 
-# Sends an operation under one request id until it is done, and sets 'resource' to what it wrote.
+# Retries an operation with the same request id until it succeeds, and sets 'resource' to the resource that it wrote.
 perform() {
   local operation=$1 service=$2
   shift 2
@@ -85,7 +85,7 @@ perform() {
       return
     fi
     echo "$request $operation: $answer" >> desks.log
-    # See 'quartet help exit-codes'.
+    # Exit codes 3, 4 and 69 count as unanswered, not as refusals. See 'quartet help exit-codes'.
     if ((status != 3 && status != 4 && status != 69)) && [[ $answer =~ $refused ]]; then
       record "${BASH_REMATCH[1]}"
       touch "put-aside/$call"
@@ -100,7 +100,7 @@ perform() {
 
 record() { echo "$request $operation $nation $sent $(milliseconds) $*" >> journal; }
 
-# Says in the timeline how the desks have fared since it was last said.
+# Prints how much work the services have completed since this function last ran.
 print_desks() {
   [ -e journal ] || return 0
   local first=$((${journal_lines_told:-0} + 1))

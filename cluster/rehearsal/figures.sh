@@ -1,4 +1,4 @@
-# Sourced by cluster/rehearse: it compares the desks' journal with the rows that the store holds at the end.
+# Sourced by cluster/rehearse: compares the services' journal of responses with the rows in the cluster at the end.
 # Sources/Health/Encounters/REFERENCE.md describes those rows under "Key layout".
 
 # Prints the rows of all nations under the given prefixes.
@@ -9,8 +9,8 @@ rows() {
   done
 }
 
-# Prints 'RESOURCE VERSION REQUEST' for each stored version of the types that the desks' answers name.
-# A version counts only if its body is a resource too.
+# Prints 'RESOURCE VERSION REQUEST' for each stored version of the resource types that the journal records. A version is
+# skipped if its body is missing or is not a resource.
 stored_versions() {
   awk -F '\t' '
     { split($1, key, "/"); resource = key[2] "/" key[3] }
@@ -28,7 +28,7 @@ stored_versions() {
 
 note_what_is_stored() { rows r/ h/ v/ hv/ > rows-before; }
 
-# Writes one file for each kind of harm, with a line for each case.
+# Compares the journal with the stored rows. Each kind of discrepancy gets a file, with one line for each case.
 compare() {
   rows r/ h/ v/ hv/ > rows-after
   awk '$6 == "done" { print $7, $8, $1 }' journal | sort > told
@@ -36,14 +36,14 @@ compare() {
   awk '{ outcome[$1] = $6 } END { for (id in outcome) if (outcome[id] != "done") print id }' journal > never-done
 
   comm -23 told stored > lost-operations
-  # No desk works on the patients that were there before, so their records must be the same to the byte.
+  # The services never touch patients who existed before the run, so those records must be byte-for-byte unchanged.
   comm -23 <(grep '^r/' rows-before | sort) <(grep '^r/' rows-after | sort) | cut -f 1 > lost-records
-  # An operation that was given up may have taken effect once, without an answer.
+  # Exclude abandoned operations, which may have been applied once without a response.
   comm -13 told stored | { grep -vFf never-done || true; } > done-twice
   { grep -F -e "$ransom_note" -e $'\t(encrypted)' rows-after || true; } | cut -f 1 > attackers-rows
 }
 
-# Prints the number of lines of a file, and the noun that fits it.
+# counted FILE NOUN: prints the file's line count and the noun, in the singular or plural.
 counted() {
   local count
   count=$(wc -l < "$1")
@@ -59,7 +59,7 @@ print_operations() {
     ' journal)"
 }
 
-# A pause lasts from the start of a desk's command to an answer, over all attempts that got none.
+# Prints the longest time that a service waited for a response, including any unanswered attempts before it.
 print_longest_pause() {
   local seconds nation sent
   read -r seconds nation sent < <(awk '

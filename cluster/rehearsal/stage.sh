@@ -10,7 +10,7 @@ give_up() {
   exit 70
 }
 
-# Moves into a new directory, and makes sure that every command means the cluster in it.
+# Changes to a new temporary directory, and points all quartet commands at the cluster in it.
 open_stage() {
   local free_megabytes
   free_megabytes=$(df -Pm "$temporary" | awk 'NR == 2 { print $4 }') || give_up "set TMPDIR to a directory that exists"
@@ -65,10 +65,11 @@ make_index_keys() {
   (IFS=,; umask 077; echo "{${members[*]}}" > index-keys.json)
 }
 
-# Returns when the cluster serves. With --encounters, 'quartet dev' prints its page only when all are loaded.
+# Starts the cluster and waits until it is ready. With --encounters, 'quartet dev' prints its summary only after it has
+# loaded them all.
 start_cluster() {
   show quartet dev "$@"
-  # The program itself must be the child, because it is waited for while it stops its nodes.
+  # Run the binary, not the wrapper function, so that 'wait' lasts until it has stopped its nodes.
   in_background "$quartet" dev "$@" > dev.page 2> dev.log
   until [ -s dev.page ]; do
     is_running $! || give_up "the cluster did not start: $(tail -n 5 dev.log)"
@@ -78,13 +79,13 @@ start_cluster() {
 
 milliseconds() { echo $((${EPOCHREALTIME//[!0-9]/} / 1000)); }
 
-# Prints a time in milliseconds as the timeline shows it.
+# Formats a timestamp in milliseconds as minutes and seconds since the rehearsal began.
 clock() {
   local seconds=$((($1 - began) / 1000))
   printf '%d:%02d' $((seconds / 60)) $((seconds % 60))
 }
 
-# Begins a part of the timeline.
+# Prints the timestamped heading of the rehearsal's next step.
 act() {
   print_desks
   printf '\n%s  %s\n' "$(clock "$(milliseconds)")" "$1"
@@ -94,8 +95,8 @@ say() { echo "      $*"; }
 
 show() { say "\$ $*"; }
 
-# Shows a command, runs it and shows the first $lines lines of its output. It may end with 0 or with $accept.
-# If the cluster is not ready for it, the command is repeated, as an administrator would do.
+# Prints a command, runs it, and prints the first $lines lines of its output. Exit codes 0 and $accept are successes. If
+# the cluster is not ready, the command is retried, as an administrator would do.
 run() {
   local attempt
   for attempt in 1 2 3 4 5; do
@@ -108,7 +109,7 @@ run() {
       return
     fi
     print_start_of 10 < output
-    # See 'quartet help exit-codes'.
+    # Retry only failures that may be temporary. See 'quartet help exit-codes'.
     [[ $status =~ ^(2|3|4|69|75)$ ]] || break
     sleep 2
   done
@@ -129,7 +130,7 @@ show_status() {
   sed '/^NODE /,$d' output | print_start_of 15
 }
 
-# Runs a command whose exit code 1 means that it has found damage. The figures are still wanted then.
+# Runs a check whose exit code 1 means corrupt data. It counts that failure and continues, so that results are printed.
 check() {
   accept=1 run "$@"
   failed_checks=$((failed_checks + status))
