@@ -237,7 +237,7 @@ extension ClusterScenarios {
       try await lab.refuses("cert", "revoke", "health/person/operator", "--reason", "x", saying: "lock you out")
     }
 
-    /// By now the name `a/service/lost` is revoked, and supplier B is isolated.
+    /// Checks the certificate renewal plan. Earlier steps have revoked `a/service/lost` and isolated supplier B.
     private func renewalPlan(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       for (supplier, name) in [("a", "due"), ("a", "lost"), ("b", "booking")] {
         let folder = "\(pki.directory)/renewal/\(supplier)"

@@ -7,13 +7,14 @@ import QuartetNetwork
 import QuartetTestSupport
 import Testing
 
-/// One patient's ended call on a cluster with TLS and backups, and the steps that it goes through.
+/// A fixture with one patient's ended call, on a cluster with TLS and backups. Its methods are the archiving test's
+/// steps.
 private struct ArchivedCall {
   private static let name = "Zqerasable"
   private static let otherName = "Zqremaining"
 
   let lab: LabCluster
-  /// It holds the backups, the archive and their keys.
+  /// The directory for the backups, the archive and their keys.
   let place: String
   private var other = ""
   private var asArchivist = ""
@@ -30,7 +31,7 @@ private struct ArchivedCall {
     asArchivist = try certificate(of: "archivist")
     try await lab.untilCaughtUp()
     try await run("grant health/person/operator administrator a/service/desk records a/service/serve serve")
-    // The lab has other suppliers than the manual.
+    // Adapt the manual's commands, because the test cluster's suppliers have different names.
     let role = try Self.manual("role set archivist").replacing("grant care/", with: "grant a/")
     try await shell("mkdir a b\n" + Self.manual("openssl genpkey") + role)
   }
@@ -84,14 +85,15 @@ private struct ArchivedCall {
     try #require(report["calls"]?.int64 == 1, "\(report.text(.compact))")
     #expect(try await json("archive verify \(oneCopy) \(asArchivist)")["calls"]?.int64 == 1)
     try await run("encounters check")
-    // Otherwise the history could still tell who wrote the archived rows.
+    // Compact first, or the key history would still show who wrote the archived rows.
     try await compact()
     let left = try await record()
     #expect(!left.export.contains("MedicationDispense") && left.export.contains(allergy))
     #expect(left.history != history && !accesses.allSatisfy(left.accesses.contains))
   }
 
-  /// The patient's next call changes rows that the run has changed, so the revert must leave the stub.
+  /// Reverts an archiving run after the patient's next call has changed some of the same rows. The old call must stay
+  /// archived.
   func revertAfterNextCall() async throws {
     try await compact()
     try await run("archive run \(bothCopies) --after 7d --yes \(asArchivist)")
@@ -164,7 +166,7 @@ private struct ArchivedCall {
     try await run("archive recall \(oneCopy) --patient \(patient) \(asArchivist)")
     let recalled = try await record()
     #expect(recalled.export == export && recalled.history == history)
-    // The reads since then are in the log too.
+    // Filter the access log, because it also has the reads made since `accesses` was captured.
     #expect(recalled.accesses.filter(accesses.contains) == accesses)
     try await run("encounters check")
   }
@@ -244,7 +246,7 @@ private struct ArchivedCall {
     String(try #require((json?["reference"] ?? json)?.string?.split(separator: "/").last))
   }
 
-  /// The manual's block of commands that has this text.
+  /// Returns the shell block of ARCHIVE.md that contains `text`.
   private static func manual(_ text: String) throws -> String {
     let blocks = LabFiles.text(of: Lab.package + "/cluster/ARCHIVE.md").split(separator: "```")
     return String(try #require(blocks.first { $0.hasPrefix("sh\n") && $0.contains(text) }).dropFirst(3))

@@ -9,7 +9,7 @@ import QuartetWire
 import Synchronization
 import Testing
 
-/// What a task has done so far.
+/// A thread-safe list in which a background task collects its results.
 final class Collected<Item: Sendable>: Sendable {
   private let items = Mutex<[Item]>([])
   var all: [Item] { items.withLock { $0 } }
@@ -17,7 +17,7 @@ final class Collected<Item: Sendable>: Sendable {
 }
 
 extension LabCluster.Options {
-  /// Every node writes to `directory`/backups, which this makes with a key.
+  /// Creates `directory`/backups and a backup key, and returns options with which every node writes its backups there.
   static func backingUp(to directory: String) throws -> LabCluster.Options {
     let pair = try Recipients.makePair()
     try LabFiles.run("mkdir", "\(directory)/backups")
@@ -32,7 +32,7 @@ extension LabCluster.Options {
 }
 
 extension LabCluster {
-  /// Destroys all nodes, and founds a new cluster in their place. Returns a client of it.
+  /// Destroys all nodes, and bootstraps a new cluster from the restored files. Returns a client of the new cluster.
   func refound(on restored: String, holders: Int) async throws -> QuartetClient {
     try await kill(nodes.map(\.name).filter(isRunning))
     for (place, node) in nodes.enumerated() {
@@ -65,7 +65,7 @@ extension ClusterScenarios {
       let acknowledged: WallTime
     }
 
-    /// Sends units to calls until the cluster is gone.
+    /// Opens calls and dispatches ambulances to them, until the cluster is gone.
     private func dispatch(_ client: QuartetClient, sent: @Sendable (Sent) -> Void) async throws {
       let store = EncounterStore(client)
       for number in 0... where !Task.isCancelled {
@@ -104,7 +104,8 @@ extension ClusterScenarios {
           _ = try await eventually("more units are sent", within: .seconds(120)) {
             sent.all.count >= count ? true : nil
           }
-          // Writes are stamped with the cluster's time in whole milliseconds, so the next one must wait until that has passed.
+          // Wait until cluster time has passed `time`, so that later writes get a later timestamp. Timestamps are whole
+          // milliseconds.
           let time = Clock.wall()
           return try await eventually("the cluster's time passes the moment", within: .seconds(10)) {
             let told = try await lab.client.keyspace("system").put("tick", "x").origin.clusterTime
@@ -165,7 +166,8 @@ extension ClusterScenarios {
       }
     }
 
-    /// A service may replace the record of an undone request, as taking back a hand-over does, but no other record.
+    /// Checks that a service may overwrite the record of a request that the restore undid, as cancelling a hand-over
+    /// does, but no other request record.
     private func replaceRecords(_ lab: LabCluster, as files: TLSFiles) async throws {
       let service = try QuartetClient(nodes: lab.nodes.map(\.client), options: .init(tls: files))
       defer { service.close() }
@@ -204,7 +206,7 @@ extension ClusterScenarios {
       try await england.delete(KeyRange(only: "quartet/none"))
     }
 
-    /// A restored cluster replaces a node, starts again, and can be restored in its turn.
+    /// Checks that a restored cluster can replace a node, restart, and be restored again.
     private func livesOn(_ lab: LabCluster, _ place: String) async throws {
       try await lab.kill("england-2")
       try LabFiles.remove(lab.data("england-2"))
@@ -220,7 +222,7 @@ extension ClusterScenarios {
       try await lab.refuses(
         "restore", place + "/backups", "--key", place + "/backup.key", "--into", place + "/x",
         saying: "several clusters")
-      // The former cluster's writers were killed, so its last file may be unfinished.
+      // Verify only the new cluster's backups. The old cluster was killed, so its last backup file may be incomplete.
       let cluster = try #require(await lab.status("england-1")).cluster.hex
       let verdict = try await lab.does(
         "backup", "verify", "\(place)/backups/\(cluster)", "--key", place + "/backup.key")

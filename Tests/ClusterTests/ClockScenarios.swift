@@ -44,7 +44,8 @@ extension ClusterScenarios {
           for: encounter, from: england, try #require(Priority(.england, "C2")), at: R4.Location("here"))
         let task = try #require(try await store.perform(ambulance, as: request(ahead: 0)).result.task)
         _ = try await store.perform(ClaimTask(task, holder: "desk 1", seconds: 600), as: request(ahead: 0))
-        // The fast node may lead for as long as it takes to hand over: what it is asked then goes by the others' clocks too.
+        // The node with the fast clock may lead briefly before it hands over. Even then it must use the other nodes'
+        // time.
         try? await lab.client.transferLeadership(of: "england", to: "england-1", timeout: .seconds(5))
         await #expect(throws: EncounterError.self) {
           try await store.perform(ClaimTask(task, holder: "desk 2", seconds: 600), as: request(ahead: 7_200))
@@ -57,7 +58,8 @@ extension ClusterScenarios {
       }
     }
 
-    /// Desks from two years slow to two years fast, while the fast node is made leader again and again.
+    /// Runs 50 services with clocks from two years slow to two years fast, while the node with the fast clock is
+    /// repeatedly made leader.
     private func fiftyDesks(_ lab: LabCluster, at now: Int64) async throws {
       let service = EncounterLab.service(.england, "RRU")
       let clocks = try (0..<50).map {

@@ -127,7 +127,8 @@ extension ClusterScenarios {
       #expect(try await !RawConnection.http(overHTTPS.address, "/metrics", as: pki.person).text.contains("certificate"))
     }
 
-    /// Returns the caller's files.
+    /// Checks that a FHIR server reports a caller's expiring certificate and its renewal. Returns the caller's TLS
+    /// files.
     private func callerOfServer(_ server: LabServer, _ pki: LabCertificates) async throws -> TLSFiles {
       let (name, old) = ("b/service/desk", try pki.issue("b", "service/desk", Self.due))
       try await untilAnswer(of: server.address, "/metrics", as: old, has: try sample(name, old))
@@ -137,7 +138,7 @@ extension ClusterScenarios {
       return renewed
     }
 
-    /// Writes a key file whose data keys are told by one digit each.
+    /// Writes a key file. Each data key is given as one hex digit, which is repeated to make the key.
     private func write(data: [String], to path: String) throws {
       func key(_ digit: String) -> JSONValue { .string(digit == "clear" ? digit : String(repeating: digit, count: 64)) }
       let names = Nation.allCases.map(\.description) + ["demographics"]
@@ -169,7 +170,7 @@ extension ClusterScenarios {
       #expect(result.text.contains("/node/northern-ireland-1") && result.text.contains("england-1 since"))
     }
 
-    /// To a running server, a new cluster at the same addresses is what a restore leaves.
+    /// Bootstraps a new cluster at the same addresses, which is how a restore looks to a running FHIR server.
     private func otherCluster(_ lab: LabCluster, _ server: LabServer, _ desk: TLSFiles) async throws {
       try await lab.kill(lab.nodes.map(\.name).filter(lab.isRunning))
       for node in lab.nodes { try LabFiles.remove(lab.data(node.name)) }

@@ -36,7 +36,7 @@ extension ClusterScenarios {
       }
     }
 
-    /// Asks for the seal in protocol 3, as 0.3.0 does.
+    /// Reads the key fingerprint over protocol 3, as version 0.3.0 does, and returns true if the node refuses.
     private func isRefusedToOlderClient(at address: String) async throws -> Bool {
       var writer = ByteWriter()
       writer.raw(ConnectionPreamble(role: .client).encoded)
@@ -51,7 +51,7 @@ extension ClusterScenarios {
       }
     }
 
-    /// Writes a key file whose data keys are told by one digit each.
+    /// Writes a key file. Each data key is given as one hex digit, which is repeated to make the key.
     private func keyFile(_ data: String..., in place: String) throws -> (path: String, keys: IndexKeys) {
       func key(_ digit: String) -> JSONValue { .string(digit == "clear" ? digit : String(repeating: digit, count: 64)) }
       let names = Nation.allCases.map(\.description) + ["demographics"]
@@ -136,7 +136,7 @@ extension ClusterScenarios {
       #expect(fitting.code == 0 && fitting.text.contains("with every write before"), "\(fitting.text)")
       #expect(try await lab.quartet(words: verify + [keys, "--max-age", "1ms"]).code == 1)
       #expect(LabFiles.text(of: "\(place)/whole/undone.csv").contains("by the weir"))
-      // An older program refuses this version of a state file.
+      // Byte 63 is the state file's format version. Older releases refuse version 6.
       #expect(LabFiles.bytes(of: "\(place)/whole/restored-england.db")[63] == 6)
 
       let client = try await lab.refound(on: "\(place)/whole", holders: 5)

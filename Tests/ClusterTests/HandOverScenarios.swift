@@ -24,7 +24,7 @@ extension ClusterScenarios {
       return try JSONValue(parsing: got.output)
     }
 
-    /// Starts all nodes again with clocks that are two minutes further than the last time.
+    /// Restarts all nodes with their clocks `times` × two minutes ahead.
     private static func passTwoMinutes(_ lab: LabCluster, times: Int) async throws {
       try await lab.kill(lab.nodes.map(\.name))
       lab.setEnvironment(["QUARTET_CLOCK_AHEAD": "\(120 * times)"])
@@ -32,7 +32,7 @@ extension ClusterScenarios {
       try await lab.untilServing()
     }
 
-    /// Starts to hand `task` over, and kills the command as soon as the other desks see that.
+    /// Starts to hand `task` over, and kills the command as soon as the hand-over is visible to other clients.
     ///
     /// - Returns: whether it was killed half way.
     private static func breakOff(

@@ -25,7 +25,7 @@ extension ClusterScenarios {
         #expect(try await tester.count("bench/") == 1)
         try await tester.run("run", fault: "false; true", code: 69)
 
-        // The sleep is the planted fault: no node answers for two seconds.
+        // The fault freezes all nodes for two seconds.
         let pids = lab.nodes.map { "\(lab.pid($0.name))" }.joined(separator: " ")
         let pause = "kill -STOP \(pids); sleep 2; kill -CONT \(pids)"
         let slow = try await tester.run("run --seconds 2 --rate 20 --require p99<1s", fault: pause, code: 1).json
@@ -85,7 +85,7 @@ extension ClusterScenarios {
             try await tester.run("run \(wrong) --synthetic-calls", code: 69).errors.contains("certificate is refused"))
         }
 
-        // Whether a step serves its rate depends on the machine, so the search's exit code is left open.
+        // Do not check the exit code of `capacity`, because it depends on the machine's speed.
         let reports = [
           try await tester.run("run \(library) --synthetic-calls").json,
           try await tester.run("capacity \(fhir) --synthetic-calls --up-to 0.3", code: nil).json,

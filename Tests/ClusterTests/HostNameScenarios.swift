@@ -10,7 +10,7 @@ extension ClusterScenarios {
     private static let curl =
       "curl -sS --fail-with-body --cacert pki/root.pem --cert pki/h/me/person.pem --key pki/h/me/person.key"
 
-    /// Three nodes that are called like their nations, with certificates. All have the same ports.
+    /// Writes the settings and certificates of three nodes. Each is named after its nation, and all use the same ports.
     private func prepare(_ hosts: NamedHosts, port: Int) async throws {
       let tables = Self.nations.map { name in
         "[[node]]\nname = '\(name)'\nnation = '\(name)'\nsupplier = '\(name)'\n"
@@ -52,7 +52,7 @@ extension ClusterScenarios {
       try hosts.setHosts(addresses)
       let nodes = try Self.nations.map { try start($0, hosts) }
 
-      // One name does not resolve yet. Its node starts, and everybody says what is missing.
+      // One host name does not resolve yet. Its node must still start, and the logs and status must report the name.
       let unknown = "the host name wales.test does not resolve"
       for log in ["wales.log", "england.log"] { try await hosts.until(log, has: unknown) }
       #expect(hosts.text(of: "wales.log").prefix { $0 != "\n" }.hasSuffix("/data/wales'"))
@@ -71,7 +71,8 @@ extension ClusterScenarios {
         until $quartet cluster transfer wales wales; do :; done
         """)
 
-      // The writer goes through the client inside england, which has to follow the move. Its keys are Base64.
+      // Write through england's HTTP gateway, whose internal client must follow wales to its new address. Four-digit
+      // numbers are valid Base64 keys.
       let writer = try hosts.start(
         """
         for key in $(seq 1000 9999); do
@@ -109,7 +110,7 @@ extension ClusterScenarios {
       let hosts = try NamedHosts()
       defer { hosts.destroy() }
       try await prepare(hosts, port: try LabCluster.freeBasePort(nodes: 1))
-      // A dial to 0.0.0.0 would stay on this machine.
+      // 0.0.0.0 is not a loopback address, yet a connection to it would not leave this machine.
       try hosts.setHosts(["england.test": "127.33.0.1", "scotland.test": "0.0.0.0", "wales.test": "0.0.0.0"])
       try await hosts.run("sed -i '/^.tls/,$d' england.conf; printf '[storage]\\nreserve = 1MiB' >> england.conf")
       _ = try start("england", hosts)

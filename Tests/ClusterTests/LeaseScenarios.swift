@@ -42,7 +42,8 @@ extension ClusterScenarios {
       #expect(try await wales.get("mine").value == nil)
     }
 
-    /// A holder that is paused neither renews nor hears of its loss. This one takes the lock by hand and does neither.
+    /// Simulates a paused lock holder, which neither renews its lease nor notices its expiry, by taking the lock with a
+    /// plain put.
     private func pausedHolder(_ wales: Keyspace) async throws {
       let begun = Clock.now()
       let token = try await wales.put("lock", "first", lease: wales.grantLease(.seconds(2)).id).revision

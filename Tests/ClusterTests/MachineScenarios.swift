@@ -31,7 +31,7 @@ extension ClusterScenarios {
         try await machines.start()
         let withoutKeys = try await machines.shell("quartet encounter open --service wales/7A1AU 2>&1 || true")
         #expect(withoutKeys.contains("wrong-index-keys"))
-        // The kernel gives these files to root if it will not dump the process.
+        // Check that core dumps are disabled: the /proc files of a non-dumpable process belong to root.
         #expect(try await machines.shell("stat -c %u /proc/$(cat england-1/pid)/status") == "0\n")
         try await signInDispatcher(machines)
         try await checkRefusals(machines)
@@ -67,7 +67,7 @@ extension ClusterScenarios {
       #expect(page.contains("quartet cluster replace NODE") && page.contains("\\-\\-accept\\-loss\\-of"))
     }
 
-    /// Monitoring and the timers are left to `Tests/Year`.
+    /// Starts the FHIR servers and signs in a dispatcher, as in the manual. `Tests/Year` covers monitoring and timers.
     private func signInDispatcher(_ machines: Machines) async throws {
       try await machines.manual("Start the FHIR servers")
       let token = try await machines.manual("Sign in a dispatcher").split(separator: "\n").joined()
@@ -103,7 +103,8 @@ extension ClusterScenarios {
     private func renew(_ machines: Machines) async throws {
       let deployed = machines.directory + "/england-1/etc/quartet/tls/node.pem"
       let before = LabFiles.text(of: deployed)
-      // The certificate ends with its authority, so it is due without having been made short-lived.
+      // Issue the certificate from a CA that expires soon. That makes it due for renewal without requesting a short
+      // lifetime.
       try await machines.shell(
         """
         quartet cert authority a --root pki --days 35
@@ -142,7 +143,7 @@ extension ClusterScenarios {
       #expect(try await machines.untilStatus()["nodes"]?.array?.count == 7)
     }
 
-    /// The runbook "A supplier is compromised".
+    /// Follows the runbook "A supplier is compromised".
     private func attacked(_ machines: Machines) async throws {
       let own = ["england-2", "wales-1"]
       let stolen =
@@ -213,7 +214,7 @@ extension ClusterScenarios {
       let first = await #expect(throws: QuartetError.self) { try await home.put(Key("probe/inside"), [1]) }
       let refused = Clock.now() - begun
       #expect(first?.code == .unavailable && first?.message.contains("cut off from the majority") == true)
-      // The first may have reached the leader before it stepped down.
+      // Only a second write is certain not to be applied. The first may have reached the leader before it stepped down.
       let second = await #expect(throws: QuartetError.self) { try await home.put(Key("probe/inside"), [2]) }
       #expect(second?.code == .unavailable && second?.outcome == .notApplied)
       let opening = await #expect(throws: EncounterError.self) { try await desks.openEncounter(at: inside[0]) }

@@ -22,7 +22,7 @@ extension ClusterScenarios {
         try await lab.untilWriting()
         try await lab.does("cluster", "replace", "wales-1", "--no-wait")
 
-        // Recorded, then a learner, then a voter. The pause holds the change at the second step.
+        // A replacement is recorded, becomes a learner, and then a voter. Pausing the node stalls it as a learner.
         try lab.pause("wales-1")
         try await restartLeader(lab)
         _ = try await eventually("status says what the change waits for", within: .seconds(60)) {

@@ -5,7 +5,7 @@ import QuartetModel
 import QuartetWire
 import Testing
 
-/// A keyspace that may be out of reach for writes.
+/// Wraps a keyspace, and fails writes as in a network partition unless `takesWrites` is set.
 private struct CutKeyspace: KeyValueStore {
   let keyspace: Keyspace
   let takesWrites: Bool
@@ -59,7 +59,7 @@ extension ClusterScenarios.FromRelease {
         let task = try await twice("encounter dispatch \(encounter) --service england/RX6 --priority C2 --to here")
         _ = try await twice("dispatch mutual-aid \(task) --to-service wales/RT4 --reason nearer")
 
-        // The new library breaks a hand-over off, and the other program completes it.
+        // Leave a hand-over half done with the current library, and let the command-line program complete it.
         let second = try await run(
           isOld, "encounter dispatch \(unknown) --service england/RX6 --priority C2 --to there")
         let store = EncounterStore { CutKeyspace(keyspace: lab.client.keyspace("\($0)"), takesWrites: $0 == .england) }

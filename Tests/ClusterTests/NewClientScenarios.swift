@@ -75,7 +75,7 @@ extension ClusterScenarios {
       defer { bench.destroy() }
       _ = try await bench.end(within: .seconds(150))
       let goals = try JSONValue(parsing: LabFiles.bytes(of: "\(directory)/out"))["goals"]?.array ?? []
-      // The first two goals, elections and connections, depend on what else the machine is doing.
+      // Skip the first two goals, elections and connections, because they depend on the machine's other load.
       #expect(goals.dropFirst(2).map { $0["holds"] } == [true, true, true], "\(goals)")
     }
   }

@@ -32,7 +32,7 @@ extension ClusterScenarios {
         #expect(try await !send(ConnectionPreamble(role: .tunnel).encoded, to: leader.peer, as: person).failure.isEmpty)
         #expect(try await send(ConnectionPreamble(role: .probe).encoded + [1], to: relay, as: person).received.isEmpty)
 
-        // The leader answers plaintext with a TLS alert: it wants the client's own handshake.
+        // The leader answers plaintext with a TLS alert (0x15), because a relayed client must do its own handshake.
         let answer = try await eventually("the leader answers through the relay") {
           try await send(request(leader.name), to: relay, as: person).received.first
         }

@@ -25,7 +25,7 @@ extension ClusterScenarios {
       try await LabCluster.with(options) { lab in
         try await lab.untilCaughtUp()
         let file = try topology(lab, "survives = \"supplier, nation\"\nruled-at-home = \"\(Self.ruled)\"")
-        // Leaders are still moving to their nations, and the plan leaves out a node that a new one has not heard yet.
+        // Retry while leadership is still moving: the plan omits any node that a new leader has not heard from yet.
         let plan = try await eventually("the plan counts every node", every: .milliseconds(200)) {
           let text = try await lab.quartet("cluster", "apply", file, "--plan").text
           return text.contains("(not northern-ireland)") ? text : nil
@@ -94,7 +94,7 @@ extension ClusterScenarios {
       let partly = try await lab.quartet("cluster", "isolate", "supplier", "D", "--reason", "ransomware")
       #expect(partly.code == 75 && partly.text.contains("everywhere but in northern-ireland"), "\(partly.errors)")
       #expect(partly.errors.contains("only a restore helps") && partly.errors.contains("nation's writes too"))
-      // Each of these waits for the silent nodes, so they run side by side.
+      // Run these commands concurrently, because each waits for the unreachable nodes.
       async let status = lab.quartet("cluster", "status")
       async let verifying = lab.quartet("cluster", "verify", "--timeout", "1s")
       try await lab.refuses("cluster", "drill", "nation", Self.ruled, saying: "takes no writes from here")
@@ -146,7 +146,8 @@ extension ClusterScenarios {
         try await lab.kill(home[1])
         try await untilDrill(says: "NOT proven")
 
-        // The dead node must not take the time in which the others are asked again.
+        // Waiting for the dead node must not use up the time for retrying the others, which pass only on the second
+        // try.
         let asked = Mutex<Set<String>>([])
         let behind = try await ClusterView.stragglers(among: lab.nodes.map { .init($0.mapNode) }, lab.client) { node in
           asked.withLock { !$0.insert(node.node).inserted }

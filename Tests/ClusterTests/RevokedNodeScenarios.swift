@@ -45,7 +45,7 @@ extension ClusterScenarios {
       try #require(found != nil, "\(text)")
     }
 
-    /// Applies a file that lacks a member, on a terminal.
+    /// Runs `cluster apply` on a terminal, with a topology that omits a member, to test the confirmation prompt.
     private func applyAsks(_ lab: LabCluster, nodes: [LabCluster.Node]) async throws {
       let file = "\(lab.directory)/nodes.topology"
       try LabFiles.write(nodes.map(\.table).joined(), to: file)
@@ -64,7 +64,7 @@ extension ClusterScenarios {
       #expect(forced.contains("Plan: remove") && forced.contains("Recorded"), "\(forced)")
     }
 
-    /// Its settings list one member.
+    /// Starts a blank node whose settings list only one member of the cluster.
     private func startBlank(_ lab: LabCluster, _ name: String, supplier: String) async throws -> LabCluster.Node {
       let port = try LabCluster.freeBasePort(nodes: 1)
       let node = LabCluster.Node(

@@ -4,7 +4,7 @@ import QuartetWire
 import Testing
 
 extension ClusterScenarios {
-  // The copies must wait ten seconds before they elect each other.
+  // This suite runs only in long runs, because the old disk copies wait ten seconds before they elect a leader.
   @Suite("Rival histories", .serialized, .enabled(if: Lab.isLong))
   struct Rivals {
     private let restored = ["england-1", "england-2"]
@@ -25,7 +25,8 @@ extension ClusterScenarios {
         try await lab.untilWriting()
         try await lab.kill(others)
         for name in others { try LabFiles.copy(lab.data(name), to: lab.data(name) + ".copy") }
-        // With these alone, every quorum includes the survivor. It dies before it has applied the last writes.
+        // Start only these nodes, so that every quorum includes the survivor. It is killed before it applies the last
+        // writes.
         for name in restored { try lab.start(name) }
         try await put("first", in: "england", lab)
         let keys = (0..<20).map { "acknowledged-\($0)." }
@@ -51,7 +52,7 @@ extension ClusterScenarios {
       }
     }
 
-    /// Starts the copies alone until they have taken a write, and then the other nodes.
+    /// Causes a split brain: runs the old disk copies alone until they accept a write, and then starts the other nodes.
     func splitAndReunite(_ lab: LabCluster) async throws {
       try await lab.kill(restored)
       for keyspace in LabCluster.keyspaces { try await put("healthy", in: keyspace, lab) }
@@ -91,7 +92,8 @@ extension ClusterScenarios {
       try await lab.untilWriting()
       for name in joined { try await lab.does("cluster", "remove", name, "--accept-loss-of", losses) }
       try await lab.kill(joined)
-      // If one copy knew of a later start of the other, that one would know that it is a copy.
+      // Stop both nodes before copying either. If one copy had seen a later start of the other, the other would detect
+      // its rollback.
       try await lab.kill(restored)
       for name in restored { try LabFiles.copy(lab.data(name), to: lab.data(name) + ".copy") }
       for name in restored { try lab.start(name) }

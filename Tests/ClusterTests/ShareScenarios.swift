@@ -30,7 +30,7 @@ extension ClusterScenarios {
           try await use(lab, clients[0])?["share"]?["sessions"]?.int64 == 2 ? true : nil
         }
 
-        // With a share of two, this works only if each command gives its session back.
+        // With a quota of two sessions, this works only if each command closes its session.
         for _ in 0..<12 {
           try await lab.does(
             "kv", "put", "r/Slot/1", "x", "--keyspace", "scotland", "--tls-certificate", files.certificate)
@@ -54,7 +54,7 @@ extension ClusterScenarios {
       return answer["callers"]?.array?.first { $0["name"] == "b/service/booking" && $0["keyspace"] == "wales" }
     }
 
-    /// The writes have more than the two seconds that a name may write in advance.
+    /// Writes more than the caller's burst allowance, which is two seconds of its byte quota.
     private func bytes(_ lab: LabCluster, _ wales: Keyspace) async throws {
       try await withThrowingTaskGroup(of: Void.self) { group in
         for number in 0..<24 {

@@ -22,7 +22,7 @@ extension ClusterScenarios {
         #expect(before.code == 0 && before.text.contains("All 5 keyspaces take writes.\n"), "\(before.text)")
         let left = "scotland-1"
         let address = lab.node(left).http
-        // What it has read under a leader tells it later how old its state is.
+        // Let the surviving node read as a follower first. It later derives the age of its state from those reads.
         for keyspace in LabCluster.keyspaces + ["system"] {
           _ = try await eventually("\(left) follows in \(keyspace)") { () -> Bool? in
             if await lab.leader(of: keyspace)?.node == "england-1" { return true }

@@ -78,7 +78,8 @@ extension ClusterScenarios {
       }
     }
 
-    /// Nothing is written meanwhile, so `backup create` must look at the storage before it answers.
+    /// Empties the backup repository. There are no new writes, so `backup create` notices only if it checks the
+    /// storage.
     private func wipe(_ lab: LabCluster, _ place: String) async throws {
       try await lab.does("backup", "create")
       try LabFiles.run("sh", "-c", "mkdir \(place)/old && mv \(place)/backups/* \(place)/old")
@@ -107,7 +108,8 @@ extension ClusterScenarios {
       }
     }
 
-    /// A client of etcd goes on at `compact_revision`, so that must lie beyond the revisions that the restore skipped.
+    /// An etcd client resumes its watch at `compact_revision`, so that must be past the revisions that the restore
+    /// skipped.
     private func watchFromSkippedRevision(_ lab: LabCluster, after last: Revision) async throws {
       let body = #"{"create_request":{"key":"aw==","start_revision":"\#(last.rawValue + 1_000)"}}"#
       let request =

@@ -39,7 +39,7 @@ struct StoredBeforeTests {
     }
     try await run(in: directory, settings: "[backup]\n" + backups.joined(separator: "\n"), body)
     guard let binary = Lab.binary else { return }
-    // The backup, and the directory as that version left it, give the same to a new cluster.
+    // Restoring from the backup and from the old data directory must both give the same data.
     try LabFiles.run("sh", "-c", "cd \(directory) && mkdir old && tar -xzf \(Self.folder)/\(name).tar.gz -C old")
     for sources in ["backups --key backup.key", "--from-node old/data"] {
       try LabFiles.run("sh", "-c", "cd \(directory) && rm -r data && \(binary) restore \(sources) --into data")
@@ -98,7 +98,8 @@ struct StoredBeforeTests {
         Issue.record("the request is forgotten")
         return
       }
-      // Plain keys of other nations are faults; England has encounters alone. Its one note asks for a rebuild.
+      // Check only England: the other nations also hold plain keys, which count as faults. Its only finding is a note
+      // that asks for an index rebuild.
       let report = try await EncounterStore(client).check()
       #expect(report.resources == 18)
       #expect(

@@ -11,7 +11,7 @@ extension ClusterScenarios {
     func export() async throws {
       try await LabCluster.with { lab in
         let file = "\(lab.directory)/patients.ndjson"
-        // More than one page of an export.
+        // Import enough patients to fill more than one page of an export.
         let patients = (1...210).map { #"{"resourceType":"Patient","id":"p\#($0)","active":true}"# }
         try LabFiles.write(patients.joined(separator: "\n"), to: file)
         try await lab.does("fhir", "import", file, "--nation", "wales", "--source", "gp")

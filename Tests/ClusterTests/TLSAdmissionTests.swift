@@ -67,7 +67,8 @@ import Testing
 
     _ = try await client.keyspace("system").put(Key("c/revoked/\(Digest.zero)"), "{}")
     let revoked = try await eventually("the row is read") { try await revision().flatMap { $0 > .zero ? $0 : nil } }
-    // If the node took the rows and then went back to its own, these would have a later revision.
+    // Advance the revision. If the node accepted the peer's metadata and then reloaded its own, the revision would show
+    // it.
     _ = try await client.keyspace("system").put("led", "again")
     try await send(from: "wales-2")
     #expect(try await revision() == revoked)

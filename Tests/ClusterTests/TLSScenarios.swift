@@ -18,7 +18,8 @@ extension ClusterScenarios {
       }
     }
 
-    // Steps share a cluster, because its start takes longer than they do. The last of each leaves it damaged.
+    // Each test's steps share a cluster, because starting one takes longer than they do. The last step leaves it
+    // unusable.
 
     @Test("Clients with wrong or revoked certificates are refused, and only administrators steer the cluster")
     func clients() async throws {
@@ -77,7 +78,7 @@ extension ClusterScenarios {
       }
     }
 
-    /// A peer must show the certificate of that member, in both directions.
+    /// A peer must present the certificate of the member that it claims to be, on incoming and outgoing connections.
     private func peers(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       let node = lab.node("england-1")
       #expect(try await RawConnection(to: node.peer, as: pki.person).end().failure.contains("another kind"))
@@ -116,7 +117,7 @@ extension ClusterScenarios {
       #expect(!peer.isConnected && peer.refusal.contains("supplier c"), "\(peer)")
     }
 
-    /// Only an administrator writes control rows or founds a cluster.
+    /// Only an administrator may write cluster metadata or bootstrap a cluster.
     private func controlRows(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       let put = Operation.put(key: "c/note", value: "x", wantsPrevious: false)
       let writes = [
@@ -152,7 +153,7 @@ extension ClusterScenarios {
       }
     }
 
-    /// A person replaces a node, and the blank one is given the cluster over TLS.
+    /// An administrator replaces a node, and the blank node joins the cluster over TLS.
     private func replacement(_ lab: LabCluster) async throws {
       try await lab.kill("scotland-1")
       try LabFiles.remove(lab.data("scotland-1"))
@@ -163,7 +164,7 @@ extension ClusterScenarios {
       try await lab.untilCaughtUp()
     }
 
-    /// The log has the hash by which a certificate is revoked without its file.
+    /// A certificate whose file is lost can be revoked by the hash in a node's log.
     private func lostAdministrator(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       let (lost, node) = (try pki.issue("health", "person/lost"), lab.node("england-1"))
       #expect(try await lab.quartet("cert", "check", node.client, "--tls-certificate", lost.certificate).code == 0)
@@ -176,11 +177,11 @@ extension ClusterScenarios {
       }
     }
 
-    /// An import without index keys warns before it seals the public ones.
+    /// An import without index keys warns before it binds the keyspace to the public development keys.
     private func firstImport(_ lab: LabCluster) async throws {
       let (patients, cluster) = (lab.directory + "/patient.ndjson", lab.directory + "/real.json")
       try LabFiles.write(#"{"resourceType":"Patient","id":"p"}"#, to: patients)
-      // A cluster file with process ids is that of `quartet dev`, where there is no warning.
+      // Remove the process ids, which mark a `quartet dev` cluster and so suppress the warning.
       try LabFiles.write(LabFiles.text(of: lab.clusterFile).replacing("\"pid\"", with: "\"x\""), to: cluster)
       for (nation, file) in [("wales", cluster), ("scotland", lab.clusterFile)] {
         let done = try await lab.quartet(
@@ -211,7 +212,7 @@ extension ClusterScenarios {
       }
       #expect(try await lab.quartet("cert", "revoked").text.contains(#"a laptop was lost\n\x1bc"#))
 
-      // This node was down at the time. It must serve no data before it has heard of it.
+      // This node was down during the revocation. It must not serve the revoked certificate while it catches up.
       try lab.start("wales-1")
       _ = try await eventually("wales-1 refuses it", every: .milliseconds(1)) { () -> Bool? in
         let end = try await RawConnection.http(
@@ -220,14 +221,15 @@ extension ClusterScenarios {
         return end.failure.contains("revoked") ? true : nil
       }
 
-      // This one starts alone, so no other node can tell it.
+      // Start this node alone, so that it must know the revocation from its own disk.
       try await lab.stop("england-1")
       try await lab.kill(lab.nodes.dropFirst().map(\.name))
       try lab.start("england-1")
       #expect(try await lab.refusal(of: stolen, at: "england-1").contains("revoked"))
     }
 
-    /// A supplier's authority is revoked and taken back; the own one and a majority's are not.
+    /// A supplier's CA can be revoked and reinstated. Revoking the caller's own CA, or the CAs of a majority, is
+    /// refused.
     private func revokedAuthority(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       func revoke(_ name: String, _ more: String...) async throws -> LabCluster.CommandResult {
         try await lab.quartet(words: ["cert", "revoke", pki.files(name).certificate, "--reason", "a drill"] + more)
@@ -262,7 +264,7 @@ extension ClusterScenarios {
       try await lab.untilCaughtUp()
     }
 
-    /// Certificates are renewed under load; a faulty one is not taken; the end of one is announced.
+    /// Certificates can be renewed under load. A node rejects an invalid one, and warns before its own expires.
     private func renewal(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       func warns(_ words: String) async throws {
         _ = try await eventually("a warning with '\(words)'") {
@@ -289,7 +291,8 @@ extension ClusterScenarios {
       }
     }
 
-    /// The list of revocations tells a name that is in use with a new key from one that is out.
+    /// The list of revocations distinguishes a name that is back in use with a new key from one that is still locked
+    /// out.
     private func formerKey(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       let former = try LabCertificates(in: lab.directory + "/former").files("b").certificate
       for file in [former, try pki.issue("b", "service/gone").certificate] {
@@ -310,13 +313,14 @@ extension ClusterScenarios {
       func untilReadiness(has words: String) async throws {
         let output = lab.directory + "/readyz"
         _ = try await eventually("/readyz says '\(words)'", every: .milliseconds(100)) {
-          // Like most probes, it does not check the certificate.
+          // Like most readiness probes, `curl -k` does not verify the certificate.
           let curl = ["curl", "-sk", "-w", "%{http_code}", "https://\(lab.node("wales-1").http)/readyz"]
           _ = try await LabProcess(curl, output: output, errors: output).end()
           return LabFiles.text(of: output).contains(words) ? true : nil
         }
       }
-      // The step before has left expired files, which a running node does not take.
+      // The previous step left an expired certificate on disk. Restart the node, because a running node does not load
+      // it.
       try await lab.stop("wales-1")
       try lab.start("wales-1")
       try await untilReadiness(has: "no new client can connect: the certificate of node wales-1")
@@ -371,7 +375,7 @@ extension LabCluster {
     }
   }
 
-  /// What the client library says when a node refuses it.
+  /// Returns the client library's error message when the node refuses these credentials.
   fileprivate func refusal(of files: TLSFiles?, at name: String) async throws -> String {
     let client = try QuartetClient(nodes: [node(name).client], options: .init(timeout: .seconds(30), tls: files))
     defer { client.close() }

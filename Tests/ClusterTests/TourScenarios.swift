@@ -12,7 +12,7 @@ extension ClusterScenarios {
       defer { dev.destroy() }
       #expect(dev.output.contains("of 1000 encounters; the rest is being loaded"))
       let printed = dev.output.split(separator: "\n").drop { !$0.hasPrefix("Try next") }.dropFirst()
-      // Status tells the truth about an election that is still under way, so the script asks until that has ended.
+      // `cluster status` fails during an election, so the script retries it.
       let script = printed.prefix { $0.hasPrefix("  ") }.map { line in
         line.hasSuffix("cluster status") ? "until \(line); do sleep 0.1; done" : String(line)
       }

@@ -31,7 +31,8 @@ extension ClusterScenarios {
         }
         defer { desk.cancel() }
         let (before, call) = try await attack(stolen)
-        // The desk deletes a row of the queue that is gone already, which leaves no trace.
+        // Close a call whose queue row the attacker has already deleted. Deleting it again leaves nothing in the
+        // history.
         let finished = try await EncounterStore(lab.client).openCall(at: EncounterLab.services[1])
         try await stolen.keyspace("scotland").delete(KeyRange(prefix: "q/"))
         try await lab.does("encounter", "close", "\(finished)", "--outcome", "19712007", "--tell", "W97003")
@@ -62,7 +63,8 @@ extension ClusterScenarios {
       }
     }
 
-    /// The key's service also takes a call. Returns the records as they were, and that call.
+    /// Attacks the records with the stolen key, and also opens a call with it. Returns the original records and that
+    /// call.
     private func attack(_ stolen: QuartetClient) async throws -> ([String: [KeyValue]], ResourceID) {
       var before: [String: [KeyValue]] = [:]
       for nation in Nation.allCases.map(\.description) {
@@ -122,7 +124,7 @@ extension ClusterScenarios {
       #expect(left.contains("\(deed), and written again since") && left.contains("No ambulance goes"), "\(left)")
     }
 
-    /// A service rewrites damaged keys while they are put back.
+    /// A service writes to the attacked keys while they are being reverted.
     private func underFire(_ lab: LabCluster) async throws {
       let store = lab.client.keyspace("northern-ireland")
       let keys = (0..<3_000).map { Key("fire/\($0)") }

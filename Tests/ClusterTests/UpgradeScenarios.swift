@@ -8,9 +8,9 @@ extension ClusterScenarios {
   @Suite("From a release", .serialized, .enabled(if: Lab.environment("QUARTET_RELEASED") != nil))
   struct FromRelease {
     private let released = Lab.environment("QUARTET_RELEASED") ?? ""
-    /// This release has no leases and no watches.
+    /// True if the release under test is 0.2.0, which has no key leases or watches.
     private static let isAtLevelOne = Lab.environment("QUARTET_RELEASED_VERSION") == "0.2.0"
-    /// This release has today's feature level, so an upgrade from it has nothing to finish.
+    /// True if the release under test has the current feature level, so that an upgrade need not raise it.
     private static let hasEras = Lab.environment("QUARTET_RELEASED_VERSION") == "0.5.0"
 
     @Test(

@@ -1,6 +1,6 @@
 import Glibc
 
-/// Whether loops run in their long form: `Tests/run --long PART` asks for it.
+/// Tells tests whether to run their long variants, which `Tests/run --long PART` enables.
 public enum LongRun {
   public static var isOn: Bool { getenv("QUARTET_LONG") != nil }
 }

@@ -1,6 +1,6 @@
 import Glibc
 
-/// What a test cannot do without and this machine does not have: a tool, a program, a right.
+/// A prerequisite of a test, such as a tool or a permission, that this machine lacks.
 public struct Missing: Error, CustomStringConvertible {
   public let description: String
 
@@ -9,9 +9,8 @@ public struct Missing: Error, CustomStringConvertible {
   ///   - remedy: how to get it: a command, or a few words.
   public init(_ what: String, remedy: String) { description = "\(what) is missing; to have it: \(remedy)" }
 
-  /// To be called where a test is left out: says so, and why.
-  ///
-  /// - Throws: itself where `CI=true` is in the environment. A test that is always left out there would show nothing.
+  /// Prints that the test is skipped, and why.
+  /// - Throws: `self` if `CI=true` is in the environment, so that CI cannot skip a test unnoticed.
   public func skip() throws(Missing) {
     if let value = getenv("CI"), String(cString: value) == "true" { throw self }
     print("skipped: \(self)")

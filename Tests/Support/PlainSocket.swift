@@ -2,8 +2,8 @@ import Glibc
 public import QuartetBase
 import QuartetNetwork
 
-/// A TCP connection on loopback whose calls block. Unlike a reactor it can end only its own side, leave answers unread,
-/// and stay open between the calls of one thread. It is closed with its owner.
+/// A blocking TCP connection on loopback. Unlike a reactor's connection, it can be half-closed, leave responses unread,
+/// and stay open between the calls of one thread. It is closed on deinit.
 public final class PlainSocket {
   public enum Failure: Error, CustomStringConvertible {
     /// Nothing of the request was sent.

@@ -4,7 +4,7 @@ import Synchronization
 
 /// One connection to a server, with TLS or without. It sends bytes exactly as they are given and records what happens.
 public final class RawConnection: Sendable {
-  /// Bytes that are sent once the server's answers contain `awaits`, and after the parts before them.
+  /// Bytes to send after the earlier parts, once the server's output contains `awaits`.
   public struct Part: Sendable {
     let awaits: String
     let bytes: [UInt8]

@@ -1,8 +1,9 @@
 import QuartetJSON
 
-/// Variants of a request's record, each with one more warning or one other value in its result.
+/// Makes variants of a request's stored result, each with one extra warning or one changed value.
 ///
-/// The repeat of a request is answered from its record. So a surface drops whatever it answers alike for a variant.
+/// A repeated request is answered from that stored result. If an API gives the same response for a variant, it is
+/// dropping that field.
 public enum RecordVariants {
   /// The code of the warning that a variant adds.
   public static let warning: String = "planted"
@@ -40,9 +41,9 @@ public enum RecordVariants {
         }
       }
     case .array(let elements):
-      // A nation's name is an id too.
+      // Give an empty array one element. "wales" is valid both as a nation and as an id.
       guard !elements.isEmpty else { return [(path, ["wales"])] }
-      // A type, an id and a version name a resource, and its id stands for it.
+      // An array of type, id and version refers to a resource, so vary only its id.
       let isResource = elements.count == 3 && elements[2].number != nil
       return (isResource ? [1] : Array(elements.indices)).flatMap { place in
         variants(of: elements[place], at: "\(path)[\(place)]").map { path, changed in

@@ -1,7 +1,7 @@
 import Glibc
 import QuartetSystem
 
-/// A directory that is removed with its owner.
+/// A temporary directory that is removed on deinit.
 public final class TemporaryDirectory: Sendable {
   public let path: String
 

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("A client that is cut off with a minority")
 struct CutOffTests {
-  /// Node 1 stays with the client, and has lost its leader.
+  /// Returns a cluster in which the client can still reach node 1, which has lost its leader.
   private func cluster(isWarm: Bool = true, _ lose: (FakeCluster) -> Void) -> FakeCluster {
     let cluster = FakeCluster(seed: 1)
     if isWarm {
@@ -26,7 +26,7 @@ struct CutOffTests {
   @Test("Writes and linearizable reads end within two seconds and name the nodes", arguments: [false, true])
   func refused(isWarm: Bool) {
     let cluster = cluster(isWarm: isWarm) { [0, 2].forEach($0.hang) }
-    // Long enough for the silent connections to be given up and tried again.
+    // Run for long enough that the client drops the unresponsive connections and redials them.
     for id in UInt64(1)...6 {
       cluster.put(id)
       cluster.get(100 + id, of: 9_000)

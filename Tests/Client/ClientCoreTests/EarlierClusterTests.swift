@@ -5,7 +5,7 @@ import Testing
 
 @Suite("A client beside a disk of an earlier cluster")
 struct EarlierClusterTests {
-  /// The third node runs from that disk, and is in the client's nation.
+  /// The third node runs from the earlier cluster's disk, and is in the client's nation.
   private let cluster = FakeCluster(seed: 1) { configuration in
     configuration.addresses = ["address-0", "address-1", "address-2"]
     configuration.nation = "wales"

@@ -4,9 +4,9 @@ import Testing
 
 @testable import QuartetClient
 
-/// How a long range is read without its keys being counted again for each page.
+/// Tests paging through a long range without recounting all its keys for each page.
 @Suite struct RangeWalkTests {
-  /// What a keyspace answers: a page, and the count of all keys of the range.
+  /// Returns a keyspace's response to a range query: one page, and the number of keys in the whole range.
   private static func answer(_ keys: [Key], _ range: KeyRange, limit: Int) -> RangeResult {
     let found = keys.filter { range.contains($0) }
     let items = found.prefix(limit).map {

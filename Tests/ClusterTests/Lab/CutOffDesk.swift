@@ -5,24 +5,25 @@ import QuartetIdentifiers
 import QuartetNetwork
 import Testing
 
-/// A desk in Northern Ireland, which does what PLACEMENT.md promises for a cut.
+/// A service in Northern Ireland, which performs the operations that PLACEMENT.md promises during a network partition.
 struct CutOffDesk {
   private let store: EncounterStore<Keyspace>
   private let service = EncounterLab.services[3]
   private let abroad: [Nation] = [.england, .scotland, .wales]
   private var times: [Interval] = []
 
-  /// Registers a visitor from Wales, while the network is whole.
+  /// Registers a visitor from Wales. Call this before the partition.
   init(_ store: EncounterStore<Keyspace>) async throws {
     self.store = store
     let visitor = R4.Patient(try PatientNumber("9434765919"), isVerified: true)
     try await store.perform(RegisterPatient(at: .wales, visitor), as: EncounterLab.request())
   }
 
-  /// - Parameter localNumber: a health and care number that nobody has yet.
+  /// - Parameter localNumber: an unused Health and Care (H&C) number.
   mutating func work(localNumber: String) async throws {
     _ = try await eventually("the desk sees the cut", within: .seconds(60)) { [store, abroad] in
-      // The visitor is found only once the last copies are older than an election.
+      // The visitor is found only once the local replicas of other nations have been stale for longer than an election
+      // takes.
       try? await store.findPatients(try PatientNumber("9434765919"), timeout: .milliseconds(900)).silent == abroad
         ? true : nil
     }
@@ -54,7 +55,7 @@ struct CutOffDesk {
     Lab.report("an operation of a desk that is cut off", times)
   }
 
-  /// Wales has just lost its leader. The desk waits for the next one, and warns of nothing.
+  /// Call this just after Wales has lost its leader. The service must wait for the next leader, and give no warning.
   mutating func workDuringElection() async throws {
     let found = try await store.findPatients(try PatientNumber("9434765919"))
     let visit = try await open(.patient(try #require(found.patients.first).patient))

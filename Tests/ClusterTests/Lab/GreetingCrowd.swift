@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetNetwork
 import QuartetWire
 
-/// Clients that all dial one node over TLS in the same moment, again and again until it answers their hello.
+/// Many clients that connect to one node over TLS at once. Each retries until the node answers its hello.
 final class GreetingCrowd: ReactorHandler {
   private let reactor: Reactor
   private let count: Int

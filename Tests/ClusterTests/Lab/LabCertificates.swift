@@ -2,7 +2,8 @@ import Glibc
 import QuartetBase
 import QuartetNetwork
 
-/// A root with an authority for each of the suppliers a, b, c and health. It also issues what `quartet cert` refuses.
+/// A test root CA, with an intermediate CA for each of the suppliers a, b, c and health. It can also issue invalid
+/// certificates, which `quartet cert` refuses to do.
 struct LabCertificates: Sendable {
   let directory: String
   private let root: Issuer
@@ -17,7 +18,7 @@ struct LabCertificates: Sendable {
     try issue("health", "person/operator")
   }
 
-  /// With a new key.
+  /// Creates or replaces a supplier's CA, with a new key.
   mutating func makeAuthority(of supplier: String) throws {
     let key = try PrivateKey()
     let certificate = try root.authority(
@@ -51,7 +52,7 @@ struct LabCertificates: Sendable {
     return files
   }
 
-  /// The table for a node's settings file.
+  /// Returns the `[tls]` section of a node's settings file.
   static func settings(_ files: TLSFiles) -> String {
     "\n[tls]\nroot = \"\(files.root)\"\ncertificate = \"\(files.certificate)\"\nkey = \"\(files.key)\"\n"
   }

@@ -25,7 +25,7 @@ extension LabCluster {
   }
 }
 
-/// A node in settings and topology files.
+/// Formats a node for settings and topology files.
 extension LabCluster.Node {
   var identityLines: String { "name = \"\(name)\"\nnation = \"\(nation)\"\nsupplier = \"\(supplier)\"\n" }
   var addressLines: String { "client = \"\(client)\"\npeer = \"\(peer)\"\nhttp = \"\(http)\"\n" }

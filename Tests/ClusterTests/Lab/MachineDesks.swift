@@ -5,13 +5,13 @@ import QuartetJSON
 import QuartetTopology
 import Testing
 
-/// A desk on each machine that opens encounters of its nation for as long as a scenario runs.
+/// Background load: a service on each machine opens encounters in its nation while a scenario runs.
 struct MachineDesks: Sendable {
-  /// By machine.
+  /// The clients, by machine name.
   let clients: [String: QuartetClient]
   let indexKeys: IndexKeys
 
-  /// Afterwards every acknowledged encounter must be there, and all nodes must agree.
+  /// Runs `body` under the load. Afterwards every acknowledged encounter must exist, and all nodes must agree.
   static func working(on machines: Machines, _ body: (MachineDesks) async throws -> Void) async throws {
     var clients: [String: QuartetClient] = [:]
     defer { for client in clients.values { client.close() } }
@@ -37,7 +37,7 @@ struct MachineDesks: Sendable {
     try await machines.shell("quartet cluster verify && quartet encounters check --index-keys index-keys.json")
   }
 
-  /// Those that the manual has made.
+  /// Loads the index keys that the manual's set-up commands created.
   private static func indexKeys(of machines: Machines) throws -> IndexKeys {
     try IndexKeys(file: LabFiles.bytes(of: machines.directory + "/index-keys.json"))
   }

@@ -46,7 +46,7 @@ struct Machines: Sendable {
     try await manual("Bootstrap the cluster")
     if isMoved { try await manual("Finish an upgrade") }
     try await manual("Secure the cluster")
-    // The scenarios' own services, which write at the nodes.
+    // Create the test's own services, which write directly to the nodes.
     try await shell(
       """
       for service in calls dispatch; do quartet cert service $service --authority pki/care; done
@@ -98,7 +98,8 @@ struct Machines: Sendable {
     }
   }
 
-  /// A service's client on one of the machines. Its threads keep the network of the thread that starts them.
+  /// Returns a service's client in a machine's network namespace. Its threads inherit that from the thread that starts
+  /// them.
   func client(on machine: String) async throws -> QuartetClient {
     try await onThread {
       typealias Enter = @convention(c) (Int32, Int32) -> Int32

@@ -27,7 +27,8 @@ final class NamedHosts: Sendable {
     if Lab.environment("QUARTET_KEEP") == nil { try? LabFiles.remove(directory) }
   }
 
-  /// Overwrites the file in place and at one length, because the namespaces hold it by its inode.
+  /// Overwrites the hosts file in place, padded to a fixed length. The bind mounts refer to its inode, so it cannot be
+  /// replaced.
   func setHosts(_ addresses: [String: String]) throws {
     let text = addresses.map { "\($0.value) \($0.key)\n" }.joined()
     let padded = text + String(repeating: "\n", count: 512 - text.utf8.count)
@@ -38,7 +39,7 @@ final class NamedHosts: Sendable {
 
   /// Starts a shell script in the directory. `$quartet` is the program under test.
   func start(_ script: String, log: String) throws -> LabProcess {
-    // A running nscd would answer from the machine's own sources.
+    // Hide nscd's socket too, because a running nscd would answer from the host's own name sources.
     let prelude = """
       set -e; cd '\(directory)'
       mount --bind hosts /etc/hosts; mount --bind nsswitch.conf /etc/nsswitch.conf

@@ -20,7 +20,8 @@ struct BoardTests {
   private var store: EncounterStore<MemoryKeyspace> { EncounterStore { keyspaces[Int($0.rawValue) - 1] } }
   private var handler: FHIRCaller { get throws { try .with(role: "records", on: store.erased) } }
 
-  /// The role `radio` is that of a dispatcher who may not read encounters. The role `english` covers one nation.
+  /// Returns the permissions of a caller with this role. The test role `radio` is a dispatcher who may not read
+  /// encounters, and `english` is one who is limited to England.
   private func pass(_ role: String) throws -> Pass {
     let rights = try #require(Role.builtIn.first { $0.name == "dispatch" }).rights
     let radio = Role("radio", rights.filter { !"\($0)".contains("Encounter/") })

@@ -20,13 +20,13 @@ private struct Credential {
   var certificate: TLSFiles?
 }
 
-/// Sends probes to `quartet serve`, and keeps what the access log must have afterwards.
+/// Sends each test request to `quartet serve` with each credential, and collects the access log entries to expect.
 private struct Crossing {
   let plain: LabServer
   let secure: LabServer
   var table: RouteExpectations
   var seen: [String: Set<String>] = [:]
-  /// Each request has a purpose of its own, so that no other's entry can stand in for it.
+  /// The expected access log entries. Each request has a unique purpose, so that another request's entry cannot match.
   var owed: [(purpose: String, reader: String, records: [String], path: String)] = []
 
   private func send(_ probe: RouteProbe, as credential: Credential, _ purpose: String) async throws -> RawHTTP.Answer {
@@ -48,7 +48,8 @@ private struct Crossing {
     let connection = try RawConnection(
       to: address, as: credential.certificate,
       sending: Array((head + headers + ["", ""]).joined(separator: "\r\n").utf8) + body)
-    // A board has checked its calls when it shows the ordinary patient's telephone number.
+    // Read a board's stream until the unrestricted patient's phone number appears, which shows that its calls have been
+    // checked.
     let end = probe.path.hasPrefix("/board") ? "zqOphone" : "\n\n"
     let text = try await eventually("\(probe.path) answers \(credential.name)", every: .milliseconds(1)) {
       let text = connection.record.text
@@ -88,7 +89,8 @@ private struct Crossing {
     }
   }
 
-  /// Goes on until no answer names a new id. Each credential also tries the ids that only others were told.
+  /// Crawls the server until no response has a new resource id. Each credential also tries the ids that only others
+  /// received.
   mutating func read(as credentials: [Credential]) async throws {
     var done: Set<RouteProbe> = []
     while case let probes = Set(try ServeRoute.allCases.flatMap(table.probes)).subtracting(done), !probes.isEmpty {
@@ -213,12 +215,13 @@ extension ClusterScenarios {
         ]))
     }
 
-    /// A node has no key, so it can show no patient's marker. Another application's value shows who may read rows.
+    /// Checks a node's HTTP gateway. A node has no data key, so it must never reveal patient data. A plaintext value of
+    /// another application shows who may read rows.
     private func checkGateway(_ lab: LabCluster, _ credentials: [Credential]) async throws {
       try await lab.does("kv", "put", "q0", "zqrota")
       let node = try #require(lab.nodes.first { $0.name == "england-1" })
       let root = try #require(lab.certificates?.person.root)
-      // In base64 a marker has three spellings, by its offset.
+      // A marker has three Base64 encodings, depending on its byte offset.
       let markers = ["zqRcomplaint", "zqOcomplaint"].flatMap { marker in
         (0..<3).compactMap { JSONValue.base64(Array(marker.utf8.dropFirst($0).prefix(9))).string }
       }

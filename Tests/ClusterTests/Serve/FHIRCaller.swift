@@ -17,7 +17,7 @@ struct FHIRCaller: Sendable {
 
   var address: String
   var token: String?
-  /// Takes the place of the server and its connection.
+  /// If set, requests go to this handler instead of over a connection.
   var handler: (@Sendable (HTTPRequest) async -> HTTPResponse)?
 
   /// Returns a caller that has one role alone, and calls a server's routes in this process.
@@ -57,7 +57,7 @@ struct FHIRCaller: Sendable {
     try await body(FHIRCaller(address: "\(address)"), store)
   }
 
-  /// A path that does not begin with `/` lies below the base.
+  /// Sends a request. A path that does not begin with `/` is relative to `/fhir/R4/`.
   func send(_ method: String, _ path: String, bytes: [UInt8], _ headers: [String] = []) async throws -> Answer {
     let isTyped = bytes.isEmpty || headers.contains { $0.hasPrefix("content-type") }
     let all =
@@ -127,7 +127,7 @@ struct FHIRCaller: Sendable {
     return try #require(answer.json?.name)
   }
 
-  /// Opens a call for somebody unknown.
+  /// Opens a call for an unidentified patient.
   func open(at service: String = "england/X26") async throws -> String {
     try await does("Encounter/$openEncounter", Sample.opening(at: service)).reference("encounter")
   }
@@ -169,7 +169,7 @@ extension JSONValue {
   }
 }
 
-/// What the tests of the server send.
+/// Sample resources and parameters for the FHIR server's tests.
 enum Sample {
   static let nhs = PatientNumber.Scheme.nhs.system
   static let encounter = R4.Encounter(.emergency).json

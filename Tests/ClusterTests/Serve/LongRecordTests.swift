@@ -60,7 +60,7 @@ struct LongRecordTests {
   private var store: EncounterStore<MeteredKeyspace> {
     EncounterStore { MeteredKeyspace(base: keyspaces[Int($0.rawValue) - 1], meter: meter) }
   }
-  /// Every tenth observation was entered in error.
+  /// The observations that searches should list. Every tenth one is marked as entered in error, and is omitted.
   private var valid: [String] { serials.filter { $0 % 10 != 0 }.map { "Observation/o\($0)" } }
 
   private func add(_ resources: [JSONValue], at nation: Nation = .england) async throws {
@@ -135,7 +135,7 @@ struct LongRecordTests {
     for next in [link, linkWithoutCursor] { #expect(try await page(next).bundle.entries == Array(valid[10..<20])) }
     #expect(try await page(linkWithoutCursor + ".2000000000").bundle.entries == [])
 
-    // The match lies beyond the index rows that are read first, of which one is corrupt.
+    // The only match comes after the first batch of index rows, and that batch contains a corrupt row.
     try await keyspaces[0].put("ix/enc/visit/Observation/!", "null")
     let rare = try await page("Observation?encounter=visit&date=1811&_count=10").bundle
     #expect(rare.entries == ["Observation/o1211"] && rare["total"] == 1 && rare.text().contains("damaged"))

@@ -7,7 +7,7 @@ import Testing
 struct MarkedPatient {
   enum Field: String, CaseIterable {
     case name, home, phone, note, complaint, scene, danger, answer, advice, finding, allergy, drug
-    /// These are of an ended task on a second record that has only the patient's name and date of birth.
+    /// These fields are in an ended task of a second patient record, which has only the same name and date of birth.
     case refuge, assault, remark
   }
 

@@ -124,7 +124,7 @@ struct OversightTests {
     #expect(try await status(afterStoring: document("1", of: ordinary)) == 200)
     #expect(try await status(afterStoring: document("2", of: restricted), in: .wales) == 403)
     #expect(try await !caller.send("GET", "Binary?_id=letter").text.contains("aGk="))
-    // Earlier releases wrote no such rows, and a rebuild adds them.
+    // Delete the `quartet/of/@` index rows, which earlier releases did not write. A rebuild must add them.
     keyspaces[2].damage([.delete(KeyRange(prefix: Key("quartet/of/@")), wantsPrevious: false)])
     keyspaces[0].damage([.delete(KeyRange(prefix: Key("quartet/of/@")), wantsPrevious: false)])
     #expect(try await status(afterStoring: document("3", of: ordinary)) == 403)

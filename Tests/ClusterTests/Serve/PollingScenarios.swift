@@ -39,7 +39,7 @@ private final class QueueChecker: Sendable {
   private struct State {
     /// The least version of each task that a poll must show. `Int.max` means that it must not be there.
     var acknowledged: [String: Int] = [:]
-    /// The tasks that may have left.
+    /// The tasks that may have left the queue.
     var leaving: Set<String> = []
     var last: (tag: String, versions: [String: Int]) = ("none", [:])
     var isOver = false

@@ -76,7 +76,7 @@ struct QueueCacheTests {
     try await expectChange()
     try await desk.does("\(task)/$claimTask", ["holder": "desk 1"])
     try await expectChange()
-    // This leaves the task and its row in the queue as they are.
+    // Change only the Location. The cache must notice, although the task and its queue row are unchanged.
     let place = try #require(try await desk.find(path).first { $0.hasPrefix("Location") })
     let moved = try await desk.get(place).with("description", "by the gate")
     _ = try await store.store(of: .england).put(Key("r/\(place)"), moved.serialized())
@@ -100,7 +100,8 @@ struct QueueCacheTests {
       let reads = try await store.accesses(to: #require(ResourceID(name))).filter(\.isRead)
       #expect(Set(reads.map(\.agent.software)) == ["a/service/records", "a/service/dispatch"])
     }
-    // Another record of the person restricts this one, although no resource of the answer changes.
+    // A second, restricted record of the same person must mask the cached response, although none of its resources
+    // change.
     _ = try await caller().create(person.with("meta", ["security": [["code": "R"]]]))
     let masked = try await caller("dispatch").send("GET", path, nil, known)
     #expect(masked.status == 200 && !masked.text.contains("Okafor") && cache.hitCount == 3)

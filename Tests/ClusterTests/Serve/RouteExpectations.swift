@@ -4,20 +4,20 @@ import Testing
 
 @testable import QuartetServe
 
-/// One request, and the markers that its answer may hold.
+/// One test request, and the patient fields that its response may reveal.
 struct RouteProbe: Hashable {
   typealias Fields = Set<MarkedPatient.Field>
 
   var path: String
   var method = "GET"
   var body: JSONValue?
-  /// Whether it is answered without credentials.
+  /// True if the route needs no credentials.
   var isPublic = false
   var isStream = false
   var ofOrdinary = Fields(MarkedPatient.Field.allCases)
-  /// What it may show of the restricted patient, without a reason, to any role but `auditor`.
+  /// The restricted patient's fields that roles other than `auditor` may see without a break-glass reason.
   var ofRestricted: Fields = [.scene, .danger]
-  /// Whether the log has it under its queue instead of its patients.
+  /// True if the access log records the request under its queue instead of its patients.
   var isQueue = false
 
   static func empty(_ path: String, isPublic: Bool) -> RouteProbe {
@@ -25,14 +25,15 @@ struct RouteProbe: Hashable {
   }
 }
 
-/// Says who may see what at `quartet serve`. A route, search or operation that it lacks fails the build or the test.
+/// Lists who may see which patient data on each route of `quartet serve`. A route, search or operation that is missing
+/// here fails the build or the test.
 struct RouteExpectations {
   let patients: [MarkedPatient]
   /// The resources that answers have named so far, as `Type/id`.
   var names: Set<String> = []
 
   private static let base = "/fhir/R4/"
-  /// These answer with ids and warnings alone.
+  /// The operations whose responses contain only ids and warnings.
   private static let operations = """
     takeCall openEncounter amendEncounter recordTriage setDisposition moveEncounter transferCare closeEncounter
     cancelEncounter markEnteredInError reopenEncounter linkPatient finishLink requestAmbulance requestCallback
@@ -119,7 +120,7 @@ struct RouteExpectations {
     case .history: return names.map { get("\($0)/_history") }
     case .version: return names.map { get("\($0)/_history/1") }
     case .unknown: return [.empty(Self.base + "Patient/a/b/c", isPublic: false)]
-    // They change the records, so they come last: see `writes`.
+    // Operations change the records, so they are tested last: see `writes`.
     case .operation: return []
     }
   }
@@ -161,7 +162,7 @@ struct RouteExpectations {
         path: Self.base + target(type), method: "PUT", body: blind?.with("meta", ["versionId": "1"]), ofRestricted: [])
     }
     probes.append(RouteProbe(path: Self.base + target("Encounter"), method: "DELETE", ofRestricted: []))
-    // The prescription must come before the call ends, because its warning has the allergy.
+    // Issue the prescription first, while the call is still open, because its warning mentions the allergy.
     return probes.filter { $0.path.hasSuffix("$issuePrescription") } + probes
   }
 }

@@ -13,7 +13,8 @@ import Testing
 
 @testable import QuartetServe
 
-/// A keyspace whose reads are late. If it is not away, they end when a stale read has been asked beside them.
+/// A keyspace whose reads can be delayed. Unless it is partitioned (`isAway`), they complete once a stale read is also
+/// requested.
 private final class LateKeyspace: KeyValueStore {
   private let keyspace: MemoryKeyspace
   private let isAway: Bool

@@ -71,7 +71,7 @@ extension ClusterScenarios {
       #expect(
         everything.headers["x-withheld"]?.contains("MedicationRequest") == true
           && everything.json?.entries.contains(task) == true)
-      // One request has one effect, by whichever way it comes.
+      // A request id is applied only once, even if it is sent over FHIR and then by the command line.
       let request = Identifier.random()
       #expect(try await desk.call("\(task)/$claimTask", ["holder": "desk 1"], as: request).status == 200)
       #expect(
@@ -166,7 +166,7 @@ extension ClusterScenarios {
         for (round, race) in races.enumerated() {
           let (leader, addresses) = (try await lab.someLeader(of: "england").node, servers.map(\.address))
           async let statuses = Self.run(race, at: addresses)
-          // The race is under way when the server that is killed has a request.
+          // Wait until the server that is about to be killed is handling one of the racing requests.
           _ = try? await eventually("a request is under way", within: .seconds(1), every: .milliseconds(1)) {
             try await FHIRCaller(address: addresses[round]).send("GET", "/metrics").text.contains("under_way 1\n")
               ? nil : true
@@ -182,7 +182,7 @@ extension ClusterScenarios {
       }
     }
 
-    /// Each caller repeats its request at the next server until it has an answer that stands.
+    /// Sends the requests concurrently. Each is retried at the next server until it gets a definite answer.
     private static func run(_ race: [(path: String, values: JSONValue)], at addresses: [String]) async throws -> [Int] {
       try await withThrowingTaskGroup(of: Int.self) { group in
         for (place, request) in race.enumerated() {

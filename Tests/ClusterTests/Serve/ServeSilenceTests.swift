@@ -11,7 +11,7 @@ import Testing
 @testable import QuartetGateway
 @testable import QuartetServe
 
-/// Four nations in memory, of which one can fall silent.
+/// In-memory keyspaces for the four nations, of which one can be made unreachable.
 private struct Nations {
   let keyspaces = Dictionary(uniqueKeysWithValues: Nation.allCases.map { ($0, MemoryKeyspace("\($0)")) })
   var store: EncounterStore<MemoryKeyspace> { EncounterStore { keyspaces[$0]! } }
@@ -116,7 +116,7 @@ struct ServeSilenceTests {
       await view.addTrouble(of: nation, from: troubles)
       return try JSONValue(parsing: Array(view.event(for: nil).dropFirst("data: ".count)))["trouble"]?.string
     }
-    // The server has seen all four seals before one becomes false.
+    // Let the server see all four valid key fingerprints before one is overwritten.
     for nation in Nation.allCases { _ = try await nations.open(at: nation) }
     #expect(try await readiness() == "200 ready\n")
 

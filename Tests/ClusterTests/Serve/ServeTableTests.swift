@@ -9,7 +9,7 @@ import Testing
 
 @testable import QuartetServe
 
-/// Runs operations and searches, and remembers which.
+/// Runs operations and searches, and records their names so that the test can check its coverage.
 private final class TableWalk {
   let caller: FHIRCaller
   private(set) var operations: Set<String> = []
@@ -23,7 +23,8 @@ private final class TableWalk {
     self.keyspaces = keyspaces
   }
 
-  /// Repeats a request on variants of its record. The answer must show each difference.
+  /// Alters a request's stored result and repeats the request. Each alteration must show in the response, which proves
+  /// that no field is dropped.
   private func expectWholeAnswer(_ path: String, _ values: JSONValue, _ id: Identifier) async throws {
     let key = Key("rq/\(id.hex)")
     for keyspace in keyspaces {
@@ -36,7 +37,7 @@ private final class TableWalk {
         return answer.text
       }
       #expect(try await answer(from: RecordVariants.withWarning(record)).contains("a planted text"), "\(path)")
-      // The record of a hand-over names the task that has ended, and the answer names its successor.
+      // Skip hand-overs: their stored result names the ended task, but the response names its successor.
       guard !path.hasSuffix("$mutualAid") else { return }
       let plain = try await answer(from: record)
       for (member, variant) in try RecordVariants.withOtherResults(record) {
@@ -45,7 +46,7 @@ private final class TableWalk {
     }
   }
 
-  /// Every operation is sent twice.
+  /// Sends an operation twice with the same request id, to check that it is idempotent.
   @discardableResult
   func run(_ path: String, _ values: JSONValue = [:], _ headers: String..., at place: SourceLocation = #_sourceLocation)
     async throws -> RawHTTP.Answer
@@ -288,7 +289,8 @@ extension ClusterScenarios {
         }
         let filters = Capabilities.types.flatMap { type in Refinement.Filter.all(of: type).map { "\(type) \($0.name)" }
         }
-        // Break-glass needs the guard, so OversightTests searches for it.
+        // OversightTests covers the search `AuditEvent purpose`, because break-glass access needs the confidentiality
+        // guard.
         #expect(searches == tour.searches.union(filters + ["AuditEvent purpose"]))
         #expect(operations == tour.operations.union(["everything", "match", "safetySummary"]))
         for name in tour.operations {
@@ -346,7 +348,7 @@ extension ClusterScenarios {
         "sh", "-c", "grep -rh '  public static let name' '\(Lab.package)/Sources/Health/Encounters' > \(out)/names")
       let names = Set(
         LabFiles.text(of: "\(out)/names").split(separator: "\n").map { String($0.split(separator: "\"")[1]) })
-      // An import has rules of its own, which are too lax for a server.
+      // The server must offer every operation except the import, whose validation is too lax for it.
       #expect(names.count > 40 && names.subtracting(Operation.all.map(\.name)) == [StoreResources.name])
     }
 

@@ -24,7 +24,7 @@ struct TaskFeedTests {
     var id: String?
     var bundle: JSONValue = [:]
 
-    /// What has become of each task, and which other resources came along.
+    /// The kind of change that the feed reports for each task and included resource, by resource name.
     var changes: [String: String] {
       var changes: [String: String] = [:]
       for entry in bundle.elements("entry") {

@@ -17,7 +17,7 @@ struct ControlRowsTests {
     try ControlRows(state.rows(ControlKey.range, asOf: nil, limit: 100, keysOnly: false, reverse: false))
   }
 
-  /// Returns whether the compares held.
+  /// Applies the transaction, and returns true if its conditions held.
   private func write(_ transaction: Transaction) throws -> Bool {
     let command = Command(envelope: Envelope(), body: .transaction(transaction))
     try command.validate()
@@ -44,7 +44,7 @@ struct ControlRowsTests {
     #expect(now.groups == ["wales": try group(6)])
     #expect(now.nextReplica?.replica == ReplicaID(7))
     #expect(try write(now.transaction([.group(keyspace: "england", group(7))])))
-    // Another group's row, which the change does not write, also counts.
+    // A concurrent write to another group's row must also make the transaction fail.
     #expect(try write(read().transaction([.group(keyspace: "wales", group(8))])))
     #expect(try !write(now.transaction([.group(keyspace: "scotland", group(7))])))
   }

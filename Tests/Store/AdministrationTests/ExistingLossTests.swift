@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Losses that a change does not cause")
 struct ExistingLossTests {
-  /// Admits a blank node `n4` of supplier A to founders `n1`, `n2` and so on. A founder of that name is down.
+  /// Forecasts adding a blank node `n4` of supplier A to the members `n1`, `n2` and so on. An existing `n4` is down.
   private func forecast(founders suppliers: [String]) throws -> Forecast {
     let members = try zip(UInt64(1)..., suppliers).map { number, supplier in
       Member(

@@ -6,8 +6,8 @@ import Testing
 
 @Suite("Changes of members")
 struct MembershipTests {
-  /// Walks one shape and compares the end with what the dead nodes alone allow. Returns false for shapes that have no
-  /// majority or no wish.
+  /// Runs one membership change, and checks that it gets as far as the dead nodes allow. Returns false if the case is
+  /// skipped because it has no live quorum or no desired voter.
   private func follow(_ shape: Shape) throws -> Bool {
     let (present, desired, dead) = (shape.present, shape.desired, shape.dead)
     let voters = present.members.filter(\.votes)
@@ -34,10 +34,10 @@ struct MembershipTests {
       try require(desired.members.contains { $0.node == first.node && $0.replica != first.replica }, "\(first)")
     default: throw Walk.Fault(description: "ends with \(end)")
     }
-    // Without replicas that stand in the way of their own successors nothing but the dead can hold a change up.
+    // Unless a replica is being replaced on its own node, only dead nodes can stall a change.
     if !shape.places.contains(where: { $0.wish == .replacedVoter || $0.wish == .replacedLearner }) {
       try require((end == .done) == (late.isEmpty && living * 2 > wanted.count), "ends with \(end)")
-      // Nor does the group bear fewer losses on the way than at its worse end.
+      // No intermediate configuration may tolerate fewer failures than the weaker of the initial and final ones.
       let bearable = min(spare(present.incoming, dead), spare(wanted.map(\.replica), dead))
       for half in walk.passed.flatMap({ [$0.incoming, $0.outgoing] }) where !half.isEmpty {
         try require(spare(half, dead) >= bearable, "\(half) bears fewer losses")
@@ -93,7 +93,7 @@ struct MembershipTests {
     var (held, finished) = (0, 0)
     for _ in 0..<2_000 {
       var shape = Shape(places: (0..<7).map { _ in Place.voting[Int(random.next() % UInt64(Place.voting.count))] })
-      // Few dead nodes: with many there is no margin to keep.
+      // Revive most nodes, because with many dead ones there is no fault tolerance to preserve.
       for place in shape.places.indices where random.next() % 4 > 0 { shape.places[place].loss = .none }
       shape.suppliers = shape.places.map { _ in ["a", "b", "c"][Int(random.next() % 3)] }
       let (present, dead) = (shape.present, shape.dead)
@@ -111,7 +111,7 @@ struct MembershipTests {
           let lost = configuration.members.filter { $0.supplier == supplier }.map(\.replica)
           return spare(configuration.incoming, dead.union(lost)) >= 0
         }
-        // One without a living vote is lost already.
+        // Skip a supplier without a live voter, since it is already lost.
         let votes = present.members.contains { $0.votes && $0.supplier == supplier && !dead.contains($0.replica) }
         if votes && bears(present) { #expect(walk.passed.allSatisfy(bears), "\(supplier) in \(shape)") }
       }
@@ -123,7 +123,8 @@ struct MembershipTests {
     #expect(finished > 100)
   }
 
-  /// Kinds behind which no living voter comes have no group to change.
+  /// The indexes of `Place.all` at which to start enumerating. Those with no live voter at or after them are skipped,
+  /// because they give no working group.
   private static let firsts = Place.all.indices.filter { first in
     Place.all[first...].contains { $0.now == .voter && $0.loss == .none }
   }

@@ -2,26 +2,26 @@ import QuartetAdministration
 import QuartetBase
 import QuartetRaft
 
-/// One node's part in a change of members.
+/// One node in a membership change: its current role, its desired role and its failure.
 struct Place: Hashable {
   enum Wish: CaseIterable {
     case absent, voter, learner
-    /// A new replica, on a new store of the same node.
+    /// The replica is replaced by a new one, in a new data directory on the same node.
     case replacedVoter, replacedLearner
   }
   enum Loss {
     case none
-    /// Whatever replica the node holds or is to hold does not answer.
+    /// The node is down, so neither its current replica nor a new one responds.
     case node
     /// The present replica is gone; a new one on the same node works.
     case disk
   }
-  /// Nil: not in the group.
+  /// The node's current role, or nil if it is not in the group.
   var now: MemberRole?
   var wish: Wish
   var loss = Loss.none
 
-  /// All that differ, each once: a node outside the group has nothing to replace.
+  /// Every distinct combination. A node outside the group has no replica to replace, so those cases are omitted.
   static let all: [Place] = {
     var places = [Place(now: nil, wish: .absent)]
     for loss in [Loss.none, .node] {
@@ -36,14 +36,15 @@ struct Place: Hashable {
     return places
   }()
 
-  /// Those in which each node votes or is not in the group.
+  /// The combinations without learners or replacements.
   static let voting = all.filter { $0.now != .learner && ($0.wish == .absent || $0.wish == .voter) }
 }
 
-/// A group with its wishes and its dead nodes. Nodes are numbered from 1, and so are their replicas; new ones from 11.
+/// A test case for a membership change: a group's current members, desired members and dead nodes. Nodes and their
+/// replicas are numbered from 1, and new replicas from 11.
 struct Shape {
   var places: [Place]
-  /// Who runs each node; all the same one when empty.
+  /// The supplier of each node. If empty, all nodes have the same supplier.
   var suppliers: [String] = []
 
   private func member(_ node: Int, _ role: MemberRole, isNew: Bool = false) -> Member {
@@ -86,19 +87,19 @@ struct Shape {
     return dead
   }
 
-  /// With the loss of every node accepted, unless told otherwise.
+  /// Returns the desired membership. By default it accepts that the loss of any node may stop writes.
   func goal(acceptsLosses: Bool = true) throws -> GroupGoal {
     let desired = desired.members
     let losses = places.indices.map { NamedLoss.node(NodeID("node-\($0 + 1)")!) }
     let row = try GroupRow(
       members: desired.map { GroupRow.Replica(replica: $0.replica, node: $0.node, store: $0.store, role: $0.role) },
       acceptedLosses: acceptsLosses ? losses : [])
-    // What is not the group's business here: the founders' descriptions stand for the rows of nodes.
+    // Node metadata is irrelevant here, so the nodes' descriptions come from the configuration instead.
     return try GroupGoal(row, nodes: [:], present: Configuration(members: desired))
   }
 
-  /// Calls `body` with every way to fill `count` nodes from `kinds`, the first of them with `first` if given, but for the
-  /// order: which node is which changes nothing but which of several equals is taken first.
+  /// Calls `body` with every combination of `count` nodes from `kinds`, starting with `first` if given. Permutations
+  /// are skipped, because the order of nodes only breaks ties.
   static func forEach(_ count: Int, of kinds: [Place], first: Int? = nil, _ body: (Shape) -> Void) {
     var chosen = first.map { [$0] } ?? []
     func fill() {

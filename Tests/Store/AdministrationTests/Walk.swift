@@ -23,7 +23,7 @@ struct Walk {
     caughtUp = Set(present.incoming)
   }
 
-  /// - Returns: how it ended: done, or a wait that only a returning node can end.
+  /// - Returns: `.done`, or a wait that cannot end until a dead node returns.
   mutating func run() throws -> MembershipStep {
     for _ in 0..<60 {
       let step = goal.nextStep(from: present, conditions: conditions)
@@ -31,7 +31,7 @@ struct Walk {
       case .done: return step
       case .propose(let next): try take(next)
       case .wait(.newcomers(let absentees)):
-        // Learners catch up only while the leader waits, so that one that votes too early is noticed.
+        // Let learners catch up only while the leader waits for them, so that a premature promotion is detected.
         let alive = absentees.filter { !dead.contains($0.replica) }.map(\.replica)
         if alive.isEmpty { return step }
         guard caughtUp.isDisjoint(with: alive) else { throw Fault(description: "waits for \(alive), which are ready") }
@@ -70,7 +70,7 @@ struct Walk {
     try check(present)
   }
 
-  /// Counted anew, from the dead replicas alone.
+  /// Checks, independently of the code under test, that the configuration has a quorum of live, caught-up voters.
   private mutating func check(_ configuration: Configuration) throws {
     for half in [configuration.incoming, configuration.outgoing] where !half.isEmpty {
       let ready = half.filter { !dead.contains($0) && caughtUp.contains($0) }
@@ -79,7 +79,7 @@ struct Walk {
     passed.append(configuration)
   }
 
-  /// A living voter that leads with all of its log committed; the others are as far as the walk says.
+  /// Returns a live voter as the leader, with its whole log committed. Its followers' progress matches `caughtUp`.
   private func makeLeader() throws -> RaftGroup {
     let committed = LogIndex(1_000)
     guard let own = present.members.first(where: { $0.votes && !dead.contains($0.replica) }) else {

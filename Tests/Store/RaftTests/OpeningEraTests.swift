@@ -4,7 +4,8 @@ import Testing
 
 @Suite("Opening an era")
 struct OpeningEraTests {
-  /// Lets one write, message or timer of the leader happen. The order decides who hears of each step first.
+  /// Completes one disk write, delivers one message, or ticks the leader. The random order varies who sees each step
+  /// first.
   private func advance(_ world: World, by random: inout SplitMix64) {
     if world.ids.shuffled(using: &random).contains(where: { world.persist($0) }) { return }
     guard world.network.isEmpty else { return world.deliver(random.below(world.network.count)) }

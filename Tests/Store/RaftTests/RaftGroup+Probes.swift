@@ -6,7 +6,7 @@ import QuartetBase
 extension RaftGroup {
   /// The index that `markApplied` was last given.
   var appliedIndex: LogIndex { log.applied }
-  /// The newest write that was handed out.
+  /// The newest disk write that the group has requested.
   var newestMark: WriteMark { writes.newest }
   /// The newest write that is known to be durable.
   var durableMark: WriteMark { writes.durable }

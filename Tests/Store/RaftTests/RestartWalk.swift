@@ -1,11 +1,12 @@
 import QuartetBase
 import QuartetRaft
 
-/// Drives voters whose disks are put back to earlier copies, by chance: messages are late and lost, writes to disk are slow,
-/// processes end and begin. What one voter tells another names the starts that it knows of, as links between nodes do.
+/// A randomised test of Raft voters whose disks are rolled back to earlier copies. Messages are delayed and lost, disk
+/// writes are slow, and processes restart. As between real nodes, messages carry the start numbers (incarnations) that
+/// the sender knows.
 ///
-/// The bound: from the start of a restored copy until it has caught up, the voters that are restored, down or cut off are
-/// together at most n - q. Within it nothing that was committed is missing and no term has two leaders.
+/// Until a rolled-back voter has caught up, at most a minority of voters is rolled back, down or partitioned. Within
+/// that bound, no committed entry may be lost and no term may have two leaders.
 struct RestartWalk {
   struct Voter {
     var group: RaftGroup?
@@ -13,9 +14,9 @@ struct RestartWalk {
     var copies: [World.Disk] = []
     var pending: [Persist] = []
     var held: [(mark: WriteMark, message: Message)] = []
-    /// The newest start of each voter that this one knows of; its own among them.
+    /// The latest start number that this voter knows for each voter, including itself.
     var starts: [UInt64]
-    /// The start of each voter to which there is a link; 0: there is none.
+    /// For each voter, the start number of the process that this one is connected to, or 0 if there is no connection.
     var links: [UInt64]
     var isRestored = false
     var isCutOff = false
@@ -23,9 +24,9 @@ struct RestartWalk {
 
   struct Packet {
     var message: Message
-    /// What the sender knew of starts.
+    /// The start numbers that the sender knew.
     var starts: [UInt64]
-    /// The start of the receiver that the link leads to.
+    /// The receiver's start number when the connection was made.
     var link: UInt64
   }
 
@@ -46,7 +47,7 @@ struct RestartWalk {
   private(set) var rejoined = 0
   let isTraced: Bool
 
-  /// How many voters may be hit at once.
+  /// How many voters may be faulty at once.
   private var bound: Int { (count - 1) / 2 }
 
   init(seed: UInt64, voters count: Int, isTraced: Bool = false) {
@@ -70,7 +71,7 @@ struct RestartWalk {
     for _ in 0..<steps where broken.isEmpty { step() }
   }
 
-  /// Ends all faults; a leader must come, and everything be committed everywhere.
+  /// Ends all faults. A leader must then be elected, and every voter must commit every entry.
   mutating func heal() {
     for place in 0..<count {
       voters[place].isCutOff = false
@@ -99,7 +100,7 @@ struct RestartWalk {
     }.joined(separator: ", ")
   }
 
-  // MARK: Chance
+  // MARK: Random faults
 
   private mutating func step() {
     switch random.below(1_000) {
@@ -127,7 +128,7 @@ struct RestartWalk {
     voters[place].group == nil || voters[place].isCutOff || voters[place].isRestored
   }
 
-  /// Whether one more may be hit.
+  /// Returns true if a fault at this voter stays within `bound`, which applies only when a rollback is involved.
   private func mayHit(_ place: Int, restores: Bool = false) -> Bool {
     let others = voters.indices.count { $0 != place && isHit($0) }
     return others < bound || (!restores && !voters.contains(where: \.isRestored))
@@ -138,7 +139,7 @@ struct RestartWalk {
     voters[place].copies.append(voters[place].disk)
   }
 
-  /// Ends a process, or begins it, with all that it made durable.
+  /// Starts a stopped voter from its durable state, or stops a running one and usually restarts it at once.
   private mutating func restart(_ place: Int) {
     if voters[place].group == nil { return start(place) }
     guard mayHit(place) else { return }
@@ -170,7 +171,7 @@ struct RestartWalk {
     step(place, .propose([Proposal(payload: payload, wallTime: .zero, token: token)]))
   }
 
-  // MARK: Life
+  // MARK: Starting and stopping
 
   private mutating func stop(_ place: Int) {
     if isTraced { trace.append("\(place + 1) ends") }
@@ -234,7 +235,7 @@ struct RestartWalk {
     network.append(Packet(message: message, starts: voters[place].starts, link: voters[place].links[to]))
   }
 
-  /// Nodes greet each other before they say anything else.
+  /// Simulates the handshake that precedes any other message between two nodes.
   private mutating func connect(_ place: Int, _ to: Int) {
     guard place != to, voters[place].group != nil, voters[to].group != nil, !voters[place].isCutOff,
       !voters[to].isCutOff,
@@ -257,7 +258,8 @@ struct RestartWalk {
     guard !network.isEmpty else { return }
     let packet = network.remove(at: random.below(min(max(reach, 1), network.count)))
     let (from, to) = (Int(packet.message.from.rawValue) - 1, Int(packet.message.to.rawValue) - 1)
-    // A link ends with either process, and with the news of a later start.
+    // Drop the message if its connection has ended: the receiver has stopped or restarted, either side is partitioned,
+    // or the receiver knows of a later start of the sender.
     guard voters[to].group != nil, !voters[from].isCutOff, !voters[to].isCutOff, packet.link == voters[to].starts[to],
       packet.starts[from] >= voters[to].starts[from]
     else { return }
@@ -272,7 +274,7 @@ struct RestartWalk {
     for place in 0..<count { if let group = voters[place].group, group.deadline <= now { step(place, .tick) } }
   }
 
-  /// Everything that is under way arrives.
+  /// Completes all pending disk writes, and delivers all messages in flight.
   private mutating func settle() {
     for _ in 0..<400 {
       for place in 0..<count { while !voters[place].pending.isEmpty { persist(place) } }
@@ -281,7 +283,7 @@ struct RestartWalk {
     }
   }
 
-  // MARK: Laws
+  // MARK: Invariants
 
   private mutating func elected(_ place: Int, _ term: Term, _ group: RaftGroup) {
     if let other = leaders[term], other != place { broken.append("\(other + 1) and \(place + 1) lead term \(term)") }

@@ -19,7 +19,7 @@ struct RestartWalkTests {
       for text in walk.broken { failures.append("seed \(seed): \(text)") }
     }
     #expect(failures.isEmpty, "\(failures.prefix(10))")
-    // A walk in which no copy ever comes back would prove nothing.
+    // The test would prove nothing unless rolled-back voters actually rejoin.
     #expect(rejoined >= seeds.count / 2, "\(rejoined) copies caught up")
   }
 }

@@ -27,12 +27,12 @@ struct StatusTests {
     }
     #expect(bench.replicas.isReady(at: bench.now))
     #expect(bench.replicas.groupDetails(at: bench.now)[0].writeRefusal == "")
-    // The others are gone.
+    // Let five seconds pass without any message from the other nodes.
     for _ in 0..<50 { bench.wait(.milliseconds(100)) }
     #expect(!bench.replicas.isReady(at: bench.now))
     #expect(bench.replicas.servesReads(at: bench.now))
     #expect(bench.replicas.groupDetails(at: bench.now)[0].writeRefusal == "no leader is known")
-    // Just after a start it waits for a leader.
+    // Just after a restart, the node waits for a leader before it serves reads.
     try bench.restart()
     #expect(!bench.replicas.servesReads(at: bench.now))
   }
@@ -66,7 +66,7 @@ struct StatusTests {
     #expect(replicas.reasonNotToServe(at: bench.now) == "belongs to no cluster yet")
     for node in Bench.nodes[1...] {
       replicas.handle(.refused(node: node, .otherStore(bound: Bench.storeID(1))), at: bench.now, into: &effects)
-      // They dial it too, and it refuses them.
+      // The peers also connect to this node, which refuses them.
       var hello = bench.replicas.hello(to: Bench.nodes[0])
       hello.node = node
       replicas.handle(.greeted(LinkID(9), hello), at: bench.now, into: &effects)
@@ -83,7 +83,7 @@ struct StatusTests {
       throw StorageError.missing
     }
     #expect(failure.message.contains("has not joined the cluster of its peers") && !failure.message.contains("init"))
-    // Both sides name the one that belongs to no cluster.
+    // The refusal must name the node that has not joined a cluster, whichever side reports it.
     for peer in replicas.peerStatus(at: bench.now) {
       #expect(peer.refusal.hasPrefix("refused by england-1: england-1 belongs to no cluster yet"))
     }

@@ -18,7 +18,7 @@ struct WatchTableTests {
       var random = SplitMix64(seed: seed)
       var table = WatchTable()
       var now = Moment.zero + .seconds(10)
-      // Revision n has changed the key at n - 1.
+      // `log[n - 1]` is the key that revision n changed.
       var log: [Key] = []
       let ranges = [
         KeyRange.all, KeyRange(prefix: "a"), KeyRange(only: "b1"), KeyRange(only: "b1"), KeyRange(prefix: "c"),
@@ -34,7 +34,7 @@ struct WatchTableTests {
         if random.oneIn(2) {
           let keys = (0..<random.below(4)).map { _ in Key(["a1", "a2", "b1", "b2", "d"][random.below(5)]) }
           log += keys
-          // A batch may come without its keys, and a snapshot without any word.
+          // Sometimes report a batch without its keys, and sometimes not at all, as when a snapshot is installed.
           if !random.oneIn(20) {
             table.applied(
               from: before, through: Revision(UInt64(log.count)), changing: random.oneIn(8) ? nil : keys.sorted())

@@ -13,7 +13,7 @@ import QuartetTestSupport
 import Synchronization
 import Testing
 
-/// A real state of `wales`, a repository on a disk that can fail, and a key.
+/// A fixture for backup tests: real state files of `wales`, a repository on a disk that can fail, and a backup key.
 final class Bench {
   static let group = GroupID(4)
   static let cluster = Identifier(high: 7, low: 7)
@@ -26,7 +26,7 @@ final class Bench {
     get { mount.disk }
     set { mount.state.withLock { $0.disk = newValue } }
   }
-  /// It moves on by a second with every entry.
+  /// The wall time in milliseconds. It advances by one second with every entry.
   var time: Int64 = 1_800_000_000_000
   var notes: [String] = []
   private var count = 0
@@ -54,9 +54,9 @@ final class Bench {
     var writer: BackupWriter?
     var progress = BackupPace.Progress()
     var problem = ""
-    /// The writer's clock is so many milliseconds fast.
+    /// How far the backup writer's clock is ahead, in milliseconds.
     var clockError: Int64 = 0
-    /// What the next writer begins with.
+    /// The saved state with which the next backup writer starts.
     private var memory = WriterMemory()
     /// The set hash at each revision.
     var hashes: [Revision: Digest] = [:]
@@ -82,7 +82,7 @@ final class Bench {
       hashes[revision] = store.header.setHash
     }
 
-    /// Steps until there is no backlog, or a step fails.
+    /// Runs the backup writer until it has no backlog, or a step fails.
     func backUp(_ renewal: BackupPace.Renewal? = nil, steps: Int = .max, isDue: Bool = true) {
       var setting = BackupWriter.Setting(repository: Bench.repository, cluster: Bench.cluster, writer: "\(name).0") {
         [path = bench.directory.path] _ in [path + "/backup.pem"]
@@ -106,7 +106,8 @@ final class Bench {
       }
     }
 
-    /// The next writer gets this one's memory through a file. If `writer` is only set to nil, it gets none.
+    /// Restarts the backup writer, passing its state on through a file. To lose that state, set `writer` to nil
+    /// instead.
     func restart() {
       guard let writer else { return }
       let disk = MemoryFiles()

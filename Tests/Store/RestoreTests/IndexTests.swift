@@ -14,7 +14,7 @@ struct IndexTests {
 
   init() throws { bench = try Bench() }
 
-  /// Each writer gets 43 files: two indexes of 20, and three more.
+  /// Writes 43 backup files for each writer: enough for two indexes of 20 files, and three that are not indexed.
   @discardableResult
   private func write(writers: Int = 1, level: UInt16 = 4) throws -> Bench.Node {
     let nodes = try (1...writers).map { try Bench.Node("wales-\($0)", level: level, bench) }
@@ -71,7 +71,7 @@ struct IndexTests {
     }
     #expect(try bench.verify().faults.contains { $0.code == .gap })
 
-    // This plan must read the damaged file.
+    // Planning a restore to this revision needs the corrupt file.
     let point = Restoring.Point.revision(Revision(15))
     if writers == 2 {
       #expect(try bench.restore().state.header.setHash == node.store.header.setHash)

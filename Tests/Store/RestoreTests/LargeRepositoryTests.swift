@@ -87,7 +87,7 @@ import Testing
 
     private func write(_ step: Int, as number: Int, of nation: String, in folder: String) throws -> LabelledFile.Written
     {
-      // A full copy has the last row of the series before it too.
+      // A full backup also contains the last row of the previous series.
       let first = number == 0 ? max(1, step - 1) : step
       var export = export
       export.batch = RowBatch(after: Revision(number == 0 ? 0 : UInt64(step - 1)), through: Revision(UInt64(step)))
@@ -136,7 +136,7 @@ private final class CountingStorage: Files {
     enter(path)
     state.withLock { state in
       state.files[path] = bytes
-      // The writer reads the file back.
+      // Start at -1, so that the writer's own read-back of the file is not counted.
       state.opened = -1
     }
   }

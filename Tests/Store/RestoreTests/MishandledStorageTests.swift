@@ -30,7 +30,7 @@ struct MishandledStorageTests {
     let bench: Bench
     var random: SplitMix64
     var nodes: [Bench.Node] = []
-    /// Storage that was taken out, and copies that were made of it.
+    /// The contents of backup storage that was swapped out or copied.
     var shelf: [Snapshot] = []
     var repositories: [String] = []
 
@@ -49,7 +49,7 @@ struct MishandledStorageTests {
     }
 
     func write() throws {
-      // A full copy has several files only if the state has more rows than one export takes.
+      // Sometimes write more rows than fit in one export, so that a full backup has several files.
       if pick(8) == 0 {
         for step in 0..<45 {
           let puts = (0..<100).map { Operation.put(key: Key("k\(step)/\($0)"), value: "v", wantsPrevious: false) }
@@ -78,7 +78,7 @@ struct MishandledStorageTests {
         try node.sweep(through: pick(3) == 0 ? Revision(.max) : node.progress.copied)
       case 9, 10: node.clockError = [0, 7_200_000, -7_200_000, 400 * 86_400_000][pick(4)]
       case 11: node.restart()
-      // A writer without its memory begins again at series 1, as that of 0.3.0 does.
+      // A writer that has lost its saved state starts again at series 1, as version 0.3.0 does.
       case 12, 13:
         shelf.append(try bench.replaceStorage())
         for node in nodes { node.writer = nil }
@@ -86,7 +86,7 @@ struct MishandledStorageTests {
       }
     }
 
-    /// Puts all storage before the administrator: in separate repositories or merged, and with some files lost.
+    /// Collects all backup files for the restore, in separate or merged repositories, and with some files lost.
     func gather() throws {
       var parts = shelf + [try bench.replaceStorage()]
       if pick(3) == 0 {
@@ -112,7 +112,7 @@ struct MishandledStorageTests {
       }
     }
 
-    /// Searches all ways through the whole files, without regard to series.
+    /// Returns the newest revision that any chain of intact files reaches, regardless of their series.
     private func newestWholeRevision() -> Revision {
       let labels = bench.rowFiles.compactMap { try? RowFile(LabelledFile($0, bench.disk)).label }
       var best = Revision.zero
@@ -131,7 +131,7 @@ struct MishandledStorageTests {
       return best
     }
 
-    /// The last revision that any file's name or any mark shows.
+    /// Returns the highest revision in any backup file's name or any `.mark` file.
     private func lastMentionedRevision() -> Revision {
       let named = bench.rowFiles.compactMap { UInt64($0.dropLast(".rows".count).split(separator: "-").last!) }
       let marks = bench.disk.paths.filter { $0.hasSuffix(".mark") }.compactMap {

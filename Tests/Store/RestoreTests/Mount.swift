@@ -6,9 +6,9 @@ import Synchronization
 final class Mount: Files {
   struct State {
     var disk = MemoryFiles()
-    /// The folders whose paths end so cannot be listed.
+    /// Listing a folder fails if its path has one of these suffixes.
     var unreadable: [String] = []
-    /// The files whose paths end so are listed, but cannot be read.
+    /// Files whose paths have one of these suffixes are listed, but cannot be read.
     var failingFiles: [String] = []
     var writeFault: WriteFault?
     var opened = 0
@@ -17,7 +17,7 @@ final class Mount: Files {
   enum WriteFault: CaseIterable {
     /// Writes and syncs succeed but store nothing, and closing reports it.
     case reportedAtClose
-    /// The same, but nothing reports it.
+    /// Writes and syncs succeed but store nothing, and no error is reported.
     case silent
   }
 
@@ -76,7 +76,7 @@ extension Bench {
       uniqueKeysWithValues: paths.map { (String($0.dropFirst(Self.repository.count)), disk.contents($0)!) })
   }
 
-  /// Puts empty storage in the place of the present one, and returns what that held.
+  /// Replaces the storage with an empty one, and returns the old contents.
   @discardableResult
   func replaceStorage() throws -> Snapshot {
     let old = snapshot

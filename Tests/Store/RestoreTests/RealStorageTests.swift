@@ -148,7 +148,7 @@ struct RealStorageTests {
     node.backUp()
     #expect(node.problem.isEmpty && node.writer?.memory.lossNoticed == nil && bench.rowFiles.count == 2)
 
-    // If a file stays unreadable, a new full copy gets past it.
+    // If a file stays unreadable, a new full backup lets the writer continue.
     let last = try #require(bench.rowFiles.last?.split(separator: "/").last)
     bench.mount.state.withLock { $0.failingFiles = [String(last)] }
     node.backUp()
@@ -299,7 +299,8 @@ struct RealStorageTests {
   func cipher() throws {
     let folder = ProjectFiles.folder() + "/Golden"
     let key = try PrivateKey(try SmallFile(folder + "/test.key"))
-    // The command `openssl cms -encrypt -aes-128-gcm` has made this for that key.
+    // This file was encrypted for the test key with `openssl cms -encrypt -aes-128-gcm`, a cipher that must be
+    // rejected.
     #expect(key.decrypt(try LocalFiles.contents(of: folder + "/other-cipher.der")) == nil)
 
     let sound = try Recipients(paths: [bench.directory.path + "/backup.pem"]).encrypt([1, 2, 3])

@@ -49,7 +49,8 @@ struct RepositoryTests {
       #expect(series.count == 1 && series[0].gaps.isEmpty && series[0].reach == node.revision, "cut \(cut)")
       if cut % 10 == 0 { #expect(try bench.restore().state.header.setHash == node.store.header.setHash) }
       #expect(try bench.verify().faults.allSatisfy { $0.code == .damaged && loss == .tears })
-      // A reader of the repository may have taken the failure for a damaged file, so later calls are tried too.
+      // Keep trying later failure points even if this one caused no error, because a reader may have mistaken it for a
+      // corrupt file.
       guard hasFailed || cut < 60 else { return }
     }
   }

@@ -8,7 +8,7 @@ import Testing
 @testable import QuartetRestore
 
 extension RestoredControl {
-  /// - Parameter writer: it has made all changes after the point.
+  /// - Parameter writer: the caller that made all changes after the recovery point.
   fileprivate init(
     atPoint: Rows, newest: Rows, by writer: String = "", administrators: [String] = [], distrusting: [String] = []
   ) {

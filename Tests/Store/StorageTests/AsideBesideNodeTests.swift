@@ -24,7 +24,7 @@ struct AsideBesideNodeTests {
     }
   }
 
-  /// The node has given the state up, and one of its readers still has it open, with SQLite's locks.
+  /// The node has set the state file aside, but one of its readers still has it open and holds SQLite's locks.
   @Test("is listed, read and discarded while the node has it open")
   func besideNode() throws {
     let directory = try Directory()

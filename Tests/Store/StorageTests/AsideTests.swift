@@ -70,7 +70,7 @@ final class MemoryNodeUnderTest: NodeUnderTest {
   }
 }
 
-/// A history of three writes that gives way to a snapshot.
+/// A divergent history of three writes, which is set aside and replaced by a snapshot.
 struct GivenUp {
   static let group = LogScript.group1
   static let old = GroupRecord.foundingFile(LogScript.genesis.groups[0])
@@ -83,7 +83,7 @@ struct GivenUp {
   let entries: [Entry]
   let operations: [LogOperation]
 
-  /// Founds the store, and has a row and an entry at each of 2, 3 and 4. All of it is durable.
+  /// Bootstraps the node's storage, and durably writes a row and a log entry at each of the indexes 2, 3 and 4.
   init(in store: any NodeStore) throws {
     for group in LogScript.genesis.groups {
       try store.createState(group.group, file: GroupRecord.foundingFile(group), genesis: LogScript.genesis)
@@ -109,12 +109,12 @@ struct GivenUp {
     }
     guard try state.checkpoint() == LogIndex(4) else { throw StorageError.missing }
     state.close()
-    // What stands for the received snapshot.
+    // A new state file stands in for the received snapshot.
     try store.createState(Self.group, file: Self.new, genesis: LogScript.genesis)
     operations = [.setAside(aside), script.install(Self.group, at: LogIndex(40), term: 5, file: Self.new)]
   }
 
-  /// Everything that the leader's history lacks can still be read.
+  /// Returns true if all the divergent entries and rows can still be read.
   func isWhole(in store: any NodeStore) throws -> Bool {
     guard try store.setAside() == [aside] else { return false }
     guard try store.log.entries(of: aside) == Array(entries[1...]) else { return false }

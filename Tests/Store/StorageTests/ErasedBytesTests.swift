@@ -40,7 +40,8 @@ struct ErasedBytesTests {
     let (group, path) = (LogScript.group1, SQLiteLogUnderTest.directory + "/raft.db")
     try store.perform([.genesis(LogScript.genesis)])
     var script = LogScript()
-    // This entry stays, so the cut writes too few frames to reach the other one. Its term gives it other bytes.
+    // Write a large entry first and keep it, so that the compaction writes too few WAL frames to overwrite the erased
+    // entry. A different term gives it a different payload.
     let large = script.append(LogScript.group2, term: 3, count: 1, bytes: 256 << 10)
     let erased = script.append(group, term: 2, count: 1, bytes: 16 << 10)
     let part = Array(erased.persist.entries[0].payload[10_000..<10_016])

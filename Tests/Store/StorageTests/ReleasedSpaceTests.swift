@@ -60,7 +60,7 @@ struct ReleasedSpaceTests {
   @Test("A state gives back more space than the disk has left")
   func stateOnLowDisk() throws {
     let state = try CompactedState(values: 32)
-    // This removes the write-ahead log, whose space the sweep could use.
+    // Closing removes the write-ahead log, whose space could otherwise be reused for deleting the compacted rows.
     state.store.close()
     let store = try state.setup.open()
     try #require(state.bytes < 36 * Self.valueBytes)

@@ -12,7 +12,7 @@ private final class Warnings: Sendable {
   let lines = Mutex<[String]>([])
 }
 
-/// A founded node whose first group is written by a script.
+/// A bootstrapped node whose first group's log is written by a `LogScript`.
 private final class TruncatingNode {
   static let directory = "/data"
   let group = LogScript.group1
@@ -40,7 +40,7 @@ private final class TruncatingNode {
 
   func perform(_ operations: LogOperation...) throws { try store.log.perform(operations) }
 
-  /// The indexes in each file.
+  /// Returns the log indexes in each file of truncated entries.
   func kept() throws -> [[UInt64]] { try truncated.list().map { try truncated.read($0).records.map(\.index) } }
 
   @discardableResult

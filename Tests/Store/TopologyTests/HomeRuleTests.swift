@@ -28,7 +28,7 @@ struct HomeRuleTests {
     #expect(error.map { "\($0)" }?.contains("move it above the first table") == true)
   }
 
-  /// Judges by trying each loss, and not by the arithmetic of the goals.
+  /// Checks a placement by trying every failure, independently of the arithmetic under test.
   private func isGood(_ voters: [NodeDescription], _ rule: HomeRule, _ goals: [SurvivalGoal]) -> Bool {
     func bears(_ more: Bool, _ isLost: (NodeDescription) -> Bool) -> Bool {
       (voters.count { !isLost($0) } - (more ? 1 : 0)) * 2 > voters.count

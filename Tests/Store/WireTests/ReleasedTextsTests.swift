@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetWire
 import Testing
 
-/// The sentences are those of the released programs. They must not follow changes of today's.
+/// The status texts here are those of released versions. Do not update them when the current messages change.
 @Suite("Facts from the status of a released node")
 struct ReleasedTextsTests {
   private func facts(

@@ -18,7 +18,8 @@ extension FaultOptions {
 }
 
 extension RunReport {
-  /// One second of puts at the options' rate, or 100. Each waits in the generator, and then for the cluster.
+  /// Makes a report of one second of puts, at the options' rate or else 100 a second. Each put spends `waiting`
+  /// milliseconds in the load generator, and `served` in the cluster.
   init(_ options: RunOptions, waiting: Int64 = 0, served: Int64 = 10, failing: Int = 0, count: Int? = nil) {
     var recorder = Recorder(Recorder.Window(start: .zero, end: .zero + .seconds(1)))
     for number in 0..<(count ?? Int(options.offeredRate ?? 100)) {

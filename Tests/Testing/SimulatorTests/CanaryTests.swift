@@ -1,8 +1,8 @@
 import QuartetSimulator
 import Testing
 
-/// A rig that finds nothing proves nothing, so one mistake is planted in every run of the tests. All others are planted by
-/// `Tests/run --long mistakes`.
+/// Injects one known bug in every test run, to prove that the simulator can find bugs. `Tests/run --long mistakes`
+/// injects all the others.
 @Suite struct CanaryTests {
   @Test("A planted mistake is found by the rule that it breaks")
   func found() async throws {

@@ -43,7 +43,7 @@ struct ControlTests {
     return hello
   }
 
-  /// A node of this one's name with `store`: blank, or just after it has joined.
+  /// Returns a node with the test node's name and the data directory id `store`. It is blank, or has just joined.
   private func newcomer(_ store: Identifier, joined: ControlCopy?) -> Replicas {
     let genesis = bench.genesis
     let groups = joined == nil ? [] : genesis.groups
@@ -127,7 +127,8 @@ struct ControlTests {
     #expect(bench.hasCampaigned)
   }
 
-  /// Shows rows in which this node is replaced. The node does not take them, because they lack a change that it knows.
+  /// Sends metadata in which this node is replaced. The node rejects it, because it lacks a change that the node has
+  /// seen.
   private func showUntakenReplacement() throws {
     bench.feed(.admitted(bench.genesis, try rows { try $0.remove(third) }))
     bench.feed(.admitted(bench.genesis, try replacing(own)))

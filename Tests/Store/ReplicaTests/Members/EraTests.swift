@@ -14,7 +14,7 @@ struct EraTests {
 
   private func raft(_ bench: Bench) -> RaftGroup { bench.replicas.groups[0].raft }
 
-  /// It has committed 40 entries, and compacted 30 of them.
+  /// Returns a replica that has committed 40 entries, and compacted 30 of them.
   private func compacted() throws -> Bench {
     let bench = try Bench()
     let entries = bench.entries(through: 40)

@@ -8,7 +8,7 @@ import Testing
 
 @testable import QuartetReplica
 
-/// Replica 1 has ended a change from three voters to more, which began era 1. A copy from before it is in era 0.
+/// Replica 1 has completed a change from three voters to more, which began era 1. An older disk copy is still in era 0.
 @Suite("Histories that lack a change of voters")
 struct RivalTests {
   private let beat = Message.Body.heartbeat(Heartbeat(commit: .zero, round: Round(1), quorumAge: .zero))
@@ -42,7 +42,7 @@ struct RivalTests {
     bench.receive(from: number, term: term, .standing(standing))
   }
 
-  /// Gives the node control rows with these members, and with the other founders removed.
+  /// Gives the node cluster metadata that lists these members, and marks the other original members as removed.
   private func tellRows(
     _ bench: Bench, _ members: [Member], removed: [Member] = [], replaced: [Member] = [], era: UInt32 = 1,
     revision: UInt64

@@ -20,7 +20,7 @@ struct SupplierCutTests {
     }
   }
 
-  /// Returns whether the node has done it.
+  /// Sends the node a `SupplierCut` request, and returns true if the node accepted it.
   private func order(_ purpose: SupplierCut.Purpose, _ supplier: String = "s2", by caller: Caller? = nil) -> Bool {
     bench.feed(
       .client(ClientToken(connection: 1, number: 1), .cut(SupplierCut(supplier: supplier, purpose: purpose)), caller))

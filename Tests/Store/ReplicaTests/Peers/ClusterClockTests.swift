@@ -12,7 +12,8 @@ struct ClusterClockTests {
   private static let hour: Int64 = 3_600_000
   private let noon = WallTime(milliseconds: Self.start)
 
-  /// A node's clock after it heard peers whose clocks are so many milliseconds ahead of the true time.
+  /// Returns a node's clock after it has received its peers' readings. The arguments are offsets from true time in
+  /// milliseconds.
   private func clock(own: Int64, peers: [Int64]) -> ClusterClock {
     var clock = ClusterClock()
     for (place, offset) in peers.enumerated() {
@@ -30,7 +31,8 @@ struct ClusterClockTests {
   func median() {
     for (own, peers, expected) in [
       (0, [900, -900], 0), (0, [Self.hour, 0, 0, 0], 0), (Self.hour, [0, 5, 10, 0], 0), (-Self.hour, [0, 40], 0),
-      // Between two who contradict each other, and with only one other, nobody can say who is right.
+      // With two peers that disagree, or fewer than two peers, the node cannot tell who is right and keeps its own
+      // time.
       (Self.hour, [0, Self.hour * 2], Self.hour), (Self.hour, [0], Self.hour), (Self.hour, [], Self.hour),
     ] as [(Int64, [Int64], Int64)] {
       let clock = clock(own: own, peers: peers)
@@ -80,7 +82,7 @@ struct ClusterClockTests {
     #expect(time(clock, own: 0, after: WallTime(milliseconds: .min)) == 0)
   }
 
-  /// What peers tell of their clocks every few seconds.
+  /// Delivers the clock readings that peers send every few seconds.
   private func tellClocks(_ bench: Bench, of numbers: [UInt64], ahead: Int64 = 0) {
     for number in numbers {
       let reading = ClockReading(running: bench.now, wall: WallTime(milliseconds: Self.start + ahead))

@@ -5,7 +5,7 @@ import Testing
 
 @testable import QuartetReplica
 
-/// The third node takes the first out of service, and then its supplier is isolated.
+/// The third node makes a false claim that takes the first out of service. Then the third node's supplier is isolated.
 @Suite("What an isolation makes of a peer's word against a node")
 struct FalseWordTests {
   enum Claim: CaseIterable {
@@ -34,7 +34,7 @@ struct FalseWordTests {
     bench.feed(.client(ClientToken(connection: 1, number: 1), .cut(order)))
   }
 
-  /// The peer answers as one that waits too.
+  /// Delivers a rejoin response from a peer that is itself still rejoining.
   private func answer(from number: UInt64, last: UInt64 = 1) {
     let end = EntryID(index: LogIndex(last), term: Term(1))
     bench.greet(number)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import QuartetReplica
 
-/// Peers that speak protocol 1 alone, as nodes of the version before do while a cluster is upgraded.
+/// Tests with peers that speak only protocol 1, as older nodes do during a rolling upgrade.
 @Suite("Peers of protocol 1")
 struct OldPeerTests {
   /// A node that has started beside two such peers, whose logs end at entry 5 of term 2.

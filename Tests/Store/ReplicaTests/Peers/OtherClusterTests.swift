@@ -8,7 +8,7 @@ import Testing
 @Suite("Peers that run from a disk of another cluster")
 struct OtherClusterTests {
   private let bench: Bench
-  /// The store that the other cluster knows under this node's name.
+  /// The data directory id that the other cluster has bound to this node's name.
   private let bound = Bench.storeID(11)
 
   init() throws { bench = try Bench() }
@@ -23,7 +23,7 @@ struct OtherClusterTests {
     return other
   }
 
-  /// - Parameter genesis: nil if the peer runs 0.3.0, which shows none.
+  /// - Parameter genesis: nil if the peer runs 0.3.0, which sends no genesis record.
   private func refuse(by peers: some Sequence<NodeID>, showing genesis: Genesis?) {
     for peer in peers {
       if let genesis { bench.feed(.admitted(genesis, ControlCopy())) }

@@ -5,11 +5,11 @@ import Testing
 
 @testable import QuartetReplica
 
-/// A process that a hypervisor put back to an earlier moment together with its memory.
+/// Tests a process that resumes from a VM snapshot that includes its memory.
 @Suite("Processes that are put back with their memory")
 struct PutBackTests {
   /// A peer welcomes the node on a new link.
-  /// - Parameter running: what its clock shows.
+  /// - Parameter running: the reading of the peer's monotonic clock.
   private func welcome(_ bench: Bench, _ number: UInt64, running: Interval, process: UInt64 = 1, wall: Interval = .zero)
   {
     let hello = PeerHello(
@@ -51,7 +51,7 @@ struct PutBackTests {
     bench.tellLog()
     for number in UInt64(2)...3 { bench.greet(number) }
     #expect(!bench.messages.contains { if case .voteReply(let reply) = $0.body { reply.granted } else { false } })
-    // What was compared before says nothing of this start.
+    // Clock readings from before the rejoin must not trigger another one.
     welcome(bench, 3, running: .seconds(9_000))
     #expect(start(bench) == before + 1)
     bench.answerQuestions()

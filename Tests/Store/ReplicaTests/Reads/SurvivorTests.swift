@@ -11,7 +11,8 @@ struct SurvivorTests {
   private static let hour = Interval.seconds(3_600)
   private static let written: Int64 = 1_790_000_000_000
 
-  /// Has applied a write and an entry without a date, and holds a write of an hour later that is not committed.
+  /// Returns a follower that has applied a write and an entry without a timestamp. It also has an uncommitted write
+  /// from an hour later.
   private func follower() throws -> Bench {
     let bench = try Bench()
     bench.readsAtOnce = true
@@ -135,7 +136,7 @@ struct SurvivorTests {
     bench.call { replicas, now, _ in
       replicas.groups[0].reads.freshness.confirm(LogIndex(3), asked: now, applied: LogIndex(3))
     }
-    // With a full disk it does not campaign, and goes on believing in the leader.
+    // With a full disk the follower does not campaign, so it does not forget its leader.
     bench.feed(.disk(DiskReport(fsyncAge: .zero, isFull: !isForgotten, free: 0)))
     let staleness = try #require(try read(bench, maxAge: Self.hour).staleness)
     #expect((bench.replicas.groups[0].raft.leader == nil) == isForgotten)

@@ -11,7 +11,8 @@ import Testing
 /// Replica 1 holds three acknowledged writes, entries 8 to 10, when replica 2 comes to lead without them.
 @Suite("Committed entries that the leader's history lacks")
 struct ContradictionTests {
-  /// Entries 2 to 7 are the same everywhere. From 8 on each is a put of its own, unless it is `quiet`.
+  /// Builds a log. Entries 2 to 7 are common to all histories. Each later entry is a distinct put, unless it is in
+  /// `quiet`.
   private func history(
     _ bench: Bench, through last: UInt64, term: UInt64, _ value: UInt8, quiet: Range<UInt64> = 0..<0
   ) -> [Entry] {
@@ -36,7 +37,7 @@ struct ContradictionTests {
     return (bench, own, history(bench, through: 20, term: 4, 2))
   }
 
-  /// Replica 2 leads and sends what it has at 8.
+  /// Makes replica 2, as leader, send its conflicting entry at index 8.
   private func contradict(_ bench: Bench, _ leaders: [Entry]) {
     let request = AppendRequest(
       previous: EntryID(index: LogIndex(7), term: Term(2)), previousHash: leaders[5].hash, entries: [leaders[6]],
@@ -48,7 +49,7 @@ struct ContradictionTests {
     let snapshot = try bench.snapshot(of: entries)
     bench.receive(from: 2, transfer: transfer, .offer(snapshot.description))
     bench.receive(from: 2, transfer: transfer, .chunk(offset: 0, bytes: snapshot.bytes))
-    // Its own state is made durable first.
+    // Wait, because the replica makes its own state durable before it installs the snapshot.
     bench.wait(.milliseconds(150))
   }
 
@@ -78,7 +79,7 @@ struct ContradictionTests {
     try expectKept(bench, own)
   }
 
-  /// The leader's log may begin after them, and the process may have been started again since it heard of them.
+  /// No append may reveal the conflict: the leader's log may start after it, or the replica may have restarted since.
   @Test("They are found by their rows where no append tells of them")
   func foundByRows() throws {
     let (bench, own, leaders) = try holder()
@@ -127,7 +128,7 @@ struct ContradictionTests {
     #expect(try bench.storedIndexes(from: 2, through: 10) == Array(2...10))
     bench.wait(.milliseconds(150))
     #expect(bench.replicas.notServing(at: bench.now).contains("quartet aside"))
-    // Nothing is asked for or taken in vain.
+    // The replica must neither request nor accept a snapshot that it could not install.
     bench.forgetFrames()
     try give(bench, leaders, transfer: 8)
     bench.wait(.seconds(2))
@@ -156,7 +157,7 @@ struct ContradictionTests {
     try expectKept(bench, own)
   }
 
-  /// Below its commit index a follower acknowledges whatever a leader sends, for there logs agree; these do not.
+  /// A follower normally acknowledges anything below its commit index, because committed logs agree. Here they do not.
   @Test("Nothing that the contradicting leader sends is acknowledged, and a leader that has the entries ends it")
   func disproved() throws {
     let (bench, own, leaders) = try holder()

@@ -6,7 +6,7 @@ import Testing
 
 @testable import QuartetReplica
 
-/// Replica 1 follows replica 3, which has reported another state. Replica 2 is silent.
+/// Replica 1 follows replica 3, which has reported a different state digest. Replica 2 is unreachable.
 @Suite("A dispute between replicas")
 struct DisputeTests {
   private static let index = LogIndex(Limits.digestInterval)

@@ -38,9 +38,9 @@ struct HistoryComparisonTests {
     // The snapshot was compacted further.
     #expect(parts(rows, Array(rows[3...]), compacted: 0, 4) == nil)
     #expect(parts(rows, Array(rows[4...]), compacted: 0, 4) == 5)
-    // It has not swept its rows yet, and this replica has.
+    // The snapshot still has compacted rows that this replica has already deleted.
     #expect(parts(Array(rows[3...]), rows, compacted: 4, 4) == nil)
-    // What it has left of a revision that this replica holds whole must be here.
+    // A row in the snapshot must also exist in this replica, if the replica has not compacted that revision.
     #expect(parts(rows, [row(3, 7)] + rows[3...], compacted: 0, 4) == 3)
   }
 }

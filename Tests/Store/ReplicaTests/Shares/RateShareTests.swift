@@ -47,7 +47,7 @@ struct RateShareTests {
       while try leader.run(.put(bytes: 4 << 10), by: booking).failure == nil { written += 4 << 10 }
       leader.wait(.milliseconds(100))
     }
-    // Ten seconds and two in advance, less what each write costs besides its value.
+    // Expect ten seconds of quota plus a two-second burst, minus the overhead of each write.
     #expect(((600 << 10)...(768 << 10)).contains(written), "\(written)")
     #expect(((60 << 10)...(80 << 10)).contains(try #require(leader.use(of: booking)).used[.bytes]))
   }

@@ -8,7 +8,7 @@ import Testing
 
 @testable import QuartetReplica
 
-/// A leader with grants, whose followers acknowledge when the test says so.
+/// A fixture for quota tests: a leader with roles granted, whose followers acknowledge only when the test says so.
 final class ShareBench {
   static let administrator = Caller(Principal("health/person/on-call")!, hasAdministratorsCertificate: true)
   static let booking = Caller(Principal("b/service/booking")!)
@@ -20,7 +20,7 @@ final class ShareBench {
   private var rows: [Key: [UInt8]] = [:]
   private var lastNumber: UInt64 = 0
 
-  /// - Parameter share: what a second role of `booking` sets.
+  /// - Parameter share: the quotas that the caller `booking` gets from a second role.
   init(_ share: [SharedResource: Int] = [:], level: UInt16 = Versions.featureLevel) throws {
     bench = try Bench(level: level)
     bench.readsAtOnce = true
@@ -63,7 +63,7 @@ final class ShareBench {
     }
   }
 
-  /// Returns the number of the request, which waits for ``commit()`` if it has entered the log.
+  /// Sends a request and returns its number. A request that enters the log is not answered until ``commit()``.
   @discardableResult
   func send(_ body: ClientRequest.Body, by caller: Caller, on connection: UInt64 = 1) -> UInt64 {
     lastNumber += 1
@@ -101,7 +101,7 @@ extension CommandBody {
   static let session = CommandBody.openSession(timeToLive: Limits.keepForMax)
   static let lease = CommandBody.transaction(Transaction(.grant(timeToLive: Limits.keepForMax)))
 
-  /// Every desk may write this key.
+  /// Returns a put of a key that every service may write.
   static func put(bytes: Int = 1) -> CommandBody {
     let value = Value([UInt8](repeating: 7, count: bytes))
     return .transaction(Transaction(success: [.put(key: Key("ix/au/1"), value: value, wantsPrevious: false)]))

@@ -66,7 +66,7 @@ struct ReserveTests {
     #expect(worker.tidy(isIdle: true) == nil)
     #expect(worker.lacksReserve)
     #expect(try !files.exists(Self.reserve))
-    // What it gave back is all the room that there is: to take it again would fill the disk.
+    // The released reserve is the only free space, so the worker must not recreate it and fill the disk again.
     #expect(worker.takeReserve() == nil)
     #expect(try !files.exists(Self.reserve))
 
@@ -75,7 +75,7 @@ struct ReserveTests {
     #expect(!worker.lacksReserve)
     #expect(files.durableContents(Self.reserve)?.count == 2 << 20)
 
-    // The second full disk finds it.
+    // The recreated reserve must be available when the disk fills a second time.
     try fill(files)
     operations = write()
     attempt = worker.attempt(operations)

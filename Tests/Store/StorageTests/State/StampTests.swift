@@ -60,7 +60,7 @@ struct StampTests {
     #expect(log.state.header.featureLevel == 1)
     try log.run(log.entry(puts(["k"]), by: "a/service/one"))
     try log.run(log.entry(deleteAll, by: "b/service/two"))
-    // A leader may not have heard of the level yet.
+    // A leader that does not know of the new feature level yet may still write an entry of level 1.
     try log.run(log.entry(puts(["k"]), by: "", level: 1))
     #expect(log.state.header.featureLevel == 2)
     #expect(try log.history("k") == ["5000 ", "4000 b/service/two", "3000 a/service/one", "none"])
