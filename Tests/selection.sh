@@ -6,7 +6,7 @@ deferred_targets=(EncountersTests RestoreTests SimulatorTests SyntheticTests)
 
 # The entries below are regular expressions for the names that 'swift test list' prints. --all fails if one matches no test.
 
-# Of the scenarios on real processes, a plain run has these.
+# The scenarios with real processes that a plain run includes.
 kept_scenarios=(
   'Tour/tour'                # the README's tour, which loses a supplier during a call
   'Chaos/killsAndPauses'     # nodes are killed and paused

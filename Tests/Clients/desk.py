@@ -39,7 +39,7 @@ class DeskTest(ClusterTest):
         playwright = self.enterContext(sync_playwright())
         self.browser = self.enterContext(playwright.chromium.launch(executable_path=shutil.which("chromium")))
         self.service = f"england/Z{uuid.uuid4().hex[:5].upper()}"
-        # The other desks use a server that no test kills first.
+        # The test's own FHIR requests go to supplier C's server, which no test kills first.
         self.fhir = f"{self.server_of('C')}/fhir/R4"
         self.errors = []
 

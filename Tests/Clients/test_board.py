@@ -80,7 +80,7 @@ class Board(DeskTest):
         page.reload()
         page.locator("#tasks input").fill("a1")
         holder = next(part["valueString"] for part in self.get(task)["extension"][0]["extension"] if part["url"] == "holder")
-        # This leaves the claim as little time as it has after more than a minute.
+        # Shorten the claim, as if more than a minute had passed, so that the page renews it.
         shortened = self.post(f"{task}/$claimTask", holder=holder, seconds=30)["lease"]
         renewed = page.wait_for_event("response", lambda response: "claimTask" in response.url).json()
         self.assertIn({"name": "lease", "valueInteger": shortened + 1}, renewed["parameter"])
@@ -96,7 +96,7 @@ class Board(DeskTest):
         buttons = [page.get_by_role("button", name="Claim C1").element_handle() for page in pages]
         for button in buttons:
             button.focus()
-        # A handle keeps its button, also if the other tab's claim has replaced it in the page.
+        # An element handle can still be clicked after the other tab's claim has removed its button from the page.
         for button in buttons:
             button.evaluate("button => button.click()")
         for page in pages:
@@ -205,7 +205,7 @@ class Board(DeskTest):
 
         def lose_answer(route):
             route.fetch()
-            # The page gives up after half a minute by this clock.
+            # Advance the page's clock past the 30 s after which it stops retrying.
             page.evaluate("() => { const now = performance.now.bind(performance); performance.now = () => now() + 31000; }")
             route.abort()
 
@@ -268,7 +268,7 @@ class Board(DeskTest):
         self.send("A1", self.call("Mill Lane", "C2", encounter))
         page = self.open()
         expect(page.locator("#units")).to_contain_text("Mill Lane")
-        # The page gets these texts when a cut begins, ends and begins again.
+        # The page gets these addresses when a network partition begins, heals and begins again.
         for place in ("last known: Mill Lane", "Mill Lane", "last known: Mill Lane"):
             self.call(place, "C2", encounter)
             expect(page.locator("#units tr", has_text="last known")).to_have_count(place.count("last known"))

@@ -140,7 +140,7 @@ class FollowUp(DeskTest):
         passing = {**waiting, "handed_over": True}
         self.assertEqual(page.evaluate(script, [[passing], [passing], []]), 0)
         expect(page.locator("#arrivals")).to_be_empty()
-        # After a failed handover, the task is this desk's to serve.
+        # After a failed handover, the task stays with this dispatcher, so it must be announced.
         self.assertEqual(page.evaluate(script, [[passing], [waiting], [passing], []]), 1)
         expect(page.locator("#arrivals")).to_contain_text("New: C1")
 

@@ -147,7 +147,7 @@ class Losses(DeskTest):
 class Isolation(DeskTest):
     def test_no_token_goes_to_an_isolated_supplier(self):
         page = self.open(origin=self.server_of("B"))
-        # This page has no stream that could tell it of the isolation.
+        # This page has not signed in yet, so it has no event stream from which to learn of the isolation.
         late = self.browser.new_page()
         late.goto(f"{self.server_of('B')}/board#{self.service}")
         late.get_by_label("Your token").fill(self.token("dispatch")[1])

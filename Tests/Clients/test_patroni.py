@@ -16,9 +16,9 @@ import urllib.request
 
 from cluster import ClusterTest, eventually
 
-# Patroni allows no shorter time for the leader's lease.
+# The shortest leader lease that Patroni allows, in seconds.
 TTL = 20
-# Outgoing connections get higher ports, so none of them takes one of these before PostgreSQL listens.
+# These ports are below the ephemeral range, so no outgoing connection takes one before PostgreSQL listens.
 PORTS = iter(range(25000, 26000))
 # PostgreSQL refuses to run as root.
 ACCOUNT = pwd.getpwnam("postgres") if os.geteuid() == 0 else pwd.getpwuid(os.geteuid())
@@ -124,7 +124,7 @@ class Patroni(ClusterTest):
 
     def test_failover_while_a_supplier_is_lost(self):
         self.members = []
-        # Supplier A runs both nodes that Patroni is told of, and the keyspace's leader.
+        # Wait until supplier A leads the keyspace. It also runs both nodes in Patroni's configuration.
         eventually(lambda: self.leader("england") in ["england-1", "england-2"])
         first = self.start("first", "england-1")
         self.wait("the first is primary", lambda: first.is_("primary"))

@@ -66,14 +66,14 @@ def erase(storage, writer):
     patient = next(one for one in patients if shell(plan.replace("ID", one), check=False).returncode == 0)
     command = command.replace("ID", patient) + " --yes"
     assert shell(f'ssh {HOST} "cd $PWD && {command}"', check=False).returncode != 0, "the job's mounts can erase"
-    # Mounting again shows what that attempt has added.
+    # Remount, so that any files that the failed attempt added become visible.
     follow(finish + mount)
     shell(command)
     everything = files(storage)
     replaced = {one["Key"] for one in storage.versions(BUCKET, "DeleteMarkers")} & set(everything)
     assert replaced and replaced < set(everything)
 
-    # No original goes while its replacement is overwritten or hidden.
+    # An original file must not be destroyed while its replacement is overwritten or hidden by a delete marker.
     name = min(replaced).split(".")[0]
     victim = {"Bucket": BUCKET, "Key": max(key for key in everything if key.startswith(name))}
     for change in [lambda: writer.put_object(**victim, Body=b"x"), lambda: storage.administrator.delete_object(**victim)]:

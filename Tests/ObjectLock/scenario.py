@@ -13,10 +13,10 @@ import archive
 from lab import (
     ENDPOINT, NODES, REGION, WORK, Callers, Machines, Storage, blocks, eventually, is_refused, s3_client_of, shell)
 
-# There is no second writer, which could make up for a loss in this bucket.
+# Only one node writes backups, because a second could mask a loss in this bucket.
 WRITER = "wales-2"
 BUCKET = f"quartet-{WRITER}"
-# The interval of 10 s, the time to write one round of files on a busy machine, and S3's rounding to seconds.
+# The allowed backup lag in seconds: the 10 s interval, plus writing the files on a busy machine, plus S3's rounding.
 LAG_MAX = 14
 RANSOM = b"pay us"
 
@@ -79,7 +79,7 @@ def set_up():
         follow(blocks("S3.md", heading)[0])
     machines.make_writer(WRITER)
     assert row_files(), "a finished backup is not in the bucket"
-    # By default rclone would upload such a file in parts.
+    # The test needs a file over 100 KiB, which rclone would upload in parts by default.
     assert max(one["Size"] for one in row_files()) > 100 << 10
     callers.start()
 
@@ -187,7 +187,8 @@ def attack_and_restore():
     operator = s3_client_of(Path(f"{WRITER}-operator.conf"))
     the_lock_holds(thief, operator)
 
-    # The first wave ruins every full copy. The writer goes on, so no single time shows all of its files intact.
+    # The first attack overwrites every full backup. The node keeps writing, so at no point in time are all files
+    # intact.
     await_backup()
     bases = [one["Key"] for one in row_files() if one["IsLatest"] and ".0-" in one["Key"]]
     added = bases[0].replace(".rows", "999.rows")

@@ -31,7 +31,7 @@ class Operation(unittest.TestCase):
         await_health()
 
     def test_healthy_start_has_no_warning(self):
-        # The set-up tries the new token until the FHIR servers know it.
+        # Ignore 401 warnings, because the set-up retries the new token until the FHIR servers know it.
         self.assertEqual([line for line in self.first_warnings if "or token (401)" not in line], [])
 
     def test_thread_pool_logs_nothing(self):
@@ -50,7 +50,8 @@ class Operation(unittest.TestCase):
             manual("CALENDAR", "Patch and restart")
 
     def test_renewal(self):
-        # A certificate ends with its authority, so these are due without having been made short-lived.
+        # Issue certificates from CAs that expire soon. That makes them due for renewal without requesting a short
+        # lifetime.
         admin(
             f"""
             for name in a care; do quartet cert authority $name --root pki --days 35; done
@@ -109,7 +110,7 @@ class Operation(unittest.TestCase):
             on("wales-1", "systemctl stop quartet && mv /etc/quartet/{good,node}.conf")
 
     def test_deploy_ends_if_a_machine_vanishes(self):
-        # The copy of the package blocks on this pipe, so the cable is pulled during a command.
+        # Copying the package blocks on this pipe, which lets the test disconnect the machine during a command.
         on("england-2", "rm -f /root/quartet.deb && mkfifo /root/quartet.deb")
         self.addCleanup(on, "england-2", "rm /root/quartet.deb")
         self.addCleanup(hosts, "link", "england-2", "up")
@@ -163,7 +164,7 @@ class Operation(unittest.TestCase):
             self.assertEqual(unit_property("wales-1", unit, "ActiveState"), "inactive")
 
     def test_lintian_finds_no_error(self):
-        # Only test builds have a search path, for Swift's shared libraries.
+        # Suppress the tag for a library search path, which only test builds have, for Swift's shared libraries.
         options = ["--fail-on", "error", "--suppress-tags", "custom-library-search-path"]
         done = subprocess.run(["lintian", *options, HOME / "quartet.deb"], capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)

@@ -8,7 +8,7 @@ import unittest
 from desks import SERVERS, Desk
 from machines import DAY, HOME, PROJECT, Machines, eventually, page, sections
 
-# The days between two looks at the cluster. Timers get fewer chances than in real time, so this is the harder case.
+# The days by which the clock advances at each step. Timers fire less often than in real time, which is the harder case.
 STEP = 14
 MONITOR = "monitor.example.org"
 PEOPLE = "Renew people's certificates"
@@ -51,7 +51,7 @@ class DeploymentTest(unittest.TestCase):
         self.machines.advance(STEP)
 
         def clocks_agree():
-            # Expired certificates make status fail, which is for the caller to find.
+            # Ignore the exit code: status fails if certificates have expired, and the caller checks for that.
             status = self.shell("quartet cluster status || true")
             assert "its clock is" not in status, status
 
@@ -99,7 +99,7 @@ class DeploymentTest(unittest.TestCase):
 
     def expect_no_warning(self):
         def is_quiet():
-            # The scrape comes first, because it shows the monitor's renewed certificate to the nodes.
+            # Scrape first, so that the nodes see the monitor's renewed certificate.
             warnings = self.expiry_alerts() + self.warnings()
             assert not warnings, warnings
 

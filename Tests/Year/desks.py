@@ -25,7 +25,7 @@ class Desk:
     def __init__(self, name, token=None):
         self.name = name
         self.token = token
-        # The board retries for as long.
+        # Retry for 30 seconds, as the dispatch board does.
         self.patience = 30
         self.servers = itertools.cycle(SERVERS)
         self.services = itertools.cycle(SERVICES)

@@ -38,7 +38,7 @@ class Neglect(DeploymentTest):
         for path, text in notes.items():
             path.write_text(text)
         self.repair(kind)
-        # The failure may have cut the day's tasks short.
+        # Repeat the day's tasks, because the failure may have interrupted them.
         self.assertIsNone(self.work([PEOPLE, TOKENS]))
         self.heed_warnings()
         self.expect_no_warning()

@@ -24,7 +24,7 @@ class Year(DeploymentTest):
         self.lose_all_nodes_and_restore()
 
     def fortnight(self):
-        # The backups' test needs a recent write.
+        # Backup verification needs a recent write.
         self.dispatcher.dispatch()
         self.await_backups()
         with Shift(self.desks):
@@ -59,7 +59,7 @@ class Year(DeploymentTest):
         rules = self.prometheus("rules")["groups"][0]["rules"]
         self.assertEqual(len(rules), (PROJECT / "cluster/alerts.yml").read_text().count("- alert:"))
 
-        # Prometheus keeps its connections open, and must still show a renewed certificate.
+        # Prometheus must present a renewed certificate, although it keeps its connections open.
         renewed = json.loads(self.shell("quartet cert service prometheus --authority pki/care --days 100 --json"))
         self.shell("systemctl start quartet-renew")
         eventually(
