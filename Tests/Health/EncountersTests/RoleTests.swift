@@ -21,7 +21,7 @@ struct RoleTests {
     }
   }
 
-  /// Runs `work` with `role`, after every other desk's role has been refused without a trace.
+  /// Checks that the other roles are refused without changing any row, and then runs `work` with `role`.
   @discardableResult
   private func only<Value>(_ role: String, _ work: (EncounterStore<CallersKeyspace>) async throws -> Value) async throws
     -> Value

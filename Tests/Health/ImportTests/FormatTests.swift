@@ -7,7 +7,7 @@ import Testing
 
 @testable import QuartetImport
 
-/// In what forms files come.
+/// Tests the file formats and encodings that an import accepts.
 @Suite struct FormatTests {
   private static let patient = Person.ada.patient("p")
 
@@ -28,7 +28,7 @@ import Testing
     }
   }
 
-  /// Made by gzip from what ``text`` gives.
+  /// Reads a fixture that was compressed with gzip. See ``text`` for the original content.
   private static func packed(_ name: String) throws -> [UInt8] {
     try LocalFiles.contents(of: "\(ProjectFiles.folder())/Packed/\(name).gz")
   }
@@ -55,7 +55,7 @@ import Testing
     for partBytes in [1, 1_000, 1 << 20] {
       #expect(try Self.unpacked(packed, partBytes: partBytes) == Array(Self.text.utf8))
     }
-    // Files that were put behind each other.
+    // Concatenated gzip files decompress to the concatenated content.
     #expect(try Self.unpacked(packed + packed).count == 2 * Self.text.utf8.count)
     let stored = try Self.unpacked(Self.packed("stored"))
     #expect(stored.count == 300)
@@ -68,7 +68,8 @@ import Testing
     for place in stride(from: 10, to: packed.count, by: 97) {
       var damaged = packed
       damaged[place] ^= 0x10
-      // In its header it has a name and a time, which do not matter.
+      // A flipped bit may go undetected only in the gzip header, whose file name and timestamp do not affect the
+      // content.
       if (try? Self.unpacked(damaged)) != nil { #expect(place < 20) }
       #expect(throws: ImportError.self) { try Self.unpacked(Array(packed.prefix(place))) }
     }
@@ -92,7 +93,7 @@ import Testing
 
   @Test("A file that unpacks to far too much is refused whole, and the other files go in")
   func gzipBomb() async throws {
-    // Each member holds 1 MiB of '['.
+    // Each of the concatenated gzip files decompresses to 1 MiB of '['.
     let bomb = Array(repeatElement(try Self.packed("brackets"), count: 1_024).joined())
     let report = try await Shelf().take(TextInput("bomb.gz", bomb), TextInput("one.json", Self.patient))
     #expect(report.reasons == ["bomb.gz:1 tooLarge"] && report.stored == 1)
@@ -107,7 +108,7 @@ import Testing
     let report = try await Shelf().take(TextInput("windows.ndjson", bytes))
     #expect(report.reasons == ["windows.ndjson:1 json"] && report.stored == 1)
     #expect(report.refusals.first?.issues[0].reason.contains("UTF-16") == true)
-    // Half a unit at the end.
+    // The file ends with half a UTF-16 code unit.
     #expect(try await Shelf().take(TextInput("cut.ndjson", bytes + [0x7B])).refused == 2)
   }
 

@@ -1,7 +1,7 @@
 import QuartetImport
 import Testing
 
-/// Inputs that are read no further than a limit.
+/// Tests that the importer stops reading an input that exceeds a limit.
 @Suite struct LimitTests {
   private static let entry = #"{"resource":\#(Person.ada.patient("p"))}"#
   private static let head = #"{"resourceType":"Bundle","type":"batch","entry":["#
@@ -23,7 +23,7 @@ import Testing
 
   @Test("Empty entries before the type of a bundle are not read to their end")
   func typeLast() async throws {
-    // The type must stand well behind the first part that is read.
+    // Add enough entries to put the bundle's type well beyond the first chunk that is read.
     let junk = String(repeating: Self.junk, count: 10)
     let text = #"{"entry":[\#(junk){}],"resourceType":"Bundle","type":"batch"}"#
     #expect(try await Shelf().take(TextInput("x.json", text)).reasons == ["x.json:1 tooManyRefused"])

@@ -4,7 +4,7 @@ import QuartetImport
 import QuartetJSON
 import Testing
 
-/// What the import takes in can be found in the list that a desk reads, or the report names it.
+/// Tests that an imported resource either appears in the list that staff work from, or is flagged in the import report.
 @Suite("Imported resources in lists")
 struct ListingTests {
   private let shelf = Shelf()

@@ -50,7 +50,7 @@ struct PrescriptionMessageTests {
     return bundle("message", (urn(), Self.header), (urn(), resource))
   }
 
-  /// Returns what the imports say, with `refused` before each refusal.
+  /// Imports the texts, and returns the reported refusals and warnings. Each refusal is prefixed with `refused`.
   @discardableResult
   private func take(_ texts: [String], together: Bool = false, replaces: Bool = true) async throws -> String {
     var said: [String] = []

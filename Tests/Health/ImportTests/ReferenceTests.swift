@@ -4,7 +4,7 @@ import QuartetImport
 import QuartetJSON
 import Testing
 
-/// How references are resolved.
+/// Tests how an import resolves references.
 @Suite struct ReferenceTests {
   private static let base = "http://hapi.example/fhir"
 
@@ -19,7 +19,8 @@ import Testing
     #expect(try await shelf.take(TextInput("search.json", text)).isAllIn)
     let patient = try await shelf.store.find("Patient", called: "ab1")
     #expect(try await shelf.store.encounters(of: patient).map(\.encounter.text).sorted() == ["ab2", "ab3", "ab4"])
-    // Another file of the same server; and one of another server, whose ids mean others.
+    // A later file from the same server refers to the same patient. In another server's file, the same ids mean
+    // different resources.
     let later = lines("later", encounter("ab5", of: "\(Self.base)/Patient/ab1"))
     #expect(try await shelf.take(later).isAllIn)
     #expect(try await shelf.store.encounters(of: patient).count == 4)
@@ -74,7 +75,7 @@ import Testing
       for message in messages.reversed() { #expect(try await shelf.take(message).isAllIn) }
       #expect(try shelf.notes() == expected)
       #expect(try shelf.resources("Patient").count == 2)
-      // A second message about somebody who is on record.
+      // A second message about an existing patient is added to that patient's record.
       #expect(try await shelf.take(message(.ada, "latex", id: id)).isAllIn)
       #expect(try shelf.notes()[Person.ada.number] == ["latex", "penicillin"])
       #expect(try await shelf.faults() == [])
@@ -107,7 +108,7 @@ import Testing
       individual == [
         "type": "Practitioner", "identifier": ["system": "http://example.org/id", "value": "99"], "display": "Dr",
       ])
-    // One who is in the import is found.
+    // The reference resolves if the practitioner is part of the same import.
     let doctor =
       #"{"resourceType":"Practitioner","id":"d1","identifier":[{"system":"http://example.org/id","value":"99"}]}"#
     try await shelf.take(lines("d", doctor), TextInput("b.json", bundle("transaction", (nil, text), creates: true)))

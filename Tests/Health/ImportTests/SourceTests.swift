@@ -7,7 +7,7 @@ import QuartetTesting
 import Synchronization
 import Testing
 
-/// Whose record it is that something of a source belongs to.
+/// Tests that resources from different source systems are assigned to the right patient.
 @Suite struct SourceTests {
   private static func export(_ name: String, _ person: Person, _ note: String, firstID: Int = 2) -> TextInput {
     lines(
@@ -26,7 +26,7 @@ import Testing
     #expect(report.refusals[1].issues[0].reason.contains("b.ndjson:1"))
     #expect(report.refusals[1].issues[0].reason.contains("another number"))
     #expect(try shelf.notes() == [Person.ada.number: ["penicillin"]])
-    // But for the rows that remember it.
+    // Nothing was stored, except for the rows that mark the conflicting ids as ambiguous.
     #expect(try shelf.resources().count == 3)
     #expect(zip(shelf.nations, before).allSatisfy { $0.rows.count <= $1 + 2 })
   }
@@ -40,7 +40,7 @@ import Testing
     try await shelf.take(lines("a", patient("Mockley", "1950-01-01")))
     let other = try await shelf.take(lines("b", patient("Fakeham", "2015-05-05")), replaces: true)
     #expect(other.reasons == ["b.ndjson:1 anothersRecord"])
-    // She has married, or her date of birth was put right.
+    // Changing only the family name (marriage) or only the date of birth (a correction) is accepted.
     #expect(try await shelf.take(lines("c", patient("Fakeham", "1950-01-01")), replaces: true).isAllIn)
     #expect(try await shelf.take(lines("d", patient("Fakeham", "1950-10-01")), replaces: true).isAllIn)
     #expect(try shelf.resources("Patient").map { $0.json["birthDate"] } == ["1950-10-01"])
@@ -112,7 +112,7 @@ import Testing
     #expect(report.linked == 1)
     #expect(try shelf.notes() == [Person.ceri.number: ["latex", "penicillin"]])
     #expect(try shelf.resources("Patient").count == 1)
-    // The other's id stands for the record from now on.
+    // The second supplier's id resolves to the existing record.
     let known = try await shelf.store.find("Patient", called: "vera-at-b")
     #expect(known.text == "vera-at-a")
     #expect(try await shelf.store.encounters(of: known).count == 1)
@@ -135,7 +135,7 @@ import Testing
     #expect(report.reasons == ["b.ndjson:1 anotherPerson", "b.ndjson:2 referred"])
     let told = report.refusals.map { $0.issues[0].reason }
     #expect(told.allSatisfy { $0.contains("its number is") && $0.contains("date of birth") })
-    // Nothing that could be anybody's data.
+    // The messages contain no patient data.
     #expect(told.allSatisfy { !$0.contains(twin.number) && !$0.contains("1999") && !$0.contains(twin.family) })
     #expect(try shelf.notes() == [Person.ceri.number: ["latex"]])
   }
@@ -146,7 +146,7 @@ import Testing
     try await shelf.take(Self.export("a", .ada, "penicillin"))
     let alone = lines("b", allergy("12", "none known", of: "Patient/1"))
     #expect(try await shelf.take(alone).reasons == ["b.ndjson:1 unknownRecord"])
-    // What is on record already stays, and is no error.
+    // Importing a resource that is already stored changes nothing, and is not an error.
     #expect(try await shelf.take(lines("c", allergy("2", "penicillin", of: "Patient/1"))).isAllIn)
     #expect(try await shelf.take(alone, from: ["b"]).reasons == ["b.ndjson:1 unknownRecord"])
     #expect(try shelf.notes() == [Person.ada.number: ["penicillin"]])
@@ -159,7 +159,7 @@ import Testing
     let later = lines("later", allergy("b1", "none known", of: "Patient/p1"))
     #expect(try await shelf.take(lines("b", Person.ben.patient("p1"))).reasons == ["b.ndjson:1 anothersRecord"])
     #expect(try await shelf.take(later).reasons == ["later.ndjson:1 unknownRecord"])
-    // With the patient beside it, it is known whose it is.
+    // If the file includes the patient, the allergy's owner is unambiguous.
     #expect(
       try await shelf.take(lines("again", Person.ada.patient("p1"), allergy("a2", "latex", of: "Patient/p1"))).isAllIn)
     #expect(try shelf.notes() == [Person.ada.number: ["latex", "penicillin"]])
@@ -191,7 +191,7 @@ import Testing
     #expect(try await shelf.take(export, from: ["a"]).isAllIn)
     #expect(try shelf.resources().map(\.json) == before)
     #expect(try await shelf.store.find("Patient", called: "1", by: "a").text == "1")
-    // Another supplier's patient and allergy of the same ids are others.
+    // Another supplier's patient and allergy are separate resources, although they have the same ids.
     #expect(try await shelf.take(Self.export("b", .ben, "none known"), from: ["b"]).isAllIn)
     #expect(try shelf.notes() == [Person.ada.number: ["penicillin"], Person.ben.number: ["none known"]])
   }
@@ -208,15 +208,15 @@ import Testing
       #expect(try await one.take(file).isAllIn)
       #expect(try one.resources().map { $0.json.text() } == exported)
     }
-    // The supplier's own file is still about the same records.
+    // The supplier's original file still maps to the same records.
     #expect(try await other.take(Self.export("a", .ada, "penicillin"), from: ["a"]).isAllIn)
     #expect(try other.resources().map { $0.json.text() } == exported)
   }
 
   // MARK: Two suppliers
 
-  /// An export of patients who are numbered from 1, each with an allergy that says whose it is. Every fifth is with
-  /// both suppliers.
+  /// Returns a supplier's export. Its patients are numbered from 1, and each has an allergy whose text identifies its
+  /// owner. Every fifth patient appears in both suppliers' exports.
   private static func supplier(_ name: String, _ count: Int, isBackward: Bool) throws -> TextInput {
     var texts: [String] = []
     for place in 1...count {
@@ -229,7 +229,7 @@ import Testing
   }
 
   private static func person(_ place: Int) throws -> Person {
-    // One stem in eleven has no number; of two neighbours one has.
+    // One nine-digit stem in eleven has no valid check digit, but at least one of two consecutive stems does.
     let numbers = [0, 1].lazy.compactMap { next in
       PatientNumber(stem: "\(999_000_000 + 2 * place + next)".compactMap(\.wholeNumberValue))
     }
@@ -260,7 +260,7 @@ import Testing
           writes += 1
           return writes
         }
-        // The last one that has an effect is not heard of.
+        // Lose the response to the last write that is applied, and refuse all later ones.
         return number < count / 6 ? .normal : number == count / 6 ? .answerLost : .refused
       }
     }

@@ -7,12 +7,13 @@ import Testing
 
 @testable import QuartetEncounters
 
-/// How a check goes through a large store: its work grows with the store, its memory does not, and it may be broken off.
+/// Tests the invariant checker on a large data set: its work grows with the data, its memory use does not, and it can
+/// be interrupted.
 @Suite("The check of a large store")
 struct CheckProgressTests {
   private static let small = CheckLimits(page: 20, lacking: 40, kept: 100)
 
-  /// Calls with all that may belong to them, and some rows that are wrong.
+  /// Returns a test cluster with calls and their related resources. If `isDamaged`, some rows are corrupt.
   private static func ward(_ calls: Int, isDamaged: Bool = false) async throws -> Ward {
     let ward = Ward()
     let patient = try await ward.run(RegisterPatient(at: .wales, R4.Patient(number("9434765919"), isVerified: true))).id
@@ -99,7 +100,7 @@ struct CheckProgressTests {
   @Test("What changes while it is looked at is no fault")
   func besideOperations() async throws {
     let ward = try await Self.ward(6)
-    // Between any two reads of the check somebody works.
+    // Run operations between the checker's reads, to simulate concurrent work.
     let number = Atomic<Int>(0)
     let isBusy = Atomic<Bool>(false)
     for keyspace in ward.keyspaces {

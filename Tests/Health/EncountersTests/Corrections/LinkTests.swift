@@ -11,7 +11,7 @@ import Testing
 struct LinkTests {
   let ward = Ward()
 
-  /// A call on the wrong record, with an item, a booking in Wales and an allergy.
+  /// Creates a call on the wrong patient's record, with a prescription item, a booking in Wales and an allergy.
   private func mistake() async throws -> (link: LinkPatient, wrong: ResourceID, parts: [VersionedID]) {
     let (wrong, right) = (
       try await ward.register(.england, "9990000018"), try await ward.register(.wales, "9990000026")

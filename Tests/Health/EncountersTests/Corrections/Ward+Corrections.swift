@@ -21,7 +21,7 @@ extension Ward {
     }
   }
 
-  /// An allergy to ``item``.
+  /// An allergy to the medicine that ``item`` prescribes.
   static let allergy = R4.AllergyIntolerance(
     to: Coding(system: "https://dmd.nhs.uk", code: "322236009"), text: "paracetamol")
 

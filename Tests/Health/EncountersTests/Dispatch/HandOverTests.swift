@@ -6,31 +6,31 @@ import Testing
 
 @testable import QuartetEncounters
 
-/// A task goes to another nation, and the caller dies after each of its transactions.
+/// Tests handing a task over to another nation, with the caller crashing after each transaction in turn.
 @Suite("Tasks that are handed over, and broken off")
 struct HandOverTests {
   private static let wales = service(.wales, "7A1AU")
-  /// Between the mark and the last step.
+  /// The numbers of transactions after which the caller crashes, from marking the original task to the last step.
   private static let steps = 0...4
   private static let soon = Ward.morning.adding(seconds: 30)
   private static let later = Ward.morning.minutes(2)
 
-  /// A task whose hand-over ended after `steps` transactions.
+  /// A task whose handover was interrupted after `steps` transactions.
   private struct Half {
     let ward = Ward()
     var request: Request
     var aid: MutualAid
     var task: ResourceID { aid.task }
-    /// What takes its place, whether it is there or not.
+    /// The id of the successor task in Wales, which may not exist yet.
     var other: ResourceID { ResourceID(home: .wales, request: request.step("take-over").id, role: "task") }
 
     init(after steps: Int) async throws {
       request = ward.request()
-      // The first request of a keyspace asks twice.
+      // Warm up Wales's keyspace, because the first request to a keyspace takes two attempts.
       try await ward.openCall(at: HandOverTests.wales)
       aid = MutualAid(try await ward.openIncident("C2").task, to: HandOverTests.wales, reason: "nearer")
       let isDone = try await ward.dying(after: steps) { [aid, request] in _ = try await $0.mutualAid(aid, as: request) }
-      // After the last but one the request is decided, and the caller is told so.
+      // The second-to-last transaction decides the handover, so from then on the caller sees success.
       #expect(isDone == (steps >= 3))
     }
 
@@ -51,7 +51,7 @@ struct HandOverTests {
       return claimed
     }
 
-    /// One task waits, and no trace is left of the rest.
+    /// Checks that exactly one task is queued and that no part of the handover is unfinished.
     func requireSettled() async throws -> QueueItem {
       let report = try await ward.store.check()
       #expect(report.faults.isEmpty, "\(report.faults)")
@@ -73,7 +73,8 @@ struct HandOverTests {
         #expect(try await !half.queues().isEmpty)
         let both = isOtherFirst ? [half.other, half.task] : [half.task, half.other]
         let claimed = try await half.claimed(both, at: at)
-        // Within the minute the hand-over has it; then always one nation's desk.
+        // An undecided handover blocks claims for a minute. Otherwise exactly one nation's dispatcher can claim the
+        // task.
         let isHeld = at == Self.soon && (1...2).contains(steps)
         #expect(claimed == (isHeld ? [] : [steps < 3 ? half.task : half.other]))
         #expect(try await !half.queues().isEmpty)
@@ -120,7 +121,7 @@ struct HandOverTests {
       await half.ward.store.settleHandOver(of: wanted, by: Ward.agent, at: Self.later)
       let isThere = isOther ? steps >= 2 : steps < 3
       #expect(try await half.claimed([wanted], at: Self.later) == (isThere ? [wanted] : []))
-      // Nothing is left to be settled, unless another nation was asked for what was not there yet.
+      // The claim resolves the interrupted handover, unless it asked a nation that did not have the task.
       guard isThere else { continue }
       #expect(try await half.queues().map(\.task) == [wanted])
       #expect(try await half.ward.store.check().faults.isEmpty)
@@ -163,7 +164,7 @@ struct HandOverTests {
     }
     #expect(try await half.claimed([half.task], at: Self.later) == [half.task])
     half.ward.keyspace(.wales).intercept(nil)
-    // What was made there is undone, and the same request again changes nothing.
+    // The task that was created in Wales is rolled back, and retrying the request changes nothing.
     #expect(try await half.claimed([half.other], at: Self.later) == [])
     try await half.ward.settleAll(at: Self.later)
     await #expect(throws: EncounterError.self) { try await half.ward.store.mutualAid(half.aid, as: half.request) }
@@ -171,9 +172,10 @@ struct HandOverTests {
     #expect(try await half.ward.store.check().faults.isEmpty)
   }
 
-  // MARK: Beside the version before
+  // MARK: Compatibility with the previous release
 
-  /// What the version before does first: a task that can be claimed at once, and no mark at its origin.
+  /// The previous release's first handover step. It creates a task that can be claimed at once, without marking the
+  /// original task.
   private struct PreviousTakeOver: EncounterOperation {
     static let name = TakeOverTask.name
     var origin: ResourceID
@@ -217,7 +219,7 @@ struct HandOverTests {
     #expect(try await store.check().faults.isEmpty)
   }
 
-  /// A claim as the version before decides it, which knows of leases alone.
+  /// A claim as the previous release implements it, which checks only the lease and knows nothing of pending handovers.
   private struct PreviousClaim: EncounterOperation {
     static let name = ClaimTask.name
     var task: ResourceID

@@ -18,7 +18,7 @@ struct ChangedKeyFileTests {
   @Test("It works through the first encryption and a rotation, and writes only the current form")
   func rotation() async throws {
     let desk = ward.desk(try .numbered(clear: true))
-    // A feed holds its keyspace for as long as it runs.
+    // Keep one keyspace handle across the key changes, as a running feed does.
     let held = desk.store(of: .england)
     try await ward.incident(at: desk)
     for (both, last) in [(try IndexKeys.numbered(1, clear: true), 1), (try .numbered(1, 2), 2)] as [(IndexKeys, UInt8)]

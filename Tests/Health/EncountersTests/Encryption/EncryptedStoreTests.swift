@@ -10,7 +10,7 @@ import Testing
 @testable import QuartetEncounters
 
 extension Ward {
-  /// Another desk at the same keyspaces.
+  /// Returns another client of the same keyspaces, which uses these keys.
   func desk(_ keys: IndexKeys) -> EncounterStore<MemoryKeyspace> {
     EncounterStore(secrets: keys, clock: { Ward.now }) { keyspace($0) }
   }
@@ -148,7 +148,7 @@ struct EncryptedStoreTests {
     for _ in 0..<4 { try await ward.incident(at: desk) }
     #expect(keyIDs == [0])
     for keys in [try IndexKeys.numbered(1, clear: true), try .numbered(1, 2)] {
-      // This desk has seen the old seal last, and its plain put has no condition of its own.
+      // This client has cached the old key fingerprint, and will later send a put without any condition of its own.
       let late = ward.desk(desk.secrets).store(of: .england)
       _ = try await late.get(Keys.indexKeys)
       let batches = Atomic(0)
@@ -202,7 +202,7 @@ struct EncryptedStoreTests {
     let before = england.rows
     #expect(try await ward.desk(newer).rebuildIndexes().mended == 0)
     #expect(england.rows == before)
-    // The first desk has not got the new key.
+    // The first client lacks the new key, so its write fails.
     await #expect(throws: QuartetError.self) { try await desk.store(of: .england).put(Keys.knownQueue("RX7"), []) }
   }
 

@@ -5,7 +5,7 @@ import Testing
 @testable import QuartetEncounters
 
 extension IndexKeys {
-  /// The development index keys with data keys that are told by one byte each.
+  /// Returns the development index keys, with one data key for each given byte. The key is that byte repeated.
   static func numbered(_ keys: UInt8..., clear: Bool = false) throws -> IndexKeys {
     development(with: try DataKeys(keys.map { [UInt8](repeating: $0, count: 32) }, acceptsClear: clear))
   }

@@ -9,13 +9,13 @@ import QuartetWire
 import Synchronization
 import Testing
 
-/// A keyspace without a leader. Its reads wait, and a single node answers with this age.
+/// Simulates a keyspace without a leader. Linearizable reads block, and stale reads return data of the given `age`.
 private final class Leaderless: KeyValueStore {
   private let keyspace: MemoryKeyspace
   private let age: Interval?
-  /// The age at the other nodes, which a read with a narrow bound finds.
+  /// The age of the data at the other nodes, which a stale read with a tight age limit gets.
   private let leastAge: Interval?
-  /// A young stale answer is followed by the end of the election.
+  /// Set once a stale read has returned recent data, to simulate the end of an election.
   private let isElected = Atomic(false)
 
   init(_ keyspace: MemoryKeyspace, age: Interval?, leastAge: Interval?) {
@@ -27,7 +27,7 @@ private final class Leaderless: KeyValueStore {
   var name: String { keyspace.name }
 
   func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
-    // Only a cancellation ends the wait, so a desk that does not give up runs into the suite's limit.
+    // Block without a timeout, so that a client that fails to cancel the read exceeds the suite's time limit.
     while age != nil, !isElected.load(ordering: .relaxed) {
       guard (try? await Task.sleep(nanoseconds: 5_000_000)) != nil else {
         throw QuartetError(code: .cancelled, outcome: .notApplied, message: "cancelled")
@@ -179,7 +179,7 @@ struct AbsenceTests {
       for: asking.encounter, from: belfast, try #require(Priority(.northernIreland, "C1")), at: asking.location)
     let (wales, store, belfast) = (ward.keyspace(.wales), ward.store, belfast)
     let task = isMove ? try await store.perform(atHome, as: request()).result.task : nil
-    // The cut begins when the task has left its first queue.
+    // Partition Wales as soon as the task has left its original queue.
     wales.intercept { _ in (try? await store.dispatchQueue(of: belfast))?.isEmpty == true ? .refused : .normal }
     let warnings =
       if let task {

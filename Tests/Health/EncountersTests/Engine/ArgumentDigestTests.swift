@@ -6,8 +6,9 @@ import Testing
 
 @testable import QuartetEncounters
 
-/// A request record holds the digest of its operation's arguments: of their names, their order and their values. If a
-/// digest changes, the repeat of a stored request is refused. So lines are added to the golden file and never changed.
+/// A request record stores a digest of the names, order and values of its operation's arguments. If a code change
+/// alters a digest, retries of stored requests are refused. Therefore only add lines to the golden file, and never
+/// change existing ones.
 @Suite struct ArgumentDigestTests {
   private static func id(_ role: String) -> ResourceID {
     ResourceID(home: .england, request: Identifier(high: 1, low: 2), role: role)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import QuartetEncounters
 
-/// Bookings and records that go over a border, whose caller dies after each transaction.
+/// Tests rebooking and merging across nations, with the caller crashing after each transaction in turn.
 @Suite("Bookings and merges between nations, broken off")
 struct BrokenOffTests {
   private static let later = Ward.morning.minutes(2)
@@ -54,7 +54,8 @@ struct BrokenOffTests {
     }
     #expect(try await refusal(at: Ward.morning).code == .conflict)
     #expect(try await ward.store.check().unfinished.count == 1)
-    // The first is completed: the booking that was to be moved has ended.
+    // Once it is overdue, the first rebooking is completed. The original booking has then ended, so it cannot be moved
+    // again.
     #expect(try await refusal(at: Self.later).code == .invalidTransition)
     #expect(try await ward.store.read(R4.Slot.self, there[0]).resource.status == .busy)
     #expect(try await ward.store.read(R4.Slot.self, there[1]).resource.status == .free)
@@ -70,7 +71,7 @@ struct BrokenOffTests {
     let merge = MergePatients(duplicate, into: survivor)
     #expect(try await ward.dying(after: steps) { try await $0.merge(merge, as: request) } == (steps == 3))
     #expect(try await ward.store.read(R4.Patient.self, survivor).resource.isActive)
-    // To write the demographics anew does not lose the request.
+    // Amending the duplicate's demographics must not lose the pending merge.
     if steps < 3 { try await ward.run(AmendPatient(duplicate, to: R4.Patient(unknown: nil))) }
     try await ward.settleAll(at: Self.later)
     let merged = try await ward.store.read(R4.Patient.self, duplicate).resource

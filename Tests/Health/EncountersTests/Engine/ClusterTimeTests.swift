@@ -7,7 +7,7 @@ import Testing
 
 @testable import QuartetEncounters
 
-/// Desks whose clocks are wrong, over nodes that tell the cluster's time.
+/// Tests clients with wrong clocks against nodes that report the cluster time.
 @Suite("The cluster's time decides")
 struct ClusterTimeTests {
   /// The nodes' clock, which only the test moves.
@@ -25,7 +25,8 @@ struct ClusterTimeTests {
     for keyspace in ward.keyspaces { keyspace.tellTime { WallTime(milliseconds: clock.now.milliseconds) } }
   }
 
-  /// A desk of its own process. Between two of its requests the test lets time pass, so it must ask afresh.
+  /// Performs an operation through a new client whose clock is `ahead` seconds fast. A new client has no cached cluster
+  /// time, which matters because tests advance the clock between requests.
   private func perform<Work: EncounterOperation>(
     _ work: Work, clock ahead: Int64 = 0, isFromPaper: Bool = false
   ) async throws -> Performed<Work.Result> {
@@ -115,7 +116,7 @@ struct ClusterTimeTests {
     ward.keyspace(.england).intercept(nil)
     let told = try #require(await desk.now(orElse: fast, of: .england, within: Deadline(.seconds(5))))
     #expect(told < fast)
-    // Nodes of an earlier version answer, and tell none.
+    // Nodes of an earlier release report no cluster time, so the client falls back to its own clock.
     ward.keyspace(.wales).tellTime(nil)
     #expect(await desk.now(orElse: fast, of: .wales, within: Deadline(.seconds(5))) == fast)
   }
@@ -128,7 +129,7 @@ struct ClusterTimeTests {
     var wrong: [ResourceID] = []
     for ahead in [0, 3_600, -3_600, 30] as [Int64] {
       _ = try await perform(open)
-      // It hears no time from the nodes.
+      // Simulate an older client by withholding the cluster time from it.
       england.tellTime(nil)
       let encounter = try await perform(open, clock: ahead).result.encounter.id
       if abs(ahead) > 60 { wrong.append(encounter) }
@@ -159,7 +160,7 @@ struct ClusterTimeTests {
     #expect(forms.allSatisfy { $0.repeatCaller.answer == .no })
     #expect(try await perform(caller(7)).result.repeatCaller.answer == .no)
     #expect(try await ward.encounter(forms[7].encounter.id).start == clock.now.adding(seconds: -day))
-    // The form of five days ago is out of the 96 hours, though it is typed in now.
+    // Paper forms from five days ago fall outside the 96-hour repeat caller window, although they are entered today.
     for _ in 0..<3 { _ = try await perform(caller(600), clock: -5 * day, isFromPaper: true) }
     #expect(try await perform(caller(600)).result.repeatCaller.answer == .no)
 

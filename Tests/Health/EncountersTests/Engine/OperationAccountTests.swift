@@ -8,7 +8,7 @@ import Testing
 struct OperationAccountTests {
   private let ward = Ward()
 
-  /// Runs an operation, and returns the account of the rows that it has changed.
+  /// Runs an operation, and returns the `OperationAccount` built from the rows that it changed.
   private func account(of operation: some EncounterOperation) async throws -> OperationAccount {
     let england = ward.keyspace(.england)
     let before = england.rows

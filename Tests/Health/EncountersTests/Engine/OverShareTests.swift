@@ -9,7 +9,7 @@ import Testing
 
 @Suite("A desk that has met its share", .timeLimit(.minutes(1)))
 struct OverShareTests {
-  /// Refuses writes and watches while the test says so.
+  /// A keyspace that fails writes and watches while `code` is set.
   private final class Refusing: ChangeSource {
     let keyspace: MemoryKeyspace
     let code = Mutex<QuartetError.Code?>(nil)

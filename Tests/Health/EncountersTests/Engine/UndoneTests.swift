@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Requests that a restore has undone")
 struct UndoneTests {
-  /// Takes the keyspaces back to `point` as a restore does, and returns the operations that were after it.
+  /// Rolls the keyspaces back to `point`, as a restore does, and returns the operations that this undid.
   @discardableResult
   private func restore(_ ward: Ward, to point: [[KeyValue]]) -> [UndoneOperation] {
     zip(Nation.allCases, point).flatMap { nation, before in

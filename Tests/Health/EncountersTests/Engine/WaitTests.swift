@@ -14,7 +14,7 @@ struct WaitTests {
 
   private func desk() -> EncounterStore<MemoryKeyspace> { EncounterStore(clock: { Ward.now }, keyspace: ward.keyspace) }
 
-  /// Returns what England's keyspace was asked: `r` for a read, and `w` for a write.
+  /// Runs the operation, and returns its requests to England's keyspace: `r` for each read, and `w` for each write.
   private func asked(_ work: some EncounterOperation, at desk: EncounterStore<MemoryKeyspace>) async throws -> String {
     _ = try await desk.clusterTime(of: .england)
     let calls = Mutex("")

@@ -27,7 +27,7 @@ extension NightShift {
     model.archived.removeAll { $0.call === call }
   }
 
-  /// A year later all that can leave does so, every request is sent again, and all comes back.
+  /// Archives everything possible a year later, retries every request, and then recalls everything from the archive.
   func archiveEverything() async throws {
     for job in model.jobs { try await perform(StandDown(job.id, reason: "the shift is over"), as: .dispatch) }
     for call in model.calls where call.isOpen { try await close(call) }
@@ -58,7 +58,7 @@ extension NightShift {
     try require(difference.isEmpty, "the recalls differ in \(difference)")
   }
 
-  /// Everybody's alerts and allergies, and the possible allergies that a prescriber would hear of.
+  /// Returns every patient's alerts and allergies, and the possible allergies that a prescriber would be warned about.
   private func clinicalFacts() async throws -> Set<String> {
     var facts: Set<String> = []
     for id in model.people.map(\.record) + model.aliases.keys {

@@ -25,7 +25,7 @@ extension NightShift {
     try require(isNamed(id, by: [code]), "no warning '\(code)' names \(id)")
   }
 
-  /// The step that brings an item and an allergy together must name one of them.
+  /// Checks that the step which gave a patient both an open item and an allergy warned about at least one of the two.
   func checkWarned(of risks: Set<ShiftModel.Risk>) throws {
     let silent = risks.filter {
       !isNamed($0.allergy, by: Self.allergyCodes) && !isNamed($0.item, by: [.allergyToItem, .openPrescription])
@@ -33,7 +33,8 @@ extension NightShift {
     try require(silent.isEmpty, "nobody was warned of \(silent)")
   }
 
-  /// Prescribers and pharmacists must hear of every allergy, and of no other record's as a certain one.
+  /// Checks that the prescriber or pharmacist was warned about every allergy, and that no allergy of another record was
+  /// presented as certain.
   func checkAllergyWarnings(in call: Call) throws {
     for allergy in model.allergiesToWarnOf(in: call) {
       let substance = warning(naming: allergy.id, Self.allergyCodes)?.substance ?? ""
@@ -56,7 +57,8 @@ extension NightShift {
     }
   }
 
-  /// An excuse covers only the stored resource, never the list that a pharmacy or clinic works from.
+  /// Checks that each order refers to its call's patient. With `allowingExcuses`, a stored order may be outdated if the
+  /// link warned about it, but the pharmacy's or clinic's list must still be correct.
   func checkOrders(allowingExcuses: Bool) async throws {
     for order in model.orders {
       let expected = order.call.record
@@ -82,7 +84,8 @@ extension NightShift {
     return try await read(R4.Appointment.self, order.id).patient
   }
 
-  /// A record that was merged into the patient's leads any FHIR reader to the right person.
+  /// Returns the record that `record` was merged into, or `record` itself. A reference to a merged record is
+  /// acceptable, because any FHIR reader can follow the link.
   func survivor(of record: ResourceID?) async throws -> ResourceID {
     guard let record else { throw Unexpected("a resource names no patient") }
     return try await read(R4.Patient.self, record).replacedBy ?? record
@@ -121,7 +124,8 @@ extension NightShift {
     }
     let address = try await read(R4.Location.self, place).text ?? "no address"
     let rank = task.rank ?? Int.max
-    // The model accepts the miss, so that the warning excuses this change and no later one.
+    // If a warning reported that the task missed this change, copy the task's values into the model. The warning then
+    // excuses this change, but no later one.
     if isNamed(job.id, by: [.notUpdated, .notPassedOn, .notRaised]) { (job.address, job.rank) = (address, rank) }
     try require(address == job.address, "\(job.id) goes to \(address), not \(job.address)")
     try require(rank == job.rank, "\(job.id) has rank \(rank), not \(job.rank)")

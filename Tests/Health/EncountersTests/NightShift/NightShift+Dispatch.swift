@@ -5,7 +5,7 @@ import QuartetEncounters
 
 // The steps that concern tasks and units.
 extension NightShift {
-  /// The ranks for which both nations have a code.
+  /// The priority ranks for which both England and Wales have a code.
   private static let ranks = [0, 2, 3, 4]
 
   private func category(_ rank: Int, in nation: Nation) -> Priority {
@@ -26,7 +26,7 @@ extension NightShift {
     return task
   }
 
-  /// It never has the highest priority, to leave room for corrections.
+  /// Requests an ambulance below the highest priority, so that later steps can upgrade it.
   func requestAmbulance(for call: Call, overBorder: Bool) async throws {
     let nation = overBorder ? ShiftDesks.neighbour(of: call.nation) : call.nation
     let rank = try pick(Self.ranks.filter { $0 > 0 })
@@ -57,7 +57,7 @@ extension NightShift {
     model.spread(rank: rank, in: job.call)
   }
 
-  /// A passer-by reports the same incident as more urgent.
+  /// Simulates a passer-by who reports the same incident as more urgent, and cancels that call as a duplicate.
   func cancelDuplicate(of job: Job) async throws {
     let rank = try pick(Self.ranks.filter { $0 < job.rank })
     note("of \(job.call.id)")
@@ -84,7 +84,7 @@ extension NightShift {
     unit(job.crew[index].callsign, of: ShiftDesks.trust(of: job.nation))
   }
 
-  /// It takes the first free callsign, so that freed units are sent again.
+  /// Sends the first free unit, so that units that have cleared are reused.
   func sendUnit(to job: Job) async throws {
     let busy: [String] = model.jobs.flatMap { $0.crew }.map { $0.callsign }
     let callsign = (1...busy.count + 1).map { "A\($0)" }.first { !busy.contains($0) }!
@@ -127,7 +127,7 @@ extension NightShift {
     job.crew.removeFirst()
   }
 
-  /// The first car leaves while a second vehicle carries the patient.
+  /// Simulates the leading unit leaving the task while a second vehicle conveys the patient.
   func takeOver(_ job: Job) async throws {
     if job.crew.count == 1 { try await sendUnit(to: job) }
     try await report(.conveying, by: 1, on: job)

@@ -7,8 +7,8 @@ import QuartetTesting
 @testable import QuartetEncounters
 @testable import QuartetGateway
 
-// An operation with several commits runs again on copies of the cluster, where its caller dies after each commit. After
-// reconciling, a copy must hold the same resources and queues as the cluster.
+// Crash testing. An operation with several commits is repeated on copies of the cluster, with its caller crashing after
+// each commit in turn. After reconciliation, each copy must have the same resources and queues as the original cluster.
 extension NightShift {
   typealias Desk = EncounterStore<CallersKeyspace>
 
@@ -32,7 +32,7 @@ extension NightShift {
     throw Unexpected("\(name) never ended on a copy")
   }
 
-  /// A handover is overdue after a minute.
+  /// A time at which an interrupted handover is overdue, which takes one minute.
   private var later: Instant { now.adding(seconds: 61) }
 
   private func reconcile(_ copy: Ward, after name: String, _ writes: Int) async throws {
@@ -42,11 +42,12 @@ extension NightShift {
       let failures = await reconciler.run(timeout: Self.patience).failures
       try require(failures.isEmpty, "reconciling after \(name) failed: \(failures)")
     }
-    // Only `encounters check` settles bookings and merges.
+    // The reconciler does not finish interrupted rebookings and merges, so do that as `encounters check` would.
     if ["rebook", "merge"].contains(name) { try await copy.settleAll(at: later) }
     let difference = state(of: copy).symmetricDifference(state(of: desks.ward))
     guard !difference.isEmpty else { return }
-    // Dispensing and attendance have further commits only to finish a link.
+    // Dispensing and attendance count as links here, because they make additional commits only to finish a patient
+    // link.
     let links = [LinkPatient.name, FinishLink.name, RecordDispense.name, MarkAttendance.name]
     let rule = links.contains(name) ? 18 : [MarkEnteredInError.name: 17, CancelEncounter.name: 19][name]
     let reported = try await copy.store.check(timeout: Self.patience).faults.filter { fault in
@@ -58,7 +59,8 @@ extension NightShift {
       "\(name), killed after \(writes) writes, silently differs in\n\(difference.sorted().joined(separator: "\n"))")
   }
 
-  /// The resources and queues. It does not count when a step ran, or that a reference leads through a merged record.
+  /// Returns the resources and queues, normalised for comparison. It ignores whether a step ran late, and resolves
+  /// references to merged records.
   private func state(of ward: Ward) -> Set<String> {
     let merges = ward.rows("r/Patient/").compactMap { $0.json.flatMap { R4.Patient(json: $0) } }.compactMap { patient in
       patient.replacedBy.map { ("Patient/\(patient.id!)", "Patient/\($0)") }
@@ -76,7 +78,8 @@ extension NightShift {
     return Set(lines.filter { line in !optional.contains { line.contains($0) } })
   }
 
-  /// Only the link's own request sends these, so that a late repair does not write to pharmacies about old orders.
+  /// Returns the ids of `correct-patient` messages about ended orders. Only the original link request sends these, so
+  /// that a later repair does not notify pharmacies about old orders.
   private func linkMessagesAboutEndedOrders(in ward: Ward) -> [String] {
     let messages = ward.rows("r/Communication/").compactMap { $0.json.flatMap { R4.Communication(json: $0) } }
     return messages.filter { $0.topic == .correctPatient }.compactMap { message in
@@ -85,7 +88,8 @@ extension NightShift {
     }
   }
 
-  /// Plays each kind at least once, including those that the seeds' steps lack.
+  /// Runs each kind of operation with several commits at least once, including kinds that the random steps do not
+  /// cover.
   func playOperationsWithSeveralCommits() async throws {
     func open(in nation: Nation) async throws -> Opened {
       let opening = OpenEncounter(

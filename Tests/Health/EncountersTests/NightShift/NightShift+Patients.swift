@@ -4,7 +4,7 @@ import QuartetIdentifiers
 
 // The steps that concern who the patient is, and what is recorded or ordered for them.
 extension NightShift {
-  /// Everybody has an allergy from before the shift, which no link may take away.
+  /// Registers the patients. Each gets an allergy from before the shift, which must survive any relinking of calls.
   func registerPeople() async throws {
     let cast = [
       ("9434765919", "William", "Bill", "Ashby", "1961-04-23", "male"),
@@ -48,7 +48,8 @@ extension NightShift {
     try require(record == named.record, "the call did not use the certain record \(named.record)")
   }
 
-  /// Each nickname is used once, because a second call might rightly get the first one's record.
+  /// Takes a call from a patient who gives a nickname. Each nickname is used once, because a second call could
+  /// legitimately match the record that the first one created.
   func answerNickname() async throws {
     let person = try pick(model.people.filter { !model.aliases.values.contains($0.record) })
     var details = person.details
@@ -97,7 +98,8 @@ extension NightShift {
   // MARK: Allergies
 
   func learnAllergy(in call: Call, namingCall: Bool) async throws {
-    // Whatever stands on a record that was made with the call can only be that caller's.
+    // An allergy moves with a relinked call if it refers to the call, or is on a record that was created for the call
+    // and so can only be the caller's.
     let follows = namingCall || !model.people.contains { $0.record == call.record }
     let id = try await recordAllergy(on: call.record, in: namingCall ? call.id : nil, following: follows ? call : nil)
     model.allergies[model.allergies.count - 1].isOnNickname = !namingCall && model.aliases[call.record] != nil
@@ -139,7 +141,8 @@ extension NightShift {
     model.orders.append(Order(id: id, call: call, isItem: false))
   }
 
-  /// No earlier warning excuses anything here, because the pharmacy or clinic has not seen it.
+  /// Dispenses an item or records an attendance, and checks its patient. An earlier warning does not excuse a wrong
+  /// patient here, because the pharmacy or clinic has not seen that warning.
   func carryOut(_ order: Order) async throws {
     let before = try await survivor(of: storedPatient(of: order))
     if order.isItem {

@@ -4,32 +4,34 @@ import QuartetJSON
 
 @testable import QuartetGateway
 
-/// Plays one seed against a cluster and the model. Every request is legitimate, so a refusal is a failure too.
+/// A model-based test that simulates a night shift. It runs random steps from one seed against both a cluster and
+/// `ShiftModel`, and compares them. Every request is valid, so a refusal is a failure too.
 final class NightShift {
   typealias Call = ShiftModel.Call
   typealias Job = ShiftModel.Job
   typealias Order = ShiftModel.Order
 
-  /// The shift has nothing yet to which the step applies.
+  /// Thrown to skip a step that has nothing to act on yet.
   private struct NoCandidate: Error {}
 
-  /// A busy machine must not turn a check into the warning `unchecked`.
+  /// A long timeout, so that a busy test machine does not cause `unchecked` warnings.
   static let patience = Interval.seconds(600)
 
   var random: SplitMix64
   var model = ShiftModel()
   private(set) var desks = ShiftDesks()
   private(set) var now = instant("2026-01-10T22:00:00Z")
-  /// Those of the present step.
+  /// The warnings that the current step has produced.
   private(set) var warnings: [EncounterWarning] = []
   private(set) var played: [ShiftStep: Int] = [:]
   private(set) var log: [String] = []
   var archive: TestArchive
-  /// Each sends one of the shift's requests again.
+  /// Closures that each retry one of the shift's requests.
   private(set) var repeats: [() async throws -> Void] = []
   /// How often each operation was repeated on copies of the cluster, with its caller killed after each commit.
   var killed: [String: Int] = [:]
-  /// Copies are slow, so only a long run kills every operation every time.
+  /// The maximum number of crash tests for each kind of operation. Copying the cluster is slow, so only a long run
+  /// lifts this limit.
   var killsMax = 0
   private var serial: UInt32 = 0
 
@@ -51,7 +53,8 @@ final class NightShift {
     try await archiveEverything()
   }
 
-  /// Prefers what has been played least, because uniform choice would need far more seeds to reach every step.
+  /// Runs the next step. Prefers the steps that have run least often, because a uniform choice would need far more
+  /// seeds to cover them all.
   private func playNext(_ count: Int) async throws {
     var ranked: [(step: ShiftStep, turn: Double)] = []
     for step in ShiftStep.allCases where step.isCorrection == count.isMultiple(of: 3) {
@@ -82,7 +85,7 @@ final class NightShift {
     case .unknownCaller: try await answer(pick(model.people), as: R4.Patient(unknown: nil))
     case .close: try await close(pickWithOrder(idle))
     case .archive:
-      // A correction needs a call that is still open.
+      // Leave at least one other call open, because the correction steps need one.
       let spare = model.calls.filter { call in live.contains { $0 !== call } }
       try await archiveEndedCalls(closing: [pick(spare.filter { !model.hasJob($0) && !model.hasItem($0) })])
     case .recall: try await recall(pick(model.archived).call)
@@ -123,11 +126,13 @@ final class NightShift {
     try checkWarned(of: model.risks.subtracting(risks))
     try await checkOrders(allowingExcuses: true)
     try await checkDispatch()
-    // Reading everybody's record is the slowest check.
+    // Checking every patient's allergies is the slowest check, so run it only if an allergy's or call's owner has
+    // changed.
     if owners != model.allergies.map(\.owner) + model.calls.map(\.record) { try await checkAllergyLists() }
   }
 
-  /// A copy has neither the history nor the warnings, so nothing is excused there.
+  /// Exports the cluster, imports it into a new one, and checks that copy. The copy has no history or warnings, so no
+  /// mismatch is excused there.
   private func checkCopy() async throws {
     let original = (desks, model)
     defer { (desks, model) = original }
@@ -158,15 +163,16 @@ final class NightShift {
     warnings = []
   }
 
-  // MARK: For the steps
+  // MARK: Support for the steps
 
-  /// A step picks before it changes anything, so that it can be skipped.
+  /// Picks a random candidate, or throws `NoCandidate`. A step must pick before it changes anything, so that it can be
+  /// skipped.
   func pick<Element>(_ candidates: [Element]) throws -> Element {
     guard !candidates.isEmpty else { throw NoCandidate() }
     return candidates[random.below(candidates.count)]
   }
 
-  /// Mostly picks a call with an order, where a link has more to get wrong.
+  /// Picks a call, preferring those with a prescription or booking, because relinking these has more ways to go wrong.
   func pickWithOrder(_ calls: [Call]) throws -> Call {
     let preferred = calls.filter(model.hasOrder)
     return try pick(preferred.isEmpty || random.oneIn(4) ? calls : preferred)
@@ -177,7 +183,7 @@ final class NightShift {
     return serial
   }
 
-  /// Resource ids follow from the request's, so the seed must decide that too.
+  /// Returns a request whose id comes from the seed. Resource ids are derived from it, so they are reproducible too.
   func nextRequest() -> Request {
     now = now.adding(seconds: 30)
     return Request(

@@ -10,7 +10,7 @@ struct NightShiftTests {
     var unplayed = Set(ShiftStep.allCases)
     for seed in 1...UInt64(Self.isLong ? 60 : 3) {
       let shift = try NightShift(seed: seed)
-      // Each kill copies the cluster, so most shifts kill each kind of operation only once.
+      // Each simulated crash copies the cluster, so most seeds crash-test each kind of operation only once.
       shift.killsMax = Self.isLong && seed <= 8 ? .max : 1
       do {
         try await shift.run(steps: 72)

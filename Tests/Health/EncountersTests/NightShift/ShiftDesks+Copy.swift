@@ -5,7 +5,7 @@ import QuartetImport
 import QuartetTesting
 
 extension ShiftDesks {
-  /// Returns a new cluster that knows only what an export of this one holds.
+  /// Exports this cluster, and returns a new cluster that has imported the result.
   func exportedAndImported() async throws -> ShiftDesks {
     var bytes: [UInt8] = []
     var exporter = Exporter<MemoryKeyspace>(selection: .init(), timeout: NightShift.patience, write: { bytes += $0 })

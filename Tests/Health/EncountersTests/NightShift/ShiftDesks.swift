@@ -5,7 +5,8 @@ import QuartetTesting
 
 @testable import QuartetGateway
 
-/// One cluster, with a store for each built-in role. The stores last, so their caches go stale as real ones do.
+/// One cluster, with an `EncounterStore` for each built-in role. The stores are reused, so their caches go stale as in
+/// production.
 struct ShiftDesks {
   enum Role: String, CaseIterable {
     case callHandling = "call-handling"

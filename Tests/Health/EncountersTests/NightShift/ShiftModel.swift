@@ -1,7 +1,8 @@
 import QuartetBase
 import QuartetEncounters
 
-/// What is true in a shift. It takes ids and enumerations from the library, but no logic.
+/// The reference model: the expected state of a simulated shift. It uses the library's ids and enumerations, but none
+/// of its logic.
 struct ShiftModel {
   struct Person {
     let record: ResourceID
@@ -15,11 +16,11 @@ struct ShiftModel {
     let nation: Nation
     /// The record of the person whom the call is really about.
     let truth: ResourceID
-    /// The record that the desks last chose, which is all that the store can know.
+    /// The record that staff last assigned to the call. Quartet knows only this, not `truth`.
     var record: ResourceID
     var isOpen = true
     var wasLinked = false
-    /// Allergies from this call that were put on a stranger's record without naming the call.
+    /// Allergies from this call that were recorded for the wrong patient, without a reference to the call.
     var strayAllergies: [ResourceID] = []
 
     init(_ id: ResourceID, in nation: Nation, truth: ResourceID, record: ResourceID) {
@@ -34,10 +35,11 @@ struct ShiftModel {
     let id: ResourceID
     let substance: String
     let recordedOn: ResourceID
-    /// The call whose links it follows.
+    /// If set, the allergy moves with this call when the call is linked to another patient.
     let call: Call?
 
-    /// Whether it names no call, and stands on a record whose details fit only the true patient.
+    /// True if the allergy refers to no call, and is on a record created under a nickname, whose details match only the
+    /// true patient.
     var isOnNickname = false
 
     var owner: ResourceID { isOnNickname && call?.record != call?.truth ? recordedOn : call?.record ?? recordedOn }
@@ -85,20 +87,20 @@ struct ShiftModel {
     }
   }
 
-  /// An open item and an allergy that somebody must compare.
+  /// An open prescription item and an allergy of its patient, which must cause a warning.
   struct Risk: Hashable {
     let item: ResourceID
     let allergy: ResourceID
   }
 
   var people: [Person] = []
-  /// The person's own record for each that was made under a nickname.
+  /// Maps each record that was created under a nickname to the person's real record.
   var aliases: [ResourceID: ResourceID] = [:]
   var calls: [Call] = []
-  /// No step but a recall applies to these.
+  /// The archived calls. The only step that acts on these is a recall.
   var archived: [(call: Call, orders: [Order])] = []
   var allergies: [Allergy] = []
-  /// Only the open ones.
+  /// The open prescription items and bookings.
   var orders: [Order] = []
   var jobs: [Job] = []
 
@@ -119,7 +121,7 @@ struct ShiftModel {
   func hasOrder(_ call: Call) -> Bool { orders.contains { $0.call === call } }
   func hasItem(_ call: Call) -> Bool { orders.contains { $0.call === call && $0.isItem } }
 
-  /// News concerns the whole call, but only a higher priority spreads.
+  /// Applies a new address or priority to all tasks of a call. A priority is only ever raised.
   func spread(address: String? = nil, rank: Int = .max, in call: Call) {
     for job in jobs where job.call === call {
       job.address = address ?? job.address

@@ -1,4 +1,5 @@
-/// What can happen in a shift. Rare combinations are cases of their own, so that a few seeds reach them.
+/// The kinds of step in a simulated shift. Rare combinations have their own cases, so that a few seeds are enough to
+/// cover them.
 enum ShiftStep: CaseIterable {
   case knownCaller, wrongRecord, nickname, unknownCaller, close
   case allergyInCall, allergyWithoutCall
@@ -16,6 +17,7 @@ enum ShiftStep: CaseIterable {
     }
   }
 
-  /// Several other steps use up what these two make, so they come more often.
+  /// The step's relative frequency. Prescribing and dispatching run more often, because several other steps consume
+  /// their results.
   var weight: Double { self == .prescribe || self == .dispatch ? 2.5 : 1 }
 }

@@ -14,7 +14,7 @@ import Testing
 struct NumberVerificationTests {
   private static let nhs = number("9434765919")
 
-  /// As a file has it.
+  /// Returns a patient with this verification status, as an imported file would give it.
   private static func patient(_ system: String?, _ code: String) -> R4.Patient {
     var patient = R4.Patient(nhs, isVerified: false)
     var coding: JSONValue = ["code": .string(code)]
@@ -104,7 +104,7 @@ struct NumberVerificationTests {
     #expect(try await ward.store.check().faults == [])
   }
 
-  /// A record that an older client made, which took the number for one that nobody had traced.
+  /// Creates a record as an older client would, which indexed this verified number as unverified and did not claim it.
   private func madeByOlderClient(_ ward: Ward, at nation: Nation) async throws -> ResourceID {
     let id = try await ward.run(RegisterPatient(at: nation, Self.patient(Self.wales, "nn"))).id
     let code = ward.store.secrets.code(of: Self.nhs)
@@ -127,7 +127,7 @@ struct NumberVerificationTests {
       #expect(refusal.code == .duplicate && refusal.rule == 10 && refusal.about == ["Patient/\(first)"])
       let other = try await ward.run(RegisterPatient(at: .scotland, R4.Patient(unknown: nil))).id
       #expect(try await ward.refusal(of: AmendPatient(other, to: known)).code == .duplicate)
-      // The checker names it, and a rebuild registers it.
+      // The checker reports the missing claim on the number, and an index rebuild adds it.
       #expect(try await ward.store.check().faults.contains { $0.rule == 10 && $0.about == ["Patient/\(first)"] })
       _ = try await ward.store.rebuildIndexes()
       #expect(try await ward.store.check().faults == [])

@@ -32,7 +32,7 @@ import Testing
     #expect(try Self.identity(nil, nil, nil, "2015").difference(from: ada) == .birthDate)
     #expect(try Self.identity().difference(from: ada) == .nothingInCommon)
     #expect(try ada.difference(from: Self.identity()) == nil)
-    // Of another scheme, and nothing else that could agree.
+    // The numbers are of different schemes, and there are no other details to compare.
     #expect(try Self.identity("2902201230").difference(from: Self.identity(Self.one)) == .number)
   }
 
@@ -63,7 +63,7 @@ import Testing
         ])
     }
     #expect(identity(["Anna Maria"]).isCertainly(identity(["Anna", "Maria"])))
-    // They may be twins.
+    // The same first name with different middle names is not a certain match, because the two may be twins.
     #expect(!identity(["Anna Maria"]).isCertainly(identity(["Anna Jane"])))
   }
 

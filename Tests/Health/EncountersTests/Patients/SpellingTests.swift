@@ -19,7 +19,8 @@ struct SpellingTests {
       postcode: mask & 16 > 0 ? "ZZ99 9ZZ" : "AA1 1AA")
   }
 
-  /// Both ways round, of one name and of both: who is known, and how they are asked for.
+  /// Returns pairs of a stored person and a search for them. Each spelling is used on each side, first in the given
+  /// name only and then in both names.
   private static func people(_ spellings: [String]) -> [(known: Demographics, asked: (Int) -> Demographics)] {
     [spellings, spellings.reversed()].flatMap { names in
       [
@@ -119,7 +120,7 @@ struct SpellingTests {
     }
   }
 
-  // MARK: Beside older programs
+  // MARK: Compatibility with older releases
 
   @Test(
     "Older programs find in their rows what they would have written; of ASCII names nothing else is written",
@@ -133,7 +134,7 @@ struct SpellingTests {
     #expect(Set(rows.map(\.key)) == Set(blocks.map { Key("ix/pd/\($0)/\(opened.patient)") }))
     #expect(rows.allSatisfy { $0.json == fields })
     let isASCII = given.utf8.allSatisfy { $0 < 0x80 }
-    // An older check asks that each row of the call holds exactly this.
+    // The checker of older releases requires each index row of the call to hold exactly these values.
     let record = try #require(ward.rows("rc/").first?.json)
     let filed = (record["blocks"]?.array ?? []).compactMap(\.string)
     #expect(Array(filed.prefix(4)) == blocks)
@@ -143,7 +144,8 @@ struct SpellingTests {
     #expect(Set(calls.map(\.key)) == Set(filed.map { Key("ix/rcd/\($0)") }))
     let value = JSONValue.array((fields.array ?? []) + [.null])
     #expect(calls.allSatisfy { $0.value.flatMap { SharedRow($0.bytes) }?.entries.map(\.value) == [value] })
-    // It takes the other rows for claims of a record that is there.
+    // Older releases treat the rows for unaccented spellings as claims, so each must have an existing record as its
+    // owner.
     let plain = ward.rows("un/")
     #expect(plain.isEmpty == isASCII)
     #expect(plain.allSatisfy { $0.value.flatMap { ClaimRow($0.bytes) }?.owner == "Patient/\(opened.patient)" })
@@ -182,7 +184,7 @@ struct SpellingTests {
       of: .new(R4.Patient(Self.person("Siân", "Llanfiction"))), on: Ward.morning.hours(2))
     #expect(third.repeatCaller.answer == .yes)
     #expect(third.repeatCaller.earlier == [second.encounter.id, first.encounter.id])
-    // Known by name alone.
+    // The earlier calls are also found by name and postcode, without a date of birth or gender.
     let typed = Demographics(given: "Siân", family: "Llanfiction", postcode: "ZZ99 9ZZ")
     #expect(
       try await ward.openCall(of: .new(R4.Patient(typed)), on: Ward.morning.hours(3)).repeatCaller.earlier.count == 3)
@@ -203,7 +205,7 @@ struct SpellingTests {
     let typed = Demographics(given: "Sian", family: "Llanfiction", postcode: "ZZ99 9ZZ")
     #expect(try await ward.store.matchPatients(typed).patients.isEmpty)
     #expect(try await ward.store.rebuildIndexes().mended == 0)
-    // Also where an older program has left them out.
+    // An amendment also leaves the index correct if an older release omitted the rows for unaccented spellings.
     try ward.forgetPlainSpellings(of: Self.person("Hester", "Llŷr"))
     var changed = R4.Patient(Self.person("Hester", "Llŷr"))
     changed.json.setMember("telecom", to: [["system": "phone", "value": "01632 960000"]])
@@ -228,7 +230,7 @@ struct SpellingTests {
     #expect(ward.rows("un/pid/pd/").isEmpty)
   }
 
-  // MARK: The forms
+  // MARK: Normalised forms
 
   @Test("One plain form for all spellings")
   func plainForm() {

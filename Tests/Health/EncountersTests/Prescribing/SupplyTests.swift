@@ -14,7 +14,7 @@ import Testing
 @Suite("Part supplies and voided dispenses")
 struct SupplyTests {
   private let ward = Ward()
-  /// Seven are prescribed.
+  /// A prescription item with a quantity of seven.
   private let item: ResourceID
 
   init() async throws { item = try await ward.run(ward.prescribing(for: ward.openCall().encounter.id)).resources[0].id }

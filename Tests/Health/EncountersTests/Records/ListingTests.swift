@@ -7,7 +7,7 @@ import Testing
 
 @testable import QuartetEncounters
 
-/// What was stored as other systems write it stands in the list that a desk reads.
+/// Tests that resources in the formats of other systems appear in the lists that staff work from.
 @Suite("Everything open stands in its list")
 struct ListingTests {
   private let ward = Ward()
@@ -132,7 +132,8 @@ struct ListingTests {
     #expect(queue.map(\.rank) == [0, 0, 2, 3])
     #expect(queue[1].clockStart == instant("2026-01-10T09:00:00Z"))
     #expect(queue.allSatisfy { $0.isRankKnown && $0.isStartKnown })
-    // Older programs read the rows alone, and compute them from what is written in the resource.
+    // The derived values must be stored in the resource. Older releases compute index rows only from explicit values,
+    // and their lists read only those rows.
     #expect(untold().isEmpty)
     let body = try #require(ward.keyspace(.england).rows.first { $0.key == Keys.body("Task", queue[2].task) }?.json)
     #expect(body["input"]?[0]?["valueIdentifier"]?["value"] == "RX6")
@@ -167,7 +168,7 @@ struct ListingTests {
     let sent = task("a")
     let before = ward.keyspace(.england).rows
     let index = IndexEntries(home: .england, secrets: ward.store.secrets)
-    // As it was sent, with the rows that follow from it for an older program: none in the queue.
+    // Recreate what an older release would have stored: the task exactly as sent, without any queue rows.
     delete(before.map(\.key).filter { $0.bytes.starts(with: Array("q/".utf8)) })
     ward.keyspace(.england).damage([
       .put(key: Keys.body("Task", id), value: Value(sent.serialized()), wantsPrevious: false)

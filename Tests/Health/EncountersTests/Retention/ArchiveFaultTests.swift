@@ -41,7 +41,8 @@ struct ArchiveFaultTests {
 
   @Test("A kill after any transaction leaves no fault, and a run or a recall goes on", arguments: [false, true])
   func kills(isRunAgain: Bool) async throws {
-    // Only the first run marks the nations, which would shift the kills.
+    // Run once beforehand. Only the first run writes a marker to each nation, and those extra commits would shift the
+    // crash points.
     try await archive.run()
     try await archive.recall(call)
     var halfMoved = 0

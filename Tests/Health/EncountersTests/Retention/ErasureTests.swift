@@ -72,7 +72,8 @@ struct ErasureTests {
   @Test("An erasure that is killed after each transaction still comes to its end")
   func kills() async throws {
     _ = try await ward.fullCall(of: patient, serial: "77")
-    // Four transactions take over from the last job.
+    // Each run needs four transactions to take over from the previous job, so killing it after five allows one step of
+    // progress.
     var rounds = 0
     while try await !archive.cluster.isErased(ResourceAddress("Patient", patient, in: .england)), rounds < 60 {
       _ = try await archive.killed(after: 5) { try await archive.erase(patient) }

@@ -10,7 +10,8 @@ import Testing
 @testable import QuartetEncounters
 @testable import QuartetRetention
 
-/// Two directories in memory, and jobs that run some days after a ward's work.
+/// A test archive in two in-memory directories. Its jobs run with a clock that is some days ahead of the test's
+/// operations.
 struct TestArchive {
   static let patience = Interval.seconds(600)
 
@@ -29,7 +30,7 @@ struct TestArchive {
 
   var holds: LegalHolds { LegalHolds(system: system, timeout: Self.patience) }
 
-  /// Only the jobs learn the later time, so that the ward's requests keep their own.
+  /// The cluster as the jobs see it, with the clock advanced by `days`. Requests through `ward` keep their own time.
   var cluster: Cluster<LaterKeyspace> {
     let now = WallTime(milliseconds: Ward.morning.hours(24 * days).milliseconds)
     let store = EncounterStore(secrets: secrets) { LaterKeyspace(keyspace: ward.keyspace($0), now: now) }
@@ -103,13 +104,15 @@ struct TestArchive {
       .map { String(decoding: $0.0.bytes, as: UTF8.self) }
   }
 
-  /// The notes of rule 9 only say that the ward's clock is behind the jobs'.
+  /// Returns the checker's faults. Notes about invariant 9 are dropped, because they arise only from the jobs' clock
+  /// being ahead.
   func faults(withNotes: Bool = false) async throws -> [String] {
     let found = try await ward.desk(secrets).check(timeout: Self.patience).faults
     return found.filter { !$0.isNote || withNotes && $0.rule != 9 }.map { "\($0)" }
   }
 
-  /// Returns whether the job came to its end before it had made so many transactions.
+  /// Runs the job, and simulates a crash after `commits` transactions. Returns true if the job finished before the
+  /// crash.
   func killed(after commits: Int, _ job: () async throws -> Void) async throws -> Bool {
     try await ward.dying(after: commits) { _ in
       do { try await job() } catch {

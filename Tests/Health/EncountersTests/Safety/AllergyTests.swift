@@ -23,7 +23,8 @@ struct AllergyTests {
     let (old, patient) = (try await ward.register(.scotland), try await ward.register(.wales, "9434765919"))
     var expected = [try await ward.run(RecordAllergy(nuts, of: old))]
     try await ward.store.merge(MergePatients(old, into: patient), as: ward.request())
-    // The record of an unknown caller is replaced by the link. That of a patient who was mistaken stays.
+    // Cover both kinds of link: an unknown caller's record is merged into the patient's, while a wrongly chosen
+    // patient's record remains.
     for subject in [OpenEncounter.Subject.new(R4.Patient(unknown: nil)), .patient(try await ward.register())] {
       let opened = try await ward.openCall(of: subject)
       expected.append(try await ward.run(RecordAllergy(nuts, of: opened.patient, in: opened.encounter.id)))

@@ -156,16 +156,18 @@ struct StatedMemberTests {
     #expect(again.isRepeat && again.result == first.result && again.warnings.isEmpty)
   }
 
-  // MARK: The property
+  // MARK: Property test
 
-  /// Whether `stored` has every value of `given` in the same place. It is simpler than the library's own comparison.
+  /// Returns true if `stored` has every value of `given` at the same path. This is a simpler version of the library's
+  /// comparison.
   private static func has(_ stored: JSONValue?, _ given: JSONValue) -> Bool {
     if let members = given.members { return members.allSatisfy { has(stored?[$0.name], $0.value) } }
     guard let elements = given.array else { return stored == given }
     return elements.allSatisfy { element in stored?.array?.contains { has($0, element) } == true }
   }
 
-  /// Every member that any operation sets, with values that fit the request, contradict it, or are of another form.
+  /// Returns test values for every field that an operation sets. They match the request, contradict it, or use another
+  /// format.
   private func oddValues(_ patient: ResourceID, _ call: ResourceID) async throws -> [(String, [JSONValue])] {
     let stranger = try await ward.openCall()
     let words: JSONValue = ["display": "in words"]

@@ -21,7 +21,7 @@ struct UrgencyTests {
       for: call, from: service, Priority(service.nation, code) ?? priority(.england, code), at: R4.Location(place))
   }
 
-  /// The priority and place of each task, as a queue shows them.
+  /// Returns the priority and location of each task, as the queue shows them.
   private func queue(_ service: Service) async throws -> [String] {
     let items = try await ward.store.dispatchQueue(of: service)
     let places = try await ward.store.places(of: items.map(\.task), in: service.nation)

@@ -53,7 +53,8 @@ extension Ward {
 
   func silence(_ nation: Nation) { keyspace(nation).intercept { _ in .refused } }
 
-  /// A desk for which one nation has no majority, while one of its nodes answers from an old state.
+  /// Returns a client for which `nation` has no quorum, but still answers stale reads from a snapshot of its current
+  /// rows.
   func desk(withoutMajority nation: Nation) -> EncounterStore<LaggingKeyspace> {
     let old = MemoryKeyspace("\(nation)")
     for row in keyspace(nation).rows { old.damage([.put(key: row.key, value: row.value!, wantsPrevious: false)]) }
@@ -95,7 +96,8 @@ extension R4Resource {
 }
 
 extension Performed {
-  /// Every service's first task has a warning, which says nothing here.
+  /// The warning codes without `firstTask`, which every service's first task gets and which is irrelevant to these
+  /// tests.
   var codes: [EncounterWarning.Code] { warnings.map(\.code).filter { $0 != .firstTask } }
 }
 

@@ -5,9 +5,8 @@ import Synchronization
 @testable import QuartetEncounters
 
 extension Ward {
-  /// Runs `work` as a process that dies after it has committed so many transactions: from then on nothing it asks is done.
-  ///
-  /// - Returns: whether it came to its end before.
+  /// Runs `work`, and simulates a crash after `commits` transactions by failing all later requests.
+  /// - Returns: true if `work` finished successfully.
   func dying(
     after commits: Int, _ work: (EncounterStore<MemoryKeyspace>) async throws -> Void
   ) async throws -> Bool {
@@ -27,7 +26,7 @@ extension Ward {
     }
   }
 
-  /// Ends, as `encounters check` does, what was left half done and is due.
+  /// Completes or rolls back all overdue unfinished operations, as `encounters check` does.
   func settleAll(at: Instant) async throws {
     for left in try await store.check().unfinished where left.isDue(at: at) {
       try await store.settle(left, by: Self.agent, at: at, timeout: .seconds(600))

@@ -6,7 +6,7 @@ import QuartetTesting
 
 @testable import QuartetEncounters
 
-/// What programs write that know names only as they were typed, by their own rule.
+/// A separate implementation of the index hashes of older releases, which index names only as typed.
 struct OlderPrograms {
   private static let labels = ["given", "family", "born", "gender", "postcode"]
   private static let pairs = [(2, 3), (0, 1), (0, 4), (1, 4)]
@@ -19,7 +19,7 @@ struct OlderPrograms {
       }
   }
 
-  /// Codes of the five demographics, as rows hold them.
+  /// Returns the hashes of the five demographic fields, as stored in the values of index rows.
   static func fields(_ person: Demographics) -> JSONValue {
     .array(
       zip(folded(person), labels).map { text, label in
@@ -27,7 +27,7 @@ struct OlderPrograms {
       })
   }
 
-  /// Codes of pairs, as they stand in keys.
+  /// Returns the hashes of pairs of demographic fields, as used in index keys.
   static func blocks(_ person: Demographics) -> [String] {
     let texts = folded(person)
     return pairs.compactMap { one, other in
@@ -42,7 +42,7 @@ extension Ward {
     keyspaces.flatMap(\.rows).filter { $0.key.bytes.starts(with: Array(prefix.utf8)) }
   }
 
-  /// Takes out of the store what ``OlderPrograms`` would not have written about a person.
+  /// Removes the index entries for a person's unaccented spellings, which older releases would not have written.
   func forgetPlainSpellings(of person: Demographics) throws {
     let blocks = OlderPrograms.blocks(person)
     for keyspace in keyspaces {

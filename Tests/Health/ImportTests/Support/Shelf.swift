@@ -11,7 +11,7 @@ import Testing
 struct TextInput: ImportInput {
   var name: String
   var bytes: [UInt8]
-  /// How many bytes come at once.
+  /// The number of bytes that each read returns.
   var partBytes = 1_000
 
   init(_ name: String, _ text: String) { self.init(name, Array(text.utf8)) }
@@ -42,7 +42,7 @@ struct TextInput: ImportInput {
   }
 }
 
-/// Four keyspaces in memory, and `system`.
+/// An in-memory cluster for import tests: the four nations' keyspaces and `system`.
 struct Shelf {
   let nations = Nation.allCases.map { MemoryKeyspace("\($0)") }
   let system = MemoryKeyspace("system")
@@ -75,7 +75,7 @@ struct Shelf {
     return try await take(inputs, options)
   }
 
-  /// Every resource as it stands, in order.
+  /// Returns the current version of every resource, or of those of one type, ordered by nation and key.
   func resources(_ type: String? = nil) throws -> [(nation: Nation, json: JSONValue)] {
     var found: [(nation: Nation, json: JSONValue)] = []
     for (nation, keyspace) in zip(Nation.allCases, nations) {
@@ -86,7 +86,8 @@ struct Shelf {
     return found
   }
 
-  /// Texts of what was noted about somebody, by the number of the record that it stands in; `nobody` where it stands in none.
+  /// Returns the texts of the stored notes, keyed by their patient's national number, or by `nobody` if they belong to
+  /// no stored patient.
   func notes() throws -> [String: [String]] {
     var numbers: [String: String] = [:]
     for (_, patient) in try resources("Patient") {
@@ -100,7 +101,7 @@ struct Shelf {
     return notes.mapValues { $0.sorted() }
   }
 
-  /// What is wrong with the store, notes aside.
+  /// Returns the faults that the invariant checker finds, without its informational notes.
   func faults() async throws -> [CheckFault] { try await store.check().faults.filter { !$0.isNote } }
 }
 
@@ -114,7 +115,7 @@ extension ImportReport {
 
 // MARK: Resources
 
-/// A patient of the test ranges.
+/// A test patient, whose national number is from a test range.
 struct Person {
   var number: String
   var birthDate: String
@@ -123,7 +124,7 @@ struct Person {
   static let ada = Person(number: "9990010005", birthDate: "1950-01-01", family: "Mockley")
   static let ben = Person(number: "9990010013", birthDate: "2015-05-05", family: "Fakeham")
   static let ceri = Person(number: "9990010021", birthDate: "1944-04-04", family: "Twicefold")
-  /// Of Scotland.
+  /// A Scottish patient, with a CHI number.
   static let isla = Person(number: "2902201230", birthDate: "1920-02-29", family: "McMockton")
 
   private var system: String {
@@ -152,7 +153,7 @@ func lines(_ name: String, _ lines: String...) -> TextInput {
   TextInput("\(name).ndjson", lines.joined(separator: "\n"))
 }
 
-/// A bundle; each entry with its address, and a method if it is to be created.
+/// Returns a Bundle as JSON. Each entry gets its `fullUrl`, and a POST request if `creates` is set.
 func bundle(_ type: String, _ entries: (url: String?, resource: String)..., creates: Bool = false) -> String {
   let parts = entries.map { entry in
     let url = entry.url.map { #""fullUrl":"\#($0)","# } ?? ""
