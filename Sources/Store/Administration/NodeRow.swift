@@ -34,7 +34,7 @@ public struct NodeRow: Hashable, Sendable {
     _ node: NodeDescription, _ store: Identifier, _ replaced: [Identifier], _ state: State, _ others: [JSONMember]
   ) throws(RowError) {
     guard !store.isZero, !replaced.contains(where: \.isZero) else { throw .invalid("store", expected: "not zero") }
-    guard Set(replaced + [store]).count == replaced.count + 1 else { throw .twice("a store") }
+    guard Set(replaced + [store]).count == replaced.count + 1 else { throw .twice("a data directory") }
     guard node.labels.count <= Member.labelsMax else {
       throw .invalid("labels", expected: "at most \(Member.labelsMax)")
     }

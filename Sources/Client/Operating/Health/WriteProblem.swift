@@ -80,8 +80,8 @@ package enum WriteProblem: Hashable {
   var rest: String {
     switch self {
     case .noMajority(let shortage) where shortage.waitsWithoutEnd || shortage.isMajorityAbsent:
-      "Only stale reads are answered. If the nodes are lost for good, see 'Quorum loss' in RECOVERY.md."
-    case .noMajority, .noLeader, .leaderUnreachable, .full: "Only stale reads are answered."
+      "Stale reads still work. If the nodes are lost for good, see 'Quorum loss' in RECOVERY.md."
+    case .noMajority, .noLeader, .leaderUnreachable, .full: "Stale reads still work."
     case .noRoom: "Reads and deletes go on. Revert any damage before you compact: see 'Full disks' in RECOVERY.md."
     case .refusedByLeader: ""
     }

@@ -85,7 +85,7 @@ package struct ChangeVerdict {
     let tolerated: Int = (members.count - 1) / 2
     let failures: String = tolerated == 1 ? "1 failure" : "\(tolerated) failures"
     let even = "\(members.count) voters tolerate \(failures), as \(members.count - 1) would; one more voter would help."
-    return ["May be lost afterwards: \(margin)"]
+    return ["Afterwards, writes survive the loss of: \(margin)"]
       + (lost.isEmpty ? [] : ["That is without \(WriteProblem.list(lost)), which will still be out of service."])
       + (members.count.isMultiple(of: 2) ? [even] : [])
   }

@@ -67,7 +67,7 @@ package struct Drill {
       throw OperatingError(
         .notApplied, "mayNotBeLost",
         "the drill was not started, because the \(event) of \(subject) would stop writes. "
-          + "May be lost now: \(view.marginLine)")
+          + "Writes survive the loss of: \(view.marginLine)")
     }
   }
 
