@@ -51,11 +51,13 @@ extension Transaction {
       for case .put(let key, _, _) in success + failure { unused[key] = nil }
       return unused.isEmpty ? nil : "a lease is given for a key that the transaction does not put"
     }
-    guard self == Transaction(leaseStep) else { return "a step of a lease takes no compares, operations or keys" }
+    guard self == Transaction(leaseStep) else {
+      return "a lease operation cannot be combined with compares, other operations or keys"
+    }
     switch leaseStep {
     case .grant(let time) where !LeaseState.timesToLive.contains(time):
       return "a lease's time to live must be between 2 seconds and 7 days"
-    case .expire: return "only a leader ends leases by their time: revoke the lease instead"
+    case .expire: return "only the leader may expire leases: revoke the lease instead"
     case .grant, .renew, .revoke, .inspect, .list: return nil
     }
   }

@@ -21,7 +21,7 @@ extension RaftGroup {
     let old = configurations.latest.configuration
     guard !old.isJoint else { return .changeUnderWay }
     guard new != old else { return .illegalChange("nothing would change") }
-    guard new.era == old.era || new == old.with(era: new.era) else { return .illegalChange("a stamp changes members") }
+    guard new.era == old.era || new == old.with(era: new.era) else { return .illegalChange("the era and the members cannot change in one step") }
     do { try new.validate() } catch { return .illegalChange("it is not a valid configuration") }
     return refusal(ofStructureOf: new, after: old) ?? refusal(ofNewVotersOf: new, after: old)
   }
@@ -29,7 +29,7 @@ extension RaftGroup {
   private func refusal(ofStructureOf new: Configuration, after old: Configuration) -> Refusal? {
     let (voters, present) = (new.incoming, old.incoming)
     if new.isJoint {
-      guard new.outgoing == present else { return .illegalChange("the outgoing half is not the present voters") }
+      guard new.outgoing == present else { return .illegalChange("the outgoing voters differ from the current voters") }
     } else {
       let gone = present.filter { !voters.contains($0) }.count
       let come = voters.filter { !present.contains($0) }.count
@@ -41,10 +41,10 @@ extension RaftGroup {
       }
       guard let before = old.member(member.replica) else { continue }
       guard before.node == member.node, before.store == member.store else {
-        return .illegalChange("a replica moves to another node or store")
+        return .illegalChange("a replica cannot move to another node or data directory")
       }
       if before.votes && member.votes && before.role != member.role {
-        return .illegalChange("a voter and a witness turn into each other by way of a learner")
+        return .illegalChange("a replica must become a learner before it changes between voter and witness")
       }
     }
     return nil

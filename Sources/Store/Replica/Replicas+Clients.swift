@@ -101,7 +101,7 @@ extension Replicas {
 
   private func text(of refusals: [FailedHandshake]) -> String {
     refusals.map { why in
-      why.refusedBy.map { "refused by \($0): \(why.refusal.text(refused: configuration.node.name, by: $0.name))" } ?? "\(why)"
+      why.refusedBy.map { "refused by \($0): \(explain(why.refusal, refused: configuration.node.name, by: $0.name))" } ?? "\(why)"
     }.joined(separator: "; ")
   }
 

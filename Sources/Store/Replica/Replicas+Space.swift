@@ -50,7 +50,7 @@ extension Replicas {
     guard mayUseLastRoom(caller) else {
       return refusal(
         "too many nodes of '\(keyspace)' are low on disk space (\(lack.nodes)): new data is refused. Free space on them, or "
-          + "have an administrator first revert any damage and then compact")
+          + "have an administrator first revert any unwanted writes and then compact")
     }
     guard let nodes = majorityWithout(slot, at: now, isNearlyFull) else { return nil }
     return refusal(

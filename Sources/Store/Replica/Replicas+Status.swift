@@ -84,7 +84,7 @@ extension Replicas {
     guard let leader = raft.leader else { return "no leader is known" }
     if leader == groups[slot].replica {
       if let reason = whyNotServing(slot) { return reason }
-      if let age = raft.quorumAge(at: now), age > configuration.timing.electionMax { return "the leader hears no majority" }
+      if let age = raft.quorumAge(at: now), age > configuration.timing.electionMax { return "the leader cannot reach a majority" }
     }
     guard let lack = lackOfRoom(slot, at: now) else {
       return node(slot, leader).flatMap { measuredWriteFailure(slot, leader: $0, at: now) } ?? ""
@@ -107,9 +107,9 @@ extension Replicas {
     guard let why = links.refusals.first(where: { $0.node == peer })?.why else { return "" }
     let own = configuration.node.name
     guard let refuser = why.refusedBy else {
-      return "refused by \(own): \(why.refusal.text(refused: peer.name, by: own))"
+      return "refused by \(own): \(explain(why.refusal, refused: peer.name, by: own))"
     }
-    return "refused by \(refuser): \(why.refusal.text(refused: own, by: refuser.name))"
+    return "refused by \(refuser): \(explain(why.refusal, refused: own, by: refuser.name))"
   }
 
   /// Whether the node answers reads of every keyspace: any while there is a leader with whom it keeps up, and without one those
@@ -131,7 +131,7 @@ extension Replicas {
     guard genesis == nil else { return notServing(at: now) }
     guard let first = causes.refusals.min(by: { $0.node < $1.node }) else { return "belongs to no cluster yet" }
     let names = causes.refusals.map(\.node.name).sorted().joined(separator: ", ")
-    return "refused by \(names): \(first.why.refusal.text(refused: configuration.node.name, by: first.node.name))"
+    return "refused by \(names): \(explain(first.why.refusal, refused: configuration.node.name, by: first.node.name))"
   }
 
   private func preferred(_ slot: Int) -> [String] {
@@ -149,11 +149,11 @@ extension Replicas {
     case .nobody:
       let leaving = raft.leaving.first { raft.configuration.member($0)?.nation == raft.preference?.nation }
       if let leaving { return "\(name(leaving)) is being removed" }
-      return "no voter stands in \(raft.preference.map { "\($0.nation)" } ?? "")"
+      return "there is no voter in \(raft.preference.map { "\($0.nation)" } ?? "")"
     case .underWay(let target): return "\(name(target)) is taking over"
     case .unwell(let replica, let ailment):
       switch ailment {
-      case .silent: return "\(name(replica)) is not heard"
+      case .silent: return "\(name(replica)) is not responding"
       case .suspended: return "\(name(replica)) may not lead just now"
       case .behind: return "\(name(replica)) is not caught up"
       case .slowDisk: return "the disk of \(name(replica)) is slow"
@@ -161,9 +161,9 @@ extension Replicas {
       case .wrongClock: return "the clock of \(name(replica)) is wrong"
       }
     case .waiting(let replica, let since):
-      return "\(name(replica)) has been well for \((max(now - since, .zero)).milliseconds / 1_000) s of "
+      return "\(name(replica)) has been healthy for \((max(now - since, .zero)).milliseconds / 1_000) s of the required "
         + "\(seconds(raft.preference?.patience ?? .zero)) s"
-    case .resting(let until): return "it was lost there lately; \(seconds(until - now)) s to wait"
+    case .resting(let until): return "the preferred nation lost leadership recently; \(seconds(until - now)) s to wait"
     }
   }
 

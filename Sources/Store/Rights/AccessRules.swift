@@ -215,12 +215,13 @@ public struct AccessRules: Hashable, Sendable {
     var text = "\(verb) these keys in '\(keyspace)': \(rolesText(caller))"
     if needs[0].isReplacement {
       text =
-        "replace a seal, an index mark or a request's record in '\(keyspace)': \(rolesText(caller)), "
+        "overwrite a key fingerprint, index marker or request record in '\(keyspace)': \(rolesText(caller)), "
         + "and may only create one under the condition that it does not exist"
     }
 
     let least = Role.least { role in needs.allSatisfy { role.covers($0, in: keyspace) } }
-    text += ". The least built-in role that allows it is \(least.map(\.name).joined(separator: " or "))"
+    text += ". The least privileged built-in role that allows it is "
+    text += least.map(\.name).joined(separator: " or ")
     let isWide = least.contains { !Role.desks.contains($0) }
     guard isWide, !needs[0].isReplacement else { return text }
     return text + ". 'quartet role set' makes a narrower one"

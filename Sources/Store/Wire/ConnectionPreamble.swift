@@ -96,7 +96,7 @@ public enum PreambleError: Error, Hashable, Sendable, CustomStringConvertible {
       "a peer called the address for clients: correct its peer address of this node"
     case .otherRole: "a client called the address for peers: give it the client address of this node"
     case .unknownVersion(let version):
-      "the caller frames by version \(version), this node by \(ConnectionPreamble.version): upgrade the older program"
+      "the caller uses framing version \(version), this node version \(ConnectionPreamble.version): upgrade the older program"
     }
   }
 }

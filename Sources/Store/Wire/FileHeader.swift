@@ -113,8 +113,8 @@ public enum FileHeaderError: Error, Hashable, Sendable, CustomStringConvertible 
     switch self {
     case .notOurs: "the file was not written by this program"
     case .truncated: "the file ends inside its header"
-    case .damaged: "the file's header is damaged: its checksum does not fit"
-    case .trailing(let count): "\(count) bytes stand after the end of the file's header"
+    case .damaged: "the file's header is corrupt: its checksum does not match"
+    case .trailing(let count): "\(count) unexpected bytes follow the file's header"
     case .otherKind(let kind): "the file has another purpose (kind \(kind))"
     case .unknownVersion(let version): "the file has version \(version): a newer program wrote it"
     case .newerFeatureLevel(let level):

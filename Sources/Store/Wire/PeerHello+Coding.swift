@@ -1,4 +1,4 @@
-import QuartetBase
+public import QuartetBase
 import QuartetRaft
 
 /// | bytes | what |
@@ -115,14 +115,14 @@ extension PeerRefusal: CustomStringConvertible {
   public var description: String { text(refused: "the refused node", by: "the refusing node") }
 
   /// The reason with the names of the two, and what can be done about it.
-  public func text(refused: String, by refuser: String) -> String {
+  public func text(refused: String, by refuser: String, keyspace: (GroupID) -> String = { "\($0)" }) -> String {
     switch self {
     case .version(let versions):
       "no protocol version in common: \(refuser) speaks \(versions.lowerBound) through \(versions.upperBound); "
         + "upgrade the older of the two programs"
     case .otherCluster(.zero):
-      "\(refuser) does not know the store of \(refused), and shows no record of this cluster or a later one, so it is "
-        + "not believed: see 'A disk of another cluster' in RECOVERY.md"
+      "\(refuser) does not know the data directory of \(refused), and shows no record of this cluster or a later one, so its "
+        + "refusal is ignored: see 'A disk of another cluster' in RECOVERY.md"
     case .otherCluster(let cluster):
       "\(refuser) belongs to cluster \(cluster), \(refused) to another: correct the peer's address, or the data directory in use"
     case .otherEpoch(let epoch):
@@ -133,18 +133,18 @@ extension PeerRefusal: CustomStringConvertible {
     case .wrongCallee(let node):
       "the address that \(refused) called leads to node \(node): correct the peer's address"
     case .otherStore(let bound):
-      "the cluster knows \(refused) with store \(bound), not with the one in its data directory: restore the right "
+      "the cluster knows \(refused) by data directory \(bound), but it runs on a different one: restore the right "
         + "directory, or start it with an empty one and run 'quartet cluster replace \(refused)'"
     case .olderBoot(let seen):
-      "a later start of the store of \(refused) is known (number \(seen)): it was put back to an older copy, and takes part again "
-        + "when others have told what it missed"
+      "\(refused) was rolled back to an older copy of its data directory (a later start, number \(seen), is known): it rejoins "
+        + "once the other voters have reported what it missed"
     case .doubled:
-      "another process with a copy of the store of \(refused) runs or ran: end one of the two, then start the other one again"
+      "another process with a copy of the data directory of \(refused) is or was running: stop one, then restart the other"
     case .logShrank(let group, let acknowledged, let last):
-      "\(refused) had acknowledged group \(group) through entry \(acknowledged) and now ends at \(last): it lost data "
-        + "or was put back to an older copy, and takes part again when it has been caught up"
+      "\(refused) had acknowledged entry \(acknowledged) of keyspace \(keyspace(group)), but its log now ends at \(last): "
+        + "it lost data or was rolled back to an older copy, and rejoins once it has caught up"
     case .noGenesis:
-      "\(refuser) belongs to no cluster yet: found the cluster there, or add that node"
+      "\(refuser) belongs to no cluster yet: bootstrap the cluster there, or add that node"
     }
   }
 }

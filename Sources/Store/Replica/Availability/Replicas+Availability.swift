@@ -49,9 +49,9 @@ extension Replicas {
     case .notMember:
       return groups[slot].causes.absence
     case .duplicateProcess:
-      return "this node's store is not what it was, or runs twice: \(disownedText)"
+      return "this node's data directory is an old copy or is in use twice: \(disownedText)"
     case .digestMismatch, .lastingDigestMismatch:
-      return "the replicas' states differ, and too few have told theirs to say which is right"
+      return "the replicas' states differ, and too few have reported a digest to decide which is right"
     case .majorityQuarantined:
       return "a majority of the replicas is out of service: the group has stopped; see 'A keyspace cannot repair "
         + "itself' in RECOVERY.md"

@@ -10,7 +10,7 @@ extension Replicas {
   func measuredWriteFailure(_ slot: Int, leader: NodeID, at now: Moment) -> String? {
     guard leader == configuration.node else {
       if let heard = groups[slot].raft.lastContactWithLeader, now - heard >= stallLimit {
-        return "the leader \(leader) is not heard"
+        return "the leader \(leader) is not responding"
       }
       guard health.verdicts.report(of: leader).blockedGroups.contains(groups[slot].group) else { return nil }
       return "writes do not complete at the leader \(leader): 'quartet cluster status' says why"
@@ -40,7 +40,7 @@ extension Replicas {
   package func healthWarnings(silentPeers: [String]) -> [String] {
     var warnings: [String] = []
     if groups.contains(where: \.raft.hasJustResigned) {
-      warnings.append("resigned as leader, because its entries did not arrive. \(advice(for: configuration.node))")
+      warnings.append("resigned as leader, because it could not replicate its log. \(advice(for: configuration.node))")
     } else if isStalled {
       warnings.append(
         "does not apply committed writes: its disk or a thread hangs. \(advice(for: configuration.node))")
@@ -71,7 +71,7 @@ extension Replicas {
     // All nodes use the same words, so that status shows them once.
     guard !hasNetworkFault(silentPeers: silentPeers) else {
       return [
-        "most nodes fail their peers' probes, which points to the network, so these probes move no leader. Services "
+        "most nodes fail their peers' probes, which points to the network, so leaders stay where they are. Services "
           + "may be cut off too. Check the MTU, and the firewalls of all client ports: \(Self.runbook)"
       ]
     }

@@ -24,7 +24,8 @@ struct ControlWriteCheck {
       command.touched.contains(where: { $0.contains(ControlKey.range.start) || ControlKey.range.contains($0.start) })
     else { return nil }
     guard !transaction.leases.keys.contains(where: ControlKey.range.contains) else {
-      return Failure(code: .invalidArgument, outcome: .notApplied, message: "rows under 'c/' in 'system' take no lease")
+      return Failure(
+        code: .invalidArgument, outcome: .notApplied, message: "keys under 'c/' in 'system' cannot have a lease")
     }
     guard let reason = objection(to: transaction.success, by: caller) ?? objection(to: transaction.failure, by: caller)
     else { return nil }
@@ -33,7 +34,7 @@ struct ControlWriteCheck {
 
   private func objection(to operations: [Operation], by caller: Caller?) -> String? {
     let damage =
-      "this would delete or damage rows under 'c/' that say who belongs to the cluster; change them with 'quartet cluster'"
+      "this would delete or corrupt the cluster metadata under 'c/'; change it with 'quartet cluster'"
     var values = Dictionary(uniqueKeysWithValues: copy.rows.map { ($0.key, $0.value) })
     var written: [ControlKey] = []
     for operation in operations {
@@ -63,7 +64,7 @@ struct ControlWriteCheck {
       needed = max(needed, 3)
       // An older `quartet` command makes every new node a voter, which could move a local quorum out of its nation.
       guard row.members.allSatisfy({ $0.role == .learner || home.voters.contains($0.replica) }) else {
-        return "'\(keyspace)' is ruled at home, and this would give another node a vote there: upgrade this program"
+        return "'\(keyspace)' has a local quorum, and this would add a voter to it: upgrade this program"
       }
     }
     guard needed <= max(level, after.level ?? 1) else {
@@ -73,7 +74,8 @@ struct ControlWriteCheck {
     if written.contains(where: { $0.level > 1 && $0 != .era && !$0.isRevocation && copy.lacks($0) }),
       values.count > Self.rowsMax || values.values.reduce(0, { $0 + $1.count }) > Self.bytesMax
     {
-      return "there are \(Self.rowsMax) control rows or \(Self.bytesMax >> 20) MiB of them: remove tokens or grants"
+      return "the cluster metadata would exceed \(Self.rowsMax) rows or \(Self.bytesMax >> 20) MiB: "
+        + "remove tokens or grants"
     }
     return lockOut(after, caller)
   }
@@ -98,7 +100,7 @@ struct ControlWriteCheck {
         return rows.revocations.names[name].map { !$0.isSubset(of: accepted) } ?? true
       }
     return isShutOut
-      ? "this would lock you out: it names you, your key or your supplier. Another administrator can do it" : nil
+      ? "this would lock you out: it revokes you, your key or your supplier. Another administrator can do it" : nil
   }
 }
 

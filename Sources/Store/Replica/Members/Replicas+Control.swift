@@ -21,7 +21,7 @@ extension Replicas {
   /// Problems in the cluster metadata that an administrator must fix.
   public var controlWarnings: [String] {
     ((control.problem.isEmpty ? [] : [control.problem]) + control.contradictions).map {
-      "the rows under 'c/' in 'system' are not carried out: \($0)"
+      "the cluster metadata under 'c/' in 'system' cannot be applied: \($0)"
     }
   }
 
@@ -92,7 +92,7 @@ extension Replicas {
     }
     control.own = own
     control.ownAsOf = reading.asOf
-    control.problem = found.more ? "there are more than one read gives; move other keys out of 'c/'" : ""
+    control.problem = found.more ? "it is too large for one read; move other keys out of 'c/'" : ""
     weighOwnRows(at: now, into: &effects)
   }
 
@@ -127,7 +127,7 @@ extension Replicas {
     control.contradictions = []
     let level = control.rows.level ?? 1
     if level > configuration.featureLevel {
-      control.contradictions.append("they want feature level \(level); install the newer program on this node")
+      control.contradictions.append("it needs feature level \(level); install the newer program on this node")
     }
     for slot in groups.indices {
       groups[slot].raft.featureLevel = max(groups[slot].raft.featureLevel, min(level, configuration.featureLevel))

@@ -28,7 +28,7 @@ struct LearnerProgress: Sendable {
   /// - Parameter start: an earlier reading, by which the time left is estimated.
   func text(since start: (progress: LearnerProgress, at: Moment)?, at now: Moment) -> String {
     let amount = isSnapshot ? "\(done >> 20) of \((total >> 20) + 1) MiB of a snapshot" : "\(done) of \(total) entries"
-    if isSnapshot, done == total { return "checks its snapshot" }
+    if isSnapshot, done == total { return "is verifying its snapshot" }
     guard let start, case let before = start.progress.left, before > left, left > 0, now > start.at else {
       return "has \(amount)"
     }
@@ -83,7 +83,7 @@ extension Replicas {
       if waited > .seconds(2) { control.isAwaited = true }
       guard !goal.members.contains(where: { $0.replica == own }), waited > .seconds(2),
         !handOver(slot, within: goal, conditions, at: now, into: &effects), waited > configuration.timing.patience
-      else { return "the leader waits for the newest rows of 'system'" }
+      else { return "the leader waits for the latest cluster metadata" }
     }
     let next: Configuration
     let unreachedSince = groups[slot].drive.unreachedSince ?? now
@@ -101,7 +101,7 @@ extension Replicas {
       // Do not report a fault yet: a healthy new node needs a few seconds to get the genesis record and connect to
       // every member.
       guard now - unreachedSince < configuration.timing.patience else { return "\(MembershipWait.newcomers(late))" }
-      return "the members connect to \(late.map(\.node.name).joined(separator: ", "))"
+      return "the members are connecting to \(late.map(\.node.name).joined(separator: ", "))"
     case .wait(let reason): return "\(reason)"
     case .propose(let configuration): next = configuration
     }

@@ -61,7 +61,7 @@ extension Replicas {
   private func objection(to order: SupplierCut) -> String? {
     guard order.nation != nil || Principal.isPart(order.supplier),
       !order.covers(configuration.nation, configuration.supplier)
-    else { return "a node cuts off other \(order.nation == nil ? "suppliers" : "nations") alone" }
+    else { return "a node can be cut off only from other \(order.nation == nil ? "suppliers" : "nations")" }
     switch order.purpose {
     case .isolation: return nil
     // Refuse a second drill order. A repeated order could restart a drill that this node had aborted, and hide the

@@ -1,7 +1,7 @@
 import QuartetAdministration
 import QuartetBase
 import QuartetRaft
-import QuartetWire
+package import QuartetWire
 
 /// A reason for a member's refusal which shows that the cluster has continued without this node.
 enum Rejection: Sendable {
@@ -50,6 +50,11 @@ extension Replicas {
     return own.replaced.contains(store) || (own.store == store && own.state != .member)
   }
 
+  /// Returns the message for a refused handshake, with groups named by their keyspaces.
+  package func explain(_ refusal: PeerRefusal, refused: String, by refuser: String) -> String {
+    refusal.text(refused: refused, by: refuser, keyspace: { self.keyspace(of: $0) })
+  }
+
   private var rejectingMembers: [NodeID] {
     rejections.keys.filter { control.rows.nodes[$0] == nil ? member($0) != nil : isRecordedMember($0) }.sorted()
   }
@@ -66,7 +71,7 @@ extension Replicas {
       if reasons.contains(.removed) {
         "it was removed from the cluster. Stop it, and add it again with an empty data directory"
       } else if reasons.contains(.superseded) {
-        "a cluster that was founded later has taken the place of its cluster, unless that was only a trial of a "
+        "a newer cluster has replaced this node's cluster, unless the newer one is only a test "
           + "restore. See 'A disk of another cluster' in RECOVERY.md before you stop a node"
       } else {
         "its certificate is revoked. Give it a new key and certificate, or undo the revocation"

@@ -107,7 +107,7 @@ extension Replicas {
       return "this replica has no data yet, and no leader answered: ask another node"
     }
     if isClockBehind(read.witness) {
-      return "this node's clock stands before the date of its state, and no leader answered: set the clock, "
+      return "this node's clock is earlier than its data's timestamp, and no leader answered: set the clock, "
         + "allow an age of 24 hours or more, or ask another node"
     }
     let staleness = staleness(of: read, at: now)

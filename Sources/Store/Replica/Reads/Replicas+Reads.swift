@@ -255,7 +255,7 @@ extension Replicas {
         message: "that revision is compacted; the oldest that can be read is \(oldest)")
     case .futureRevision(let newest):
       Failure(
-        code: .futureRevision, outcome: .notApplied, message: "that revision is not reached; the newest is \(newest)")
+        code: .futureRevision, outcome: .notApplied, message: "that revision does not exist yet; the newest is \(newest)")
     }
   }
 
@@ -280,7 +280,7 @@ extension Replicas {
     guard read.mayBeStale else {
       return Failure(
         code: .unavailable, outcome: .notApplied,
-        message: "no leader with a majority answered within \(configuration.readWaitMax)")
+        message: "no quorum: no leader confirmed the read within \(configuration.readWaitMax)")
     }
     return Failure(code: .tooStale, outcome: .notApplied, message: whyTooStale(slot, read, at: now))
   }

@@ -46,7 +46,7 @@ extension Replicas {
   mutating func foundDamage(
     _ slot: Int, _ what: String, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
-    leaveService(slot, "its state file is damaged: \(what)", isLogWhole: true, at: now, into: &effects)
+    leaveService(slot, "its state file is corrupt: \(what)", isLogWhole: true, at: now, into: &effects)
   }
 }
 
@@ -60,6 +60,6 @@ extension DigestResult {
   var damage: String? {
     if !error.isEmpty { return error }
     guard let first = damaged.first else { return nil }
-    return damaged.count == 1 ? "one row (\(first))" : "\(damaged.count) rows (\(first) the first)"
+    return damaged.count == 1 ? "one row (\(first))" : "\(damaged.count) rows (the first is \(first))"
   }
 }

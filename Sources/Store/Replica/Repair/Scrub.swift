@@ -90,7 +90,7 @@ struct Scrub: Sendable {
     guard let expected = current.expected, expected.sum != current.sum || expected.rows != current.rows else {
       return .well
     }
-    return .damaged("it has \(current.rows) live rows, its header speaks of \(expected.rows) or of others")
+    return .damaged("its \(current.rows) live rows do not match the count (\(expected.rows)) or hash in its header")
   }
 
   /// The revision was compacted under the pass: it goes on with the newest, and compares no sums at its end.

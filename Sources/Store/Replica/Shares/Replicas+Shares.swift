@@ -159,7 +159,7 @@ private enum Shortage {
     let reason =
       switch self {
       case .share(let resource, let amount):
-        "\(name) has met its share of \(resource.title) in '\(keyspace)' (\(resource.text(of: amount)))"
+        "\(name) exceeded its quota of \(resource.title) in '\(keyspace)' (\(resource.text(of: amount)))"
       case .keyspace(let resource): "'\(keyspace)' has no room for more \(resource.title)"
       }
     var failure = Failure(

@@ -23,7 +23,8 @@ extension Replicas {
       client: token, caller: caller, arrived: now, due: now + min(asked.wait, WatchTable.waitMax), query: query)
     guard !groups[slot].watches.add(poll, applied: groups[slot].revision) else { return }
     let message =
-      "too many watchers: a keyspace takes \(WatchTable.pollsMax) on \(WatchTable.rangesMax) ranges; let one watch a prefix"
+      "too many watchers: a keyspace allows \(WatchTable.pollsMax) watchers on \(WatchTable.rangesMax) ranges; "
+      + "watch one prefix instead of many keys"
     reply(slot, token, Failure(code: .memoryFull, outcome: .notApplied, message: message), into: &effects)
   }
 
@@ -79,7 +80,8 @@ extension Replicas {
           let isComplete = page.skip == 0 && page.through >= reading.revision
           answer(slot, poll, page, basis: isComplete ? reading.basis : nil, at: now, into: &effects)
         }
-      case .value, .digest, .remembered: preconditionFailure("job \(done.id) was a watch's")
+      case .value, .digest, .remembered:
+        preconditionFailure("job \(done.id) of a watch returned another kind of result")
       }
     }
   }

@@ -54,7 +54,7 @@ extension Replicas {
     // A snapshot may have replaced them meanwhile.
     guard load.through >= groups[slot].raft.firstIndex else { return }
     leaveService(
-      slot, "its log is damaged between entries \(load.from) and \(load.through)", .snapshot(floor: load.through),
+      slot, "its log is corrupt between entries \(load.from) and \(load.through)", .snapshot(floor: load.through),
       condemning: false, at: now, into: &effects)
   }
 
@@ -152,7 +152,7 @@ extension Replicas {
         slot, client,
         Failure(
           code: .unavailable, outcome: .notApplied,
-          message: "leadership changed before the write was safe; it was not applied",
+          message: "leadership changed before the write was committed; it was not applied",
           leader: groups[slot].raft.leader.flatMap { node(slot, $0)?.name } ?? ""),
         into: &effects)
     case .unseen:
@@ -160,14 +160,14 @@ extension Replicas {
         slot, client,
         Failure(
           code: .unavailable, outcome: .unknown,
-          message: "this node caught up by snapshot and did not see the write's fate; ask for its outcome"),
+          message: "this node caught up by snapshot and cannot tell whether the write was applied; ask for its outcome"),
         into: &effects)
     case .untold:
       reply(
         slot, client,
         Failure(
           code: .unavailable, outcome: .unknown,
-          message: "this node was removed from the keyspace before the write was safe; ask another for its outcome"),
+          message: "this node was removed from the keyspace before the write was committed; ask another for its outcome"),
         into: &effects)
     }
   }
@@ -204,14 +204,14 @@ extension Replicas {
       switch refusal {
       case .unknownSession:
         (.unknownSession, "the session has expired or was never opened here; open another one")
-      case .acknowledgedBefore: (.acknowledgedBefore, "the session waits for this request no longer, and whether it was applied is forgotten")
+      case .acknowledgedBefore: (.acknowledgedBefore, "the client has already acknowledged this request, so its outcome is no longer stored")
       case .sessionWindowFull:
-        (.memoryFull, "more than \(Limits.sessionWindowMax) requests of the session are without acknowledgement")
-      case .tooManySessions: (.memoryFull, "the keyspace has its \(Limits.sessionsMax) sessions, or half as many for a lease; 'quartet cluster callers' shows who holds them")
+        (.memoryFull, "more than \(Limits.sessionWindowMax) requests of the session are unacknowledged")
+      case .tooManySessions: (.memoryFull, "the keyspace has reached its limit of \(Limits.sessionsMax) sessions and leases (new leases stop at half that); 'quartet cluster callers' shows who holds them")
       case .requestReused: (.requestReused, "the request id was used before with another body")
-      case .requestMemoryFull: (.memoryFull, "the memory for request ids is full; some must expire first")
+      case .requestMemoryFull: (.memoryFull, "the keyspace cannot store more request ids; some must expire first")
       case .compacted(let oldest): (.compacted, "that revision is compacted; the oldest that can be read is \(oldest)")
-      case .futureRevision(let newest): (.futureRevision, "that revision is not reached; the newest is \(newest)")
+      case .futureRevision(let newest): (.futureRevision, "that revision does not exist yet; the newest is \(newest)")
       case .tooManyKeys:
         (.tooLarge, "a range delete touches at most \(Limits.rangeDeleteKeysMax) keys, and a lease has at most \(LeaseState.keysMax)")
       case .resultTooLarge: (.tooLarge, "the transaction's result is larger than \(Limits.rangeBytesMax) bytes")
@@ -226,7 +226,7 @@ extension Failure {
     var failure = Failure(
       code: .requestReused, outcome: .notApplied,
       message: "the request was applied at revision \(revision), and a restore has undone it. It does not run again: "
-        + "find out what came of it before you send it under a new id")
+        + "check what effects it had before you send it under a new id")
     failure.isUndone = true
     return failure
   }

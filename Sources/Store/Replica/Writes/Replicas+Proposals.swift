@@ -160,7 +160,7 @@ extension Replicas {
         leader: node(slot, target)?.name ?? "")
     case .overloaded:
       return Failure(
-        code: .overloaded, outcome: .notApplied, message: "more is under way than can be taken on; try again later")
+        code: .overloaded, outcome: .notApplied, message: "too many requests are in progress; try again later")
     case .changeUnderWay:
       return Failure(
         code: .unavailable, outcome: .notApplied, message: "an earlier change of membership is not finished")
@@ -168,7 +168,7 @@ extension Replicas {
       return Failure(code: .invalidArgument, outcome: .notApplied, message: "not a legal change: \(why)")
     case .unsuitableTarget:
       return Failure(
-        code: .invalidArgument, outcome: .notApplied, message: "that node cannot lead now: no voter, or too far behind")
+        code: .invalidArgument, outcome: .notApplied, message: "that node cannot lead now: it is not a voter, or is too far behind")
     }
   }
 

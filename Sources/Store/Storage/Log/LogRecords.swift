@@ -135,21 +135,21 @@ extension GroupShape {
 /// another copy of this node's promises is not.
 package enum StorageWords {
   package static let identity: StaticText =
-    "raft.db: the store's identity; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
+    "raft.db: the node's identity; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
   package static let hardState: StaticText =
     "raft.db: a term and vote; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
   package static let place: StaticText =
     "raft.db: where a log begins; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
   package static let genesis: StaticText =
     "raft.db: the genesis record; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
-  package static let impossibleGenesis: StaticText = "a genesis record that does not hold together; nothing was founded"
+  package static let impossibleGenesis: StaticText = "an inconsistent genesis record; the cluster was not bootstrapped"
   package static let peers: StaticText =
-    "raft.db: what is known of peers; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
+    "raft.db: the records of peers; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
   package static let file: StaticText =
     "raft.db: the file's structure; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
   package static let foreign: StaticText = "raft.db is another program's database; name another data directory"
   package static let missing: StaticText =
-    "raft.db is gone, other files of a store are there; keep them aside, start without them and run 'quartet cluster replace'"
+    "raft.db is missing, but other data files exist; keep them aside, start without them and run 'quartet cluster replace'"
   package static let foundedDamaged: StaticText =
-    "raft.db lost something before the cluster was founded; keep the directory aside and start with an empty one"
+    "raft.db lost data before the cluster was bootstrapped; keep the directory aside and start with an empty one"
 }

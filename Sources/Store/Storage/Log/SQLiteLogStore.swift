@@ -191,7 +191,7 @@ public final class SQLiteLogStore: LogStore {
         try BuriedHistory(connection: connection).bury(aside)
       }
     case .control(let copy):
-      try storing("save the control rows") { () throws(SQLiteError) in try ControlTable(connection: connection).save(copy) }
+      try storing("save the cluster metadata") { () throws(SQLiteError) in try ControlTable(connection: connection).save(copy) }
     case .genesis(let genesis): try found(genesis)
     case .peers(let records): peersDue += records
     }
@@ -255,7 +255,7 @@ public final class SQLiteLogStore: LogStore {
     }
     if !hardState.suspended, !identity.damage.isEmpty, shapes.allSatisfy({ !$0.hardState.suspended }) {
       identity.damage = ""
-      try storing("save that the store is whole") { () throws(SQLiteError) in
+      try storing("record that the log is repaired") { () throws(SQLiteError) in
         try statements.saveIdentity.run(blob: identity.row, at: 1)
       }
     }
@@ -295,7 +295,7 @@ public final class SQLiteLogStore: LogStore {
       index >= shape.first && index < shape.last.index, "no entry \(index) in \(shape.first)...\(shape.last)")
     guard let entry = try entries(slot, inRowOf: index).first(where: { $0.index == index }), entry.header.group == shape.group
     else {
-      throw .corrupt(what: "an entry of the log stands in another's place")
+      throw .corrupt(what: "an entry of the log is stored at the wrong index")
     }
     return entry.mark
   }
@@ -308,7 +308,7 @@ public final class SQLiteLogStore: LogStore {
   }
 
   private func found(_ genesis: Genesis) throws(StorageError) {
-    try storing("found the cluster") { () throws(SQLiteError) in
+    try storing("bootstrap the cluster") { () throws(SQLiteError) in
       try LogFile.save(genesis, connection)
       for group in genesis.groups {
         let shape = GroupShape(GroupRecord(founding: group, of: genesis, on: identity.store))
@@ -323,7 +323,7 @@ public final class SQLiteLogStore: LogStore {
 
   private func savePeers() throws(StorageError) {
     guard !peersDue.isEmpty else { return }
-    try storing("save what is known of peers") { () throws(SQLiteError) in
+    try storing("save the records of peers") { () throws(SQLiteError) in
       for peer in peersDue {
         try statements.savePeer.bind(1, peer.store.bytes)
         try statements.savePeer.run(blob: peer.encoded, at: 2)
@@ -344,7 +344,7 @@ public final class SQLiteLogStore: LogStore {
       }
     }
     for slot in shapes.indices where !budget.isSpent {
-      try storing("remove entries that were cut") { () throws(SQLiteError) in
+      try storing("remove compacted log entries") { () throws(SQLiteError) in
         try tables[slot].sweep(through: shapes[slot].snapshot.mark.index, &budget)
       }
     }

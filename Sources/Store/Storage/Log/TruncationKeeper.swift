@@ -32,7 +32,9 @@ struct TruncationKeeper {
       do throws(StorageError) { try files.keep(commands, of: keyspace) } catch {
         lose(through: shape.last.index, "\(error)")
       }
-      for name in files.trim(to: bytesMax) { warn("dropped the truncated commands \(name.id) to stay within the cap") }
+      for name in files.trim(to: bytesMax) {
+        warn("dropped the truncated commands \(name.id) to limit their disk usage")
+      }
     }
     return losses
   }
@@ -70,7 +72,7 @@ struct TruncationKeeper {
       if entry.kind == .command {
         bytes += StoredEntry(entry).byteCount
         guard bytes <= bytesMax / 4 else {
-          lose(index, "they exceed the cap")
+          lose(index, "they exceed the size limit")
           break
         }
         commands.append(entry)

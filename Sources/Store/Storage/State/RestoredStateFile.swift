@@ -125,10 +125,10 @@ package final class RestoredStateFile {
         state.close()
       } catch {
         guard case .corrupt = error else { throw error }
-        throw .corrupt(what: "a file restored-….db is cut or damaged; copy the files of 'quartet restore' again")
+        throw .corrupt(what: "a file restored-….db is truncated or corrupt; copy the files of 'quartet restore' again")
       }
       guard header.applied <= 2, !header.skipped.isEmpty else {
-        throw .corrupt(what: "a file restored-….db is not as 'quartet restore' made it")
+        throw .corrupt(what: "a file restored-….db has changed since 'quartet restore' wrote it")
       }
       starts.append(
         Restoration.Start(keyspace: keyspace, base: header.base, logTime: header.logTime, digest: header.chainHead))
@@ -155,7 +155,9 @@ package final class RestoredStateFile {
     let state = try SQLiteStateStore.open(path: "\(directory)/\(name(start.keyspace))", files: files, vfs: vfs)
     defer { state.close() }
     var header = state.header
-    guard header.chainHead == start.digest else { throw .corrupt(what: "a restored file has changed since the start") }
+    guard header.chainHead == start.digest else {
+      throw .corrupt(what: "a restored file has changed since the node started")
+    }
     (header.applied, header.entryHash) = (record.last.index.rawValue, record.last.hash)
     header.configuration = record.snapshot.configuration.bytes
     try state.begin()

@@ -57,7 +57,7 @@ struct StateScrub {
       work.result.next = try advance(query, revision, &work)?.key
     } catch {
       guard error.isCorruption else { throw error }
-      work.result.error = "SQLite reports damage (\(error.extended))"
+      work.result.error = "SQLite reports corruption (\(error.extended))"
       work.result.next = nil
     }
     return work.result

@@ -94,7 +94,7 @@ final class StateWriter {
   }
 
   func begin() throws(StorageError) {
-    precondition(!isInBatch, "a batch begins in another")
+    precondition(!isInBatch, "a batch began while another was open")
     turns.enterAsWriter()
     isInBatch = true
     do { try openTransaction() } catch {
@@ -110,7 +110,7 @@ final class StateWriter {
   }
 
   func hold(_ header: StateHeader) {
-    precondition(isInBatch && header.applied >= self.header.applied, "a batch ends wrongly at \(header.applied)")
+    precondition(isInBatch && header.applied >= self.header.applied, "no open batch can end at index \(header.applied)")
     self.header = header
     heldCount = uncommitted.count
     isHolding = true
@@ -118,7 +118,7 @@ final class StateWriter {
   }
 
   func commit(_ header: StateHeader) throws(StorageError) {
-    precondition(isInBatch && header.applied >= self.header.applied, "a batch ends wrongly at \(header.applied)")
+    precondition(isInBatch && header.applied >= self.header.applied, "no open batch can end at index \(header.applied)")
     try commitTransaction(header)
     self.header = header
     endBatch()
