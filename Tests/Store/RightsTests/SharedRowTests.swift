@@ -66,7 +66,7 @@ struct SharedRowTests {
       let message = try #require(try refusal(role, Transaction(success: [put(key)])))
       #expect(message.contains("may not replace") && message.hasSuffix("is administrator"))
     }
-    // A rebuild puts the mark without a compare.
+    // An index rebuild writes this key unconditionally, so that must be allowed.
     #expect(try refusal(role, Transaction(success: [put(Self.mark)])) == nil)
   }
 
