@@ -1,4 +1,4 @@
-"""What the board's tests share: headless Chromium, and a cluster with TLS and tokens."""
+"""The fixture for the dispatch board's tests: headless Chromium, and a cluster with TLS and tokens."""
 
 import re
 import shutil
@@ -73,7 +73,7 @@ class DeskTest(ClusterTest):
         return page
 
     def post(self, path, **values):
-        """Runs an operation as another desk, and returns its results by name."""
+        """Runs an operation as another dispatcher, and returns its results by name."""
         parameters = [parameter(name, value) for name, value in values.items()]
         body = {"resourceType": "Parameters", "parameter": parameters}
         answer = self.session.post(f"{self.fhir}/{path}", json=body, headers={"X-Request-ID": str(uuid.uuid4())})

@@ -72,7 +72,7 @@ class Member:
             )
 
     def is_(self, role):
-        """Asks as a load balancer does."""
+        """Checks the member's role through Patroni's REST API, as a load balancer does."""
         try:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{self.api}/{role}", timeout=5):
                 return True
@@ -86,7 +86,7 @@ class Member:
         return done.stdout.strip() if done.returncode == 0 else None
 
     def crash(self):
-        """Patroni gets no chance to give up the leader's key, so only the end of its lease frees that."""
+        """Kills the member. Patroni cannot release the leader key, so that stays until its lease expires."""
         self.patroni.send_signal(signal.SIGKILL)
         self.patroni.wait()
         stop = [f"{self.programs}/pg_ctl", "stop", "--mode", "immediate", "--pgdata", f"{self.directory}/data"]
@@ -111,7 +111,7 @@ class Patroni(ClusterTest):
         return member
 
     def wait(self, what, probe):
-        """Prints how long it took. A failure comes with Patroni's logs."""
+        """Waits for a condition, and prints how long that took. A failure includes Patroni's logs."""
         begun = time.monotonic()
         try:
             eventually(probe, seconds=90)

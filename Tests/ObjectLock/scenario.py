@@ -22,7 +22,7 @@ RANSOM = b"pay us"
 
 
 def follow(block):
-    """Runs a block of the page with the test's settings."""
+    """Runs a code block of S3.md with the test's settings."""
     settings = f"node={WRITER} region={REGION} s3={ENDPOINT} iam={ENDPOINT} bucket={BUCKET}\n"
     functions = blocks("S3.md", "Define the functions")[0] + blocks("S3.md", "Download the backups")[0]
     return shell(settings + functions + block)
@@ -33,7 +33,7 @@ def utc(seconds):
 
 
 def wait_until(seconds):
-    """The page selects versions by the time of day, so some steps must lie that far apart."""
+    """Sleeps until a time. S3.md selects object versions by timestamp, so some steps must be spaced out."""
     eventually(f"it is {utc(seconds)}", lambda: time.time() >= seconds)
 
 

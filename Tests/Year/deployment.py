@@ -43,7 +43,7 @@ class DeploymentTest(unittest.TestCase):
         return json.loads(self.shell(f"curl -sSf 'http://{MONITOR}:9090/api/v1/{path}'"))["data"]
 
     def stop_prometheus(self):
-        """It reads the clock without the C library, so it would refuse renewed certificates as not yet valid."""
+        """Prometheus bypasses the C library's fake clock, so it would reject renewed certificates as not yet valid."""
         self.shell(f"ssh {MONITOR} systemctl stop prometheus")
 
     def advance(self):
@@ -108,7 +108,7 @@ class DeploymentTest(unittest.TestCase):
     # What the operator does
 
     def heed_warnings(self):
-        """The calendar expects only this warning."""
+        """Renews the operator's certificate if status warns of it. CALENDAR.md expects no other warning."""
         if any("this command's user" in text for text in self.warnings()):
             self.say("status warns of the operator's certificate")
             self.do(PEOPLE)

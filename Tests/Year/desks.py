@@ -95,7 +95,7 @@ class Desk:
 
 
 class Shift:
-    """Keeps desks dispatching while the body of a 'with' runs. Each ends at least one call."""
+    """Keeps dispatchers working while the body of a 'with' runs. Each completes at least one call."""
 
     def __init__(self, desks):
         self.is_over = threading.Event()

@@ -1,4 +1,4 @@
-"""An operator who follows the calendar meets no surprise, and loses no call."""
+"""An operator who follows CALENDAR.md for a year sees no unexpected failure, and loses no call."""
 
 import json
 
