@@ -267,7 +267,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The memory of requests of {{ $labels.keyspace }} is at least half full.
+          summary: The keyspace {{ $labels.keyspace }} has used at least half of its limit of idempotency keys.
           runbook: RECOVERY.md#too-many-idempotency-keys
 
       - alert: QuartetRefusesCallers
@@ -275,7 +275,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Requests were refused for lack of rights.
+          summary: Requests were refused for lack of permission.
           runbook: RECOVERY.md#callers-are-refused
 
       - alert: QuartetCallerMeetsShare
@@ -283,7 +283,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.caller }} has met its share of {{ $labels.resource }} in {{ $labels.keyspace }}."
+          summary: "{{ $labels.caller }} exceeded its quota of {{ $labels.resource }} in {{ $labels.keyspace }}."
           runbook: RECOVERY.md#a-caller-exceeds-its-quota
 
       - alert: QuartetNodeWarns
@@ -303,7 +303,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The FHIR server at {{ $labels.instance }} cannot record who has looked.
+          summary: The FHIR server at {{ $labels.instance }} cannot write the access log.
           runbook: RECOVERY.md#the-access-log-is-failing
 
       - alert: QuartetTokenExpiresSoon

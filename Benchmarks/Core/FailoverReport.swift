@@ -46,7 +46,7 @@ public struct FailoverReport: Sendable {
     if !machine.isQuiet {
       list.append(
         "the machine was not quiet: other processes used \(fixed(machine.others, 2)) of \(machine.cores) cores; "
-          + "these figures say little")
+          + "these figures are unreliable")
     }
     return list
   }

@@ -28,7 +28,7 @@ public struct GatewayAnswer: Hashable, Sendable {
     do {
       json = try JSONValue(parsing: body, limits: JSONLimits(bytesMax: 64 << 20))
     } catch {
-      throw Malformed("the answer is no JSON: \(error)")
+      throw Malformed("the answer is not JSON: \(error)")
     }
     guard let header = json["header"], header["revision"]?.protobufUInt64 != nil else {
       throw Malformed("the answer has no header with a revision")
@@ -77,7 +77,7 @@ public struct GatewayAnswer: Hashable, Sendable {
     guard let key = json["key"]?.base64Bytes else { throw Malformed("a row has no key") }
     var value: [UInt8] = []
     if let text = json["value"] {
-      guard let bytes = text.base64Bytes else { throw Malformed("a row's value is no Base64") }
+      guard let bytes = text.base64Bytes else { throw Malformed("a row's value is not Base64") }
       value = bytes
     }
     return KeyValue(

@@ -20,7 +20,7 @@ public struct HTTPAnswer: Hashable, Sendable {
   /// Reads the answer at the beginning of `bytes`; nil: the rest of it has not come.
   public init?(_ bytes: Span<UInt8>) throws(Malformed) {
     guard let headEnd = Self.headEnd(bytes) else {
-      guard bytes.count < Self.headMax else { throw Malformed("its head does not end") }
+      guard bytes.count < Self.headMax else { throw Malformed("its headers are too long") }
       return nil
     }
     status = try Self.status(bytes)
@@ -31,17 +31,17 @@ public struct HTTPAnswer: Hashable, Sendable {
       let end = Self.lineEnd(bytes, from: start)
       if let value = Self.value(of: "content-length", in: bytes, start..<end) {
         guard let number = Int(value), (0...Self.bodyMax).contains(number), contentLength ?? number == number else {
-          throw Malformed("its length is none")
+          throw Malformed("its Content-Length is invalid")
         }
         contentLength = number
       } else if let value = Self.value(of: "connection", in: bytes, start..<end) {
         if value.lowercased() == "close" { keepsAlive = false }
       } else if Self.value(of: "transfer-encoding", in: bytes, start..<end) != nil {
-        throw Malformed("its body comes in chunks, which a node's answers do not")
+        throw Malformed("its body is chunked, which is not supported")
       }
       start = end + 2
     }
-    guard let contentLength else { throw Malformed("it does not say how long it is") }
+    guard let contentLength else { throw Malformed("it has no Content-Length") }
     length = headEnd + 2 + contentLength
     guard bytes.count >= length else { return nil }
     body = [UInt8](unsafeUninitializedCapacity: contentLength) { buffer, count in
@@ -78,12 +78,12 @@ public struct HTTPAnswer: Hashable, Sendable {
     var code = 0
     for position in 9..<12 {
       guard isHTTP, bytes[8] == 0x20, (0x30...0x39).contains(bytes[position]) else {
-        throw Malformed("it is no HTTP/1.1")
+        throw Malformed("it is not HTTP/1.1")
       }
       code = code * 10 + Int(bytes[position] - 0x30)
     }
     guard (200...599).contains(code), code != 204, code != 304 else {
-      throw Malformed("status \(code) is no answer to what was asked")
+      throw Malformed("status \(code) is unexpected for this request")
     }
     return code
   }

@@ -39,7 +39,7 @@ extension RunReport {
       lines.append("FHIR servers: " + options.fhirServers.map(\.description).joined(separator: ", "))
     }
     if options.isWinter, options.transport != .fhir {
-      lines.append("plain keys stand in for calls, which cost more: measure those over FHIR")
+      lines.append("this run writes plain keys in place of calls; real calls cost more, so measure them over FHIR")
     }
     return lines
   }
@@ -124,7 +124,7 @@ extension RunReport {
       let some: [String] = OperationKind.allCases.compactMap { kind in
         waits[kind].map { "\(kind.name) \(fixed($0, 1))" }
       }
-      lines.append("waits for the cluster: " + some.joined(separator: ", "))
+      lines.append("round trips per operation: " + some.joined(separator: ", "))
     }
     return lines
   }

@@ -73,10 +73,10 @@ public struct Thresholds: Hashable, Sendable {
       guard let before = parts[name] else { return nil }
       guard let after = now.parts[name] else { return "\(name): is not measured any more" }
       if after.share < before.share * Self.speedShare {
-        return "\(name): \(fixed(after.share / before.share, 2)) × the speed that was kept"
+        return "\(name): \(fixed(after.share / before.share, 2)) × the saved baseline's speed"
       }
       if let made = after.allocations, let kept = before.allocations, made > kept * Self.allocationsTimes + 0.5 {
-        return "\(name): \(fixed(made, 1)) allocations where \(fixed(kept, 1)) were kept"
+        return "\(name): \(fixed(made, 1)) allocations, against \(fixed(kept, 1)) in the saved baseline"
       }
       return nil
     }

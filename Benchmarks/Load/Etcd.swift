@@ -58,7 +58,7 @@ struct EtcdCluster {
   /// Kills members with -9 and says which. A supplier is as large as that of England's leader in Quartet's cluster.
   func kill(_ kind: KillKind, leader: String) throws -> String {
     guard let leading = members.first(where: { $0.name == leader }), let other = members.last(where: { $0.name != leader })
-    else { throw Problem("etcd's leader is not known, so nobody can be killed") }
+    else { throw Problem("etcd's leader is unknown, so no member was killed") }
     let victims = kind == .node ? [other] : kind == .supplier && members.count > 3 ? [leading, other] : [leading]
     for victim in victims { Glibc.kill(victim.pid, SIGKILL) }
     return (kind == .node ? "" : "the leader, ") + victims.map(\.name).joined(separator: ", and ")
@@ -96,13 +96,13 @@ enum Peers {
       if access(path, mode) == 0 { return path }
       directory = directory.split(separator: "/").dropLast().reduce("") { $0 + "/" + $1 }
     }
-    throw Problem("Benchmarks/Peers/\(name) is not above this program: run it from the build directory of a clone")
+    throw Problem("cannot find Benchmarks/Peers/\(name): run this program from the build directory of a clone")
   }
 }
 
 extension Run {
   static func etcd(_ options: RunOptions) async throws -> RunReport {
-    guard let workload = Workload(options.workload) else { throw Problem("etcd cannot be given \(options.workload)") }
+    guard let workload = Workload(options.workload) else { throw Problem("the etcd benchmark does not support the workload \(options.workload)") }
     let root = try dataRoot(options)
     let log = "\(root.path)/etcd-driver.log"
     let path = try Children.all.output([try Peers.script("etcd"), "\(root.path)/peers"], log: log)

@@ -75,7 +75,7 @@ final class EtcdSubject: FailoverSubject {
       let asked = Clock.now()
       let words = try await ask("status", for: "status")
       let length = Clock.now() - asked
-      guard words.count == 4, let now = Int64(words[1]) else { throw Problem("etcd's driver speaks in riddles") }
+      guard words.count == 4, let now = Int64(words[1]) else { throw Problem("etcd's driver sent an invalid reply") }
       let shift = asked + length / 2 - Moment(nanoseconds: now)
       if best.map({ length < $0.length }) ?? true { best = (length, shift) }
     }
@@ -87,7 +87,7 @@ final class EtcdSubject: FailoverSubject {
   private func tell(_ line: String) throws {
     let bytes = Array("\(line)\n".utf8)
     let input = driver.withLock { $0?.input ?? -1 }
-    guard write(input, bytes, bytes.count) == bytes.count else { throw Problem("etcd's driver does not listen") }
+    guard write(input, bytes, bytes.count) == bytes.count else { throw Problem("cannot write to etcd's driver") }
   }
 
   /// The next line that begins with one of these words.
@@ -122,7 +122,7 @@ final class EtcdSubject: FailoverSubject {
       before = leader
       return isSame ? leader : nil
     }
-    guard let leader else { throw Problem("etcd does not settle: \(answer.joined(separator: " "))") }
+    guard let leader else { throw Problem("etcd did not become stable: \(answer.joined(separator: " "))") }
     return leader
   }
 
@@ -130,13 +130,13 @@ final class EtcdSubject: FailoverSubject {
   func restart(_ node: String) async throws { try cluster.withLock { try $0.restart(node) } }
 
   func transfer(from node: String) async throws -> String {
-    throw Problem("leadership of etcd is not handed over here")
+    throw Problem("this benchmark does not support leadership transfers in etcd")
   }
 
   func progress() async throws -> LoadProgress {
     let words = try await ask("status", for: "status")
     guard words.count == 4, let newest = Int64(words[2]), let oldest = Int64(words[3]) else {
-      throw Problem("etcd's driver speaks in riddles")
+      throw Problem("etcd's driver sent an invalid reply")
     }
     let shift = driver.withLock { $0?.shift ?? .zero }
     return LoadProgress(

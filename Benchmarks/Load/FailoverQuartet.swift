@@ -70,14 +70,14 @@ final class QuartetSubject: FailoverSubject {
     let nation = nodes.first { $0.name == node }?.nation
     let others = nodes.filter { $0.name != node }
     guard let target = (others.first { $0.nation == nation } ?? others.first)?.name else {
-      throw Problem("there is nobody to hand over to")
+      throw Problem("there is no other node to transfer leadership to")
     }
     try await handOver(to: target)
     let leads = try await Polling.wait(until: Clock.now() + .seconds(10), every: .milliseconds(5)) {
       let status = try? await client.status(of: target, timeout: .seconds(2))
       return status?.groups.first(where: { $0.keyspace == keyspace })?.role == "leader"
     }
-    guard leads else { throw Problem("\(target) was to lead \(keyspace) and does not after 10 s") }
+    guard leads else { throw Problem("\(target) did not become the leader of \(keyspace) within 10 s") }
     return target
   }
 

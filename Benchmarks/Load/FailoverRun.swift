@@ -107,7 +107,7 @@ struct FailoverRun {
       let areOlderOnesAnswered = (now.oldestUnderWay ?? .never) > moment
       return now.newestSuccess > moment && areOlderOnesAnswered
     }
-    guard serves else { throw Problem("there was no service within \(Self.servicePatience.milliseconds / 1_000) s") }
+    guard serves else { throw Problem("the cluster did not serve requests within \(Self.servicePatience.milliseconds / 1_000) s") }
   }
 
   // MARK: Samples

@@ -69,7 +69,7 @@ struct Floor {
     return try measure(name) { number in
       let position = reused ? number % blocks : number
       guard pwrite(descriptor, block, size, off_t(position * size)) == size, fdatasync(descriptor) == 0 else {
-        throw Problem("the disk refused: errno \(errno)")
+        throw Problem("writing to the disk failed: errno \(errno)")
       }
     }
   }
@@ -82,7 +82,7 @@ struct Floor {
     guard sqlite3_open(path, &database) == SQLITE_OK, let database else { throw Problem("SQLite cannot open \(path)") }
     defer { sqlite3_close(database) }
     func check(_ code: Int32) throws {
-      guard code == SQLITE_OK || code == SQLITE_DONE || code == SQLITE_ROW else { throw Problem("SQLite says \(code)") }
+      guard code == SQLITE_OK || code == SQLITE_DONE || code == SQLITE_ROW else { throw Problem("SQLite failed with code \(code)") }
     }
     func execute(_ sql: String) throws { try check(sqlite3_exec(database, sql, nil, nil, nil)) }
     try execute(

@@ -89,7 +89,7 @@ struct HTTPKeyspace: KeyValueStore {
   ) async throws(QuartetError) -> StaleReply<ReadResult.Value> {
     guard bound.notBefore == .zero else { throw unsupported("a stale read that is not before a revision") }
     let (result, answer) = try await range(query, maxAge: bound.maxAge, options)
-    guard let age = answer.age else { throw malformed("a stale answer does not say so", .notApplied) }
+    guard let age = answer.age else { throw malformed("the answer to a stale read has no age", .notApplied) }
     return StaleReply(.range(result), origin: origin(answer), age: age)
   }
 
@@ -164,7 +164,7 @@ struct HTTPKeyspace: KeyValueStore {
   }
 
   private func unsupported(_ what: String) -> QuartetError {
-    QuartetError(code: .unsupported, outcome: .notApplied, message: "over HTTP there is no \(what)")
+    QuartetError(code: .unsupported, outcome: .notApplied, message: "the HTTP benchmark does not support \(what)")
   }
 
   private func malformed(_ what: String, _ outcome: Outcome) -> QuartetError {

@@ -105,7 +105,7 @@ struct LoadTest: Sendable {
         "--kill cannot reach this cluster's processes. Cause the fault yourself, as with "
           + "--fault-command 'ssh NODE systemctl stop quartet'")
     }
-    if options.countsSyncs { throw CommandFailure.usage("--syncs cannot reach this cluster's processes") }
+    if options.countsSyncs { throw CommandFailure.usage("--syncs needs a cluster whose processes run on this machine") }
   }
 
   private static func driver(_ options: RunOptions, _ cluster: QuartetCluster) async throws -> any QuartetLoad {

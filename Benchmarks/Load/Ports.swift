@@ -6,7 +6,7 @@ enum Ports {
     for base in stride(from: 17_400, to: 60_000, by: 100) where (0..<count).allSatisfy({ isFree(base + $0) }) {
       return base
     }
-    throw Problem("there are no \(count) free ports beside one another")
+    throw Problem("cannot find \(count) consecutive free ports")
   }
 
   private static func isFree(_ port: Int) -> Bool {

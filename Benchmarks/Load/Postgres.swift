@@ -25,7 +25,7 @@ struct PostgresCluster {
       let pids = said.split(separator: "\n").compactMap { line in
         line.hasPrefix("pid ") ? Int32(line.dropFirst(4)) : nil
       }
-      guard pids.count == 3 else { throw Problem("PostgreSQL did not tell of three servers") }
+      guard pids.count == 3 else { throw Problem("the PostgreSQL start script did not report three servers") }
       return PostgresCluster(pids: pids, port: port, directory: directory, script: script)
     } catch {
       PostgresCluster(pids: [], port: port, directory: directory, script: script).stop()
@@ -98,7 +98,7 @@ struct PostgresCluster {
 extension Run {
   static func postgres(_ options: RunOptions) async throws -> RunReport {
     guard let workload = Workload(options.workload) else {
-      throw Problem("PostgreSQL cannot be given \(options.workload)")
+      throw Problem("the PostgreSQL benchmark does not support the workload \(options.workload)")
     }
     // pgbench tells when it began by its first line of progress, a second later.
     var options = options

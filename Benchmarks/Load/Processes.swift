@@ -286,7 +286,7 @@ struct Meter {
     use.others = Double(ProcessTree.allMicroseconds - all - ProcessTree.ownMicroseconds + own) / length
     guard !use.isQuiet else { return }
     System.say(
-      "quartet-bench: other processes use \(fixed(use.others, 2)) of \(use.cores) cores: what follows is no measurement"
+      "quartet-bench: other processes use \(fixed(use.others, 2)) of \(use.cores) cores, so the results will be unreliable"
     )
   }
 }

@@ -29,7 +29,7 @@ extension QuartetCluster {
       before = leader
       return isSame ? leader : nil
     }
-    guard let leader else { throw Problem("the cluster does not settle: \(lastComplaint); see \(directory)/dev.log") }
+    guard let leader else { throw Problem("the cluster did not become stable: \(lastComplaint); see \(directory)/dev.log") }
     return leader
   }
 
@@ -53,7 +53,7 @@ extension QuartetCluster {
         status.groups.first { $0.keyspace == name && $0.role == "leader" }.map { (node: status.node, group: $0) }
       }
       guard views.count == 1, let view = views.first else { return (nil, "\(views.count) nodes lead \(name)") }
-      if atHome, !view.group.notHome.isEmpty { return (nil, "\(name) is not at home: \(view.group.notHome)") }
+      if atHome, !view.group.notHome.isEmpty { return (nil, "the leader of \(name) is outside its nation: \(view.group.notHome)") }
       for follower in view.group.followers where follower.state != "replicate" || follower.lag > Self.lagMax {
         return (nil, "\(follower.node) is behind in \(name): \(follower.state), \(follower.lag) entries")
       }

@@ -198,7 +198,7 @@ struct QuartetCluster {
     let map = try await client.cluster()
     guard let leader = map.keyspaces.first(where: { $0.name == keyspace })?.leader,
       let node = nodes.first(where: { $0.name == leader })
-    else { throw Problem("nobody leads \(keyspace), so nobody can be killed") }
+    else { throw Problem("\(keyspace) has no leader, so no node was killed") }
     let victims: [Node]
     let what: String
     switch kind {

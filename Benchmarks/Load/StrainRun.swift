@@ -148,7 +148,7 @@ struct StrainRun {
   }
 
   private mutating func overloaded(_ name: String) async throws {
-    guard let best = report.quiet.map(\.measures.throughput).max(), best > 0 else { throw Problem("nothing was served") }
+    guard let best = report.quiet.map(\.measures.throughput).max(), best > 0 else { throw Problem("no operation succeeded in the baseline runs") }
     var options = options
     options.rate = best * 3
     options.clients = max(options.clients, Self.overloadClients)

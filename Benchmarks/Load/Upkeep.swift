@@ -68,7 +68,9 @@ struct Upkeep {
 
   private func status() async throws -> NodeStatus.Group {
     let groups = try await client.status(at: cluster.addresses[0], timeout: .seconds(30)).groups
-    guard let group = groups.first(where: { $0.keyspace == keyspace }) else { throw Problem("there is no \(keyspace)") }
+    guard let group = groups.first(where: { $0.keyspace == keyspace }) else {
+      throw Problem("the node's status has no keyspace \(keyspace)")
+    }
     return group
   }
 

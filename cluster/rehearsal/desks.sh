@@ -109,7 +109,7 @@ print_desks() {
     NR > last { exit }
     NR >= first && $6 == "done" { done[$2]++ }
     END {
-      printf "      Desks meanwhile: calls %d, ambulances %d, prescriptions %d", done["open"], done["send"], done["prescribe"]
+      printf "      Services meanwhile: calls %d, ambulances %d, prescriptions %d", done["open"], done["send"], done["prescribe"]
       if (held > 0) printf "; calls put aside after a refusal %d", held
       print ""
     }' journal

@@ -67,7 +67,7 @@ print_longest_pause() {
     $5 - asked[$1] >= longest { longest = $5 - asked[$1]; nation = $3; sent = asked[$1] }
     $6 != "unanswered" { delete asked[$1] }
     END { printf "%.1f %s %s\n", longest / 1000, nation, sent }' journal)
-  figure 'longest pause' "$seconds s until a desk had an answer, at $(clock "$sent") in $nation"
+  figure 'longest pause' "$seconds s until a service had an answer, at $(clock "$sent") in $nation"
 }
 
 print_refusals() {
@@ -84,7 +84,7 @@ print_refusals() {
 # Sets 'verdict' to the exit code.
 print_figures() {
   compare
-  act "The desks' answers are compared with the store."
+  act "Every response to a service is compared with the stored data."
   echo
   print_operations
   print_longest_pause
@@ -108,6 +108,6 @@ print_figures() {
   done
   if ((failed_checks > 0)); then
     verdict=1
-    printf '\n%d of the last checks found damage.\n' "$failed_checks"
+    printf '\n%d of the final checks found corrupt or overwritten data.\n' "$failed_checks"
   fi
 }

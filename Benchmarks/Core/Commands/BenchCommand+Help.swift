@@ -4,7 +4,7 @@ extension BenchCommand {
   public static let root: CommandSpec = CommandSpec(
     "quartet-bench", "Load tests and benchmarks for Quartet",
     discussion: """
-      To learn whether a deployed cluster will carry the winter, start with 'capacity'. Then use 'run' with \
+      To learn whether a deployed cluster can handle winter load, start with 'capacity'. Then use 'run' with \
       --fault-command to see what the loss of a supplier costs. Without --cluster or --fhir, both start a cluster on \
       this machine. Ctrl-C prints the figures so far.
 
@@ -21,7 +21,7 @@ extension BenchCommand {
     options: [OptionSpec("--json", nil, "Print the report as JSON.")],
     examples: [
       .init("quartet-bench run --workload put --clients 64", "Measure puts on five local nodes."),
-      .init("quartet-bench capacity \(overFHIR)", "Find what a deployed cluster carries."),
+      .init("quartet-bench capacity \(overFHIR)", "Find a deployed cluster's capacity."),
     ],
     children: allCases.map { command in
       var spec: CommandSpec = command.page
@@ -33,7 +33,7 @@ extension BenchCommand {
 
   private static let thresholds: String = """
     A threshold is a figure, one of < <= = >= > and a limit. The figures are p50, p99, p99.9 or any other percentile, \
-    max, gap (the longest time in which no nation had a success), rate (successes a second) and failed (a count, or a share such as \
+    max, gap (the longest time in which no nation had a success), rate (successes a second) and failed (a count, or e.g. \
     0.1%). To judge some operations only, write writes.p99, reads.p99 or dispatch.p99. Latency counts from an \
     operation's scheduled start, and covers successes only. So failed=0 applies unless you set another limit on failed.
     """
@@ -106,7 +106,7 @@ extension BenchCommand {
         examples: [
           .init(
             "quartet-bench capacity \(Self.overFHIR) \\\n    --report winter.html",
-            "Will this cluster carry the winter?"),
+            "Can this cluster handle the winter peak?"),
           .init(
             "quartet-bench capacity --cluster cluster.json --workload put --step 500 --clean",
             "Puts, in steps of 500 a second."),
@@ -137,13 +137,13 @@ extension BenchCommand {
         rawValue, "Compare Quartet with etcd or PostgreSQL on this machine",
         discussion: """
           The systems take turns, and each pair of runs gives a ratio. Run it from a clone's build directory. It \
-          installs the other system from Debian. Etcd knows no suppliers, so --kill supplier kills its leader and as \
+          installs the other system from Debian. Etcd has no suppliers, so --kill supplier kills its leader and as \
           many members as Quartet loses.
 
           \(Self.workloads(without: ["calls", "winter-weekend"]))
           """,
         arguments: [ArgumentSpec("PEER", "etcd or postgres.", .one, .word(["etcd", "postgres"]))],
-        examples: [.init("quartet-bench versus etcd --tls --clients 256 --connections 64", "The README's ratio.")])
+        examples: [.init("quartet-bench versus etcd --tls --clients 256 --connections 64", "As in the README.")])
     case .failover:
       CommandSpec(
         rawValue, "Kill and move the leader of a local cluster, and time the pauses",
@@ -154,7 +154,7 @@ extension BenchCommand {
         examples: [.init("quartet-bench failover --kills 3 --transfers 7", "A short run.")])
     case .faults:
       CommandSpec(
-        rawValue, "Time the pause of writes while a supplier has partly failed, beside etcd",
+        rawValue, "Measure write pauses during a supplier's partial failure, compared with etcd",
         discussion: """
           Each run starts five TLS nodes in separate network namespaces, and takes 10 to 15 s. It needs root, and the \
           programs ip, nft, nsenter, strace and etcd. The exit code is 1 if Quartet lost or duplicated a write.
@@ -170,14 +170,14 @@ extension BenchCommand {
         examples: [.init("quartet-bench faults --faults mtu --systems quartet,etcd", "One fault at each supplier.")])
     case .strain:
       CommandSpec(
-        rawValue, "Measure a local cluster in turns without and with a fault or extra load",
+        rawValue, "Compare a local cluster's performance with and without a fault or extra load",
         discussion: "Scenarios:\n\n" + Self.list(Strain.allCases.map { ($0.rawValue, $0.summary) }),
         arguments: [ArgumentSpec("SCENARIO", "One of the above.", .one, .word(Strain.allCases.map(\.rawValue)))],
         examples: [.init("quartet-bench strain backup --nodes 3", "What do backups cost?")])
     case .floor:
       CommandSpec(
         rawValue, "Measure this machine's fsync, SQLite and loopback",
-        examples: [.init("quartet-bench floor --data /var/tmp/floor", "The disk of that directory.")])
+        examples: [.init("quartet-bench floor --data /var/tmp/floor", "Measure the disk that holds this directory.")])
     case .micro:
       CommandSpec(
         rawValue, "Run the microbenchmarks: codec, Raft, log, apply, snapshot and digest",
@@ -185,7 +185,7 @@ extension BenchCommand {
     case .version:
       CommandSpec(
         rawValue, "Print the program's version and whether it is optimised",
-        examples: [.init("quartet-bench --version", "The same.")])
+        examples: [.init("quartet-bench --version", "The same as 'quartet-bench version'.")])
     }
   }
 }

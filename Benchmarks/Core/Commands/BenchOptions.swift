@@ -6,7 +6,7 @@ enum BenchOptions {
   static let shared: [OptionSpec] = [
     .init("--target", "SYSTEM", "The system to start and measure: quartet (default), etcd or postgres."),
     .init("--protocol", "NAME", "native (the Swift library; default), http (the etcd JSON API) or fhir."),
-    .init("--tls", nil, "Start the cluster with mutual TLS. A running cluster's file decides this by itself."),
+    .init("--tls", nil, "Start the cluster with mutual TLS. For a running cluster, its cluster file decides."),
     .init("--roles", nil, "As --tls, and the clients are a service whose permissions are checked."),
     .init("--encrypt", nil, "Encrypt the calls in the cluster that is started."),
     .init("--nodes", "3|5|7", "The nodes to start. Default 5. PostgreSQL always has 3."),
@@ -20,7 +20,7 @@ enum BenchOptions {
         + "The report gives the default."),
     .init("--keyspaces", "1-4", "The nations that a key-value workload is spread over. Default 1."),
     .init("--seconds", "TIME", "How long to measure, as 30, 30s or 5m. Default 10s, or 20s for each capacity step."),
-    .init("--warm-up", "TIME", "Load before that, which is not measured. Default 2s, or 20s for capacity over FHIR."),
+    .init("--warm-up", "TIME", "Unmeasured load before the run. Default 2s, or 20s for capacity over FHIR."),
     .init("--value-size", "BYTES", "The size of each value. Default 256."),
     .init(
       "--keys", "N",
@@ -29,7 +29,7 @@ enum BenchOptions {
     .init("--seed", "N", "The random seed of the operations. Default 1."),
     .init("--rate", "PER-SECOND", "Open loop: start this many operations a second, however slow the answers are."),
     .init(
-      "--timeout", "TIME", "When an operation fails, retries included. A bare number is milliseconds. Default 30s."),
+      "--timeout", "TIME", "Time limit per operation, with retries. A bare number is milliseconds. Default 30s."),
     .init("--scale", "N", "winter-weekend: a multiple of the national load. Default 1."),
     .init("--hour", "0-23", "winter-weekend: the hour of the day. Default 10, the peak."),
     .init("--backlog", "CLIENTS", "winter-weekend: clients that also enter paper records, as fast as they can."),
@@ -49,7 +49,7 @@ enum BenchOptions {
         + "node, supplier and nation. Only for a cluster that is started here or by 'quartet dev'."),
     .init("--syncs", nil, "Count the local servers' fsyncs. Needs root and a clone, and installs perf."),
     .init("--thresholds", "FILE", "The cost limits. Default Benchmarks/thresholds.json in the clone."),
-    .init("--keep", nil, "Write this run's figures there."),
+    .init("--keep", nil, "Save this run's figures as the new thresholds."),
   ]
 
   /// Options that a command accepts only if its help lists them.
@@ -67,7 +67,8 @@ enum BenchOptions {
           + "quotas. Default: your certificate."),
       .init("--fhir-ca", "FILE", "The CA of the FHIR servers' certificates. Default: the system's."),
       .init("--queues", "N", "Over FHIR: the queues of each nation. With fewer, more calls wait in each. Default 200."),
-      .init("--synthetic-calls", nil, "Allow synthetic calls in a cluster with keys of its own. They stay there."),
+      .init(
+        "--synthetic-calls", nil, "Allow synthetic calls in a cluster with its own key file. They are never removed."),
       .init("--clean", nil, "Remove this run's plain keys at the end. Calls are never removed."),
       OptionSpec("--require", "LIST", "Thresholds that set the exit code, such as 'p99<250ms,failed=0'.").repeatable,
       .init(

@@ -21,7 +21,9 @@ enum OptionValue {
   }
 
   static func quantity(_ name: String, _ value: String) throws(UsageError) -> Double {
-    guard let number = decimal(value), number >= 0.001 else { throw UsageError("\(name) needs a number from 0.001") }
+    guard let number = decimal(value), number >= 0.001 else {
+      throw UsageError("\(name) needs a number of at least 0.001")
+    }
     return number
   }
 

@@ -16,9 +16,11 @@ extension RunOptions {
 
   private func checkCapacity(given: Set<String>) throws(UsageError) {
     if workload == "calls" {
-      throw UsageError("calls has no rate to raise: use winter-weekend, which takes calls with --fhir URL")
+      throw UsageError("'capacity' cannot vary the rate of the workload 'calls': use winter-weekend with --fhir URL")
     }
-    if given.contains("--scale"), !isWinter { throw UsageError("--scale belongs to winter-weekend: use --rate") }
+    if given.contains("--scale"), !isWinter {
+      throw UsageError("--scale applies only to the workload winter-weekend: use --rate")
+    }
     if let upTo, upTo < rate ?? scale {
       throw UsageError("--up-to is below the first step: lower \(isWinter ? "--scale" : "--rate") too")
     }
@@ -27,18 +29,20 @@ extension RunOptions {
   private func checkWorkload() throws(UsageError) {
     if workload == "calls", target != .quartet || transport != .native || rate != nil || history != nil {
       throw UsageError(
-        "calls runs a closed loop through Quartet's library: no --target, --protocol, --fhir, --rate or --history")
+        "the workload 'calls' does not support --target, --protocol, --fhir, --rate or --history")
     }
-    if isWinter, rate != nil { throw UsageError("winter-weekend has a rate of its own: use --scale, or --workload") }
-    if isWinter, target != .quartet { throw UsageError("winter-weekend runs on Quartet alone") }
+    if isWinter, rate != nil {
+      throw UsageError("winter-weekend does not support --rate: use --scale, or another --workload")
+    }
+    if isWinter, target != .quartet { throw UsageError("winter-weekend runs only on Quartet: remove --target") }
     if isWinter, transport == .http {
-      throw UsageError("winter-weekend runs through the client library or FHIR: no --protocol http")
+      throw UsageError("winter-weekend runs through the client library or FHIR: remove --protocol http")
     }
     if !isWinter, surge > 1 || hasHotSpots || backlog > 0 {
-      throw UsageError("--surge, --hot and --backlog belong to --workload winter-weekend")
+      throw UsageError("--surge, --hot and --backlog need --workload winter-weekend")
     }
     if transport == .fhir, !isWinter || history != nil || hasHotSpots || backlog > 0 {
-      throw UsageError("FHIR goes with --workload winter-weekend, and without --history, --hot or --backlog")
+      throw UsageError("FHIR needs --workload winter-weekend, and does not support --history, --hot or --backlog")
     }
     if transport == .http, target != .quartet {
       throw UsageError("--protocol is for Quartet: \(target.rawValue) is driven by a protocol of its own")
@@ -49,8 +53,8 @@ extension RunOptions {
   }
 
   private func checkCluster(given: Set<String>) throws(UsageError) {
-    guard [3, 5, 7].contains(nodes) else { throw UsageError("--nodes is 3, 5 or 7") }
-    if usesRunningCluster, target != .quartet { throw UsageError("--cluster names a running Quartet: no --target") }
+    guard [3, 5, 7].contains(nodes) else { throw UsageError("--nodes must be 3, 5 or 7") }
+    if usesRunningCluster, target != .quartet { throw UsageError("--cluster works only with Quartet: remove --target") }
     if usesRunningCluster, encrypts || usesRoles {
       throw UsageError("--encrypt and --roles set up a new cluster. A running one keeps its settings: leave them out")
     }
@@ -58,35 +62,37 @@ extension RunOptions {
     if !usesRunningCluster, let option = given.intersection(credentials).min() {
       throw UsageError("\(option) is for a running cluster: add --cluster FILE")
     }
-    if transport != .fhir, !fhirServers.isEmpty { throw UsageError("--fhir takes no other --protocol") }
+    if transport != .fhir, !fhirServers.isEmpty {
+      throw UsageError("--fhir cannot be combined with another --protocol")
+    }
     if transport != .fhir, let option = given.intersection(["--token-file", "--fhir-ca"]).min() {
       throw UsageError("\(option) is for FHIR: add --fhir URL")
     }
-    if encrypts, !isClinical { throw UsageError("--encrypt goes with --workload calls or --protocol fhir") }
-    if usesRoles, target != .quartet { throw UsageError("--roles is for Quartet: no --target") }
+    if encrypts, !isClinical { throw UsageError("--encrypt needs --workload calls or --protocol fhir") }
+    if usesRoles, target != .quartet { throw UsageError("--roles works only with Quartet: remove --target") }
     if target == .postgres, usesTLS || history != nil || kill != nil {
-      throw UsageError("PostgreSQL is measured without --tls, --history or --kill")
+      throw UsageError("the PostgreSQL benchmark does not support --tls, --history or --kill")
     }
   }
 
   private func checkFault() throws(UsageError) {
     if faultCommand?.isEmpty == true { throw UsageError("--fault-command is empty") }
     if faultCommand != nil, kill != nil || target != .quartet {
-      throw UsageError("--fault-command is for Quartet, and goes without --kill")
+      throw UsageError("--fault-command works only with Quartet, and cannot be combined with --kill")
     }
     if !hasFault, faultAt != nil || chart != nil {
       throw UsageError("--fault-at and --chart need --kill or --fault-command")
     }
     if let faultAt, faultAt >= seconds { throw UsageError("--fault-at must be less than --seconds") }
-    if target == .etcd, kill == .nation { throw UsageError("etcd knows no nations: --kill leader, node or supplier") }
+    if target == .etcd, kill == .nation { throw UsageError("etcd has no nations: use --kill leader, node or supplier") }
   }
 
   private func checkVersus() throws(UsageError) {
     guard history == nil, cluster == nil else {
-      throw UsageError("'versus' starts clusters of its own: no --history or --cluster")
+      throw UsageError("'versus' starts its own clusters, and does not support --history or --cluster")
     }
     guard Workload(workload) != nil else {
-      throw UsageError("'versus' takes the workloads that peers have: \(Workload.names.joined(separator: ", "))")
+      throw UsageError("'versus' supports only these workloads: \(Workload.names.joined(separator: ", "))")
     }
     var peer: RunOptions = self
     peer.target = words == ["etcd"] ? .etcd : .postgres
@@ -101,11 +107,11 @@ extension RunOptions {
     }
     guard workload == "put", keyspaces == 1, transport == .native, kill == nil, cluster == nil, report == nil else {
       throw UsageError(
-        "'failover' puts through the client library into one keyspace of a cluster of its own and kills by itself: "
-          + "no --workload, --keyspaces, --protocol http, --kill, --cluster or --report")
+        "'failover' uses its own cluster, workload and faults, so it does not support "
+          + "--workload, --keyspaces, --protocol http, --kill, --cluster or --report")
     }
-    if target == .etcd, transfers ?? 0 > 0 { throw UsageError("--transfers is Quartet's") }
-    guard kills > 0 || transfers ?? 10 > 0 else { throw UsageError("without --kills and --transfers nothing happens") }
+    if target == .etcd, transfers ?? 0 > 0 { throw UsageError("--transfers works only with Quartet") }
+    guard kills > 0 || transfers ?? 10 > 0 else { throw UsageError("--kills or --transfers must be greater than 0") }
   }
 
   private func checkStrain() throws(UsageError) {
@@ -114,12 +120,12 @@ extension RunOptions {
       workload != "winter-weekend"
     else {
       throw UsageError(
-        "'strain' drives a cluster of its own through the client library and does by itself what goes wrong: "
-          + "no --target, --protocol http, --kill, --cluster, --history, --rate or winter-weekend")
+        "'strain' starts its own cluster and injects its own faults, so it does not support "
+          + "--target, --protocol http, --kill, --cluster, --history, --rate or winter-weekend")
     }
-    guard !usesTLS else { throw UsageError("'strain' uses TLS only where the strain needs it: no --tls") }
+    guard !usesTLS else { throw UsageError("'strain' uses TLS only in the scenarios that need it: remove --tls") }
     guard workload != "calls" || [.largeStore, .upkeep, .archive, .archiveGrowth].contains(strain) else {
-      throw UsageError("of the strains only large-store, upkeep, archive and archive-growth take --workload calls")
+      throw UsageError("only the scenarios large-store, upkeep, archive and archive-growth support --workload calls")
     }
     guard strain != .archiveGrowth || rounds >= 4 else { throw UsageError("archive-growth needs --rounds 4 or more") }
   }

@@ -65,7 +65,7 @@ extension RunOptions {
     case "--scale": scale = try OptionValue.quantity(name, value)
     case "--surge":
       surge = try OptionValue.quantity(name, value)
-      guard surge >= 1 else { throw UsageError("--surge needs a number from 1") }
+      guard surge >= 1 else { throw UsageError("--surge needs a number of at least 1") }
     case "--cluster": cluster = value
     case "--data": data = value
     case "--history": history = value

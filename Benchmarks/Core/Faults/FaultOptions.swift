@@ -21,7 +21,7 @@ public struct FaultOptions: Hashable, Sendable {
     .init("--suppliers", "A,B,C", "The suppliers that get each single fault. Default all. Two faults always run at A."),
     .init("--runs", "N", "Runs for each fault, supplier and system. Default 1."),
     .init("--seconds", "TIME", "How long a fault lasts, unless a write is still waiting. Default 6s."),
-    .init("--patience", "TIME", "When a waiting write counts as \"no writes\". Default 15s."),
+    .init("--patience", "TIME", "How long a write may wait before the result is \"no writes\". Default 15s."),
     .init("--quartet", "PROGRAM", "The program to measure. Default: the quartet beside this program."),
     .init("--data", "DIR", "Where the nodes keep their data during a run. Default .quartet-bench."),
     .init("--logs", "DIR", "Keep the nodes' logs there, in one directory for each run."),

@@ -60,7 +60,7 @@ public struct CapacityReport: Sendable {
     guard let lastGood else { return "\(prefix)No step met the thresholds\(circumstances).\(troubles)" }
     let isLowerBound: Bool = firstBad == nil || firstBad?.generatorLimit != nil
     let belowPeak: String =
-      isLowerBound ? " This does not show that it will carry the winter." : " That is less than the winter needs."
+      isLowerBound ? " This does not show that it can handle the winter peak." : " That is less than the winter peak."
     let caveat: String = lastGood.peakMultiple ?? 1 < 1 ? belowPeak : ""
     return
       "\(prefix)The cluster carried \(isLowerBound ? "at least " : "")\(lastGood.loadSummary)\(circumstances).\(caveat)\(troubles)"
@@ -74,7 +74,9 @@ public struct CapacityReport: Sendable {
     if let firstBad {
       notes.append("missed at \(firstBad.loadSummary): \(firstBad.shortfalls.joined(separator: "; "))")
       notes += firstBad.failureLines
-      if lastGood == nil { notes.append("to find what it carries, lower \(options.isWinter ? "--scale" : "--rate")") }
+      if lastGood == nil {
+        notes.append("to find the cluster's capacity, lower \(options.isWinter ? "--scale" : "--rate")")
+      }
     } else {
       notes.append("no step failed, so the limit was not found")
     }

@@ -85,7 +85,7 @@ public struct Requirement: Hashable, Sendable {
     let scoped: [OperationKind]? = kinds(called: String(scope))
     if scoped != nil { name = name.dropFirst(scope.count + 1) }
     guard let figure = figure(called: name, isPercent: value.hasSuffix("%")), figure != .gap || scoped == nil else {
-      throw UsageError("\(option) names no figure: there are p50, p99, max, gap, rate, failed, writes.p99 and so on")
+      throw UsageError("\(option) names an unknown figure: use p50, p99, max, gap, rate, failed, writes.p99 and so on")
     }
     return Requirement(
       text: text, kinds: scoped ?? OperationKind.allCases, figure: figure, relation: relation,

@@ -122,7 +122,9 @@ struct CallDesk: Sendable {
     _ = try await perform(.triage, RecordTriage(encounter, answers), at: handler)
     guard let priority = Priority(.england, "C2") else { throw Problem("England has no priority C2") }
     let request = RequestAmbulance(for: encounter, from: service, priority, at: R4.Location("by the bandstand"))
-    guard let task = try await perform(.dispatch, request, at: handler).task else { throw Problem("no task was made") }
+    guard let task = try await perform(.dispatch, request, at: handler).task else {
+      throw Problem("the ambulance request created no task")
+    }
     return (encounter, task)
   }
 
@@ -130,7 +132,7 @@ struct CallDesk: Sendable {
   func workOnCall(of patient: ResourceID? = nil, sendsMessage: Bool) async throws {
     let (encounter, task) = try await take(of: patient)
     guard let unit = Unit("A\(SyntheticData.nextNumber())", of: service) else {
-      throw Problem("a callsign is refused")
+      throw Problem("the generated callsign is invalid")
     }
     let claim = try await perform(.claim, ClaimTask(task, holder: "desk"), at: dispatcher)
     _ = try await perform(.allocate, AllocateUnit(unit, to: task, lease: claim.lease), at: dispatcher)

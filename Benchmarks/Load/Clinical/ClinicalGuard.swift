@@ -19,8 +19,8 @@ struct ClinicalGuard {
     let seals: [Nation: Value] = try await seals()
     if seals.count < Nation.allCases.count, cluster.tls != nil, !cluster.isDevelopment {
       throw UsageError(
-        "the cluster is not sealed, and the first call would bind it to its keys for ever. An administrator must run "
-          + "'quartet encounters seal' first")
+        "the cluster has no key fingerprint yet, so the first call would bind it permanently to that call's keys. "
+          + "An administrator must run 'quartet encounters seal' first")
     }
     let hasOwnKeys: Bool = seals.contains { !IndexKeys.isDevelopmentSeal($0.value, of: $0.key) }
     // A run over FHIR needs no index keys, because the FHIR servers have their own key file.
@@ -28,11 +28,11 @@ struct ClinicalGuard {
     let keys: IndexKeys? = needsKeys ? try keyFile() : nil
     if hasOwnKeys || keys != nil, !options.allowsSyntheticCalls {
       throw UsageError(
-        "the cluster has keys of its own, so it may hold real patients. This workload stores synthetic calls, which "
+        "the cluster has its own key file, so it may hold real patients. This workload stores synthetic calls, which "
           + "stay there: add --synthetic-calls to allow that")
     }
     if needsKeys, hasOwnKeys, keys == nil {
-      throw UsageError("the cluster has keys of its own: give --index-keys FILE, or use --fhir URL, which needs none")
+      throw UsageError("the cluster has its own key file: give --index-keys FILE, or use --fhir URL, which needs none")
     }
     return keys ?? .development
   }

@@ -78,7 +78,7 @@ struct FHIRServers: Sendable {
     do {
       return try JSONValue(parsing: try await client.send(FHIRRequest(path: "/board/cluster")))["cluster"]?.string
     } catch {
-      throw Problem("\(server)/board/cluster must tell which cluster it serves: \(error)")
+      throw Problem("cannot read the cluster id from \(server)/board/cluster: \(error)")
     }
   }
 

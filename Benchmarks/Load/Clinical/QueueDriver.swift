@@ -15,7 +15,7 @@ struct QueueDriver: QuartetLoad {
 
   /// Fills the queue, then adds and deletes `passed` more items to simulate a queue that has long been in use.
   init(_ client: QuartetClient, code: String, passed: Int) async throws {
-    guard let service = Service(.england, code) else { throw Problem("\(code) is no service's code") }
+    guard let service = Service(.england, code) else { throw Problem("\(code) is not a valid service code") }
     (clients, self.service) = ([client], service)
     let desk = CallDesk(client, of: service) { _ in }
     for _ in 0..<Self.length { _ = try await desk.take() }

@@ -53,14 +53,14 @@ struct SimulationPlan {
     let seeds = invocation.text("--seeds")
     let path = invocation.text("--find-defects")
     guard [seed != nil, minutes != nil, seeds != nil, path != nil].count(where: { $0 }) <= 1 else {
-      throw .usage("--seed, --seeds, --minutes and --find-defects exclude each other")
+      throw .usage("--seed, --seeds, --minutes and --find-defects cannot be combined")
     }
     for option in ["--trace", "--keep", "--without", "--until", "--variant"] where invocation.has(option) && seed == nil
     {
-      throw .usage("\(option) goes with --seed")
+      throw .usage("\(option) needs --seed")
     }
     let record = invocation.text("--record")
-    guard record == nil || (seed == nil && path == nil) else { throw .usage("--record goes with --seeds or --minutes") }
+    guard record == nil || (seed == nil && path == nil) else { throw .usage("--record needs --seeds or --minutes") }
     if let seed {
       var options = SimulationOptions(
         seed: seed, profile: profile, defect: defect, tracing: invocation.has("--trace"),

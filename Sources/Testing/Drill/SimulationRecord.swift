@@ -37,7 +37,7 @@ final class SimulationRecord {
     let whole = bytes.lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
     let lines = bytes[..<whole].split(separator: 0x0A)
     guard lines.isEmpty ? bytes.isEmpty : Array(lines[0]) == owner else {
-      throw CommandFailure.usage("'\(path)' holds something else than runs of this program, profile and defect: name another file")
+      throw CommandFailure.usage("'\(path)' was not recorded with this program, profile and defect: name another file")
     }
     let found = lines.dropFirst().compactMap { try? JSONValue(parsing: Array($0)) }
     runs = found.compactMap(SimulationLine.run)

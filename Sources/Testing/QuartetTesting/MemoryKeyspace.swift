@@ -133,7 +133,7 @@ public final class MemoryKeyspace: ChangeSource {
   }
 
   private func unavailable(_ outcome: Outcome) -> QuartetError {
-    QuartetError(code: .unavailable, outcome: outcome, message: "no answer, as the test wants it")
+    QuartetError(code: .unavailable, outcome: outcome, message: "no answer (a failure injected by the test)")
   }
 
   // MARK: The state
@@ -173,7 +173,7 @@ public final class MemoryKeyspace: ChangeSource {
     case .range(let range): ranges = [range]
     case .rows(let keys, let revision): ranges = keys.map { RangeQuery(range: KeyRange(only: $0), revision: revision) }
     case .history, .outcome, .sessionOutcome:
-      throw QuartetError(code: .unsupported, outcome: .notApplied, message: "a keyspace in memory answers with rows alone")
+      throw QuartetError(code: .unsupported, outcome: .notApplied, message: "an in-memory keyspace supports only queries that return rows")
     }
     let (answers, applied) = state.withLock { memory in
       let newest = memory.header.applied
