@@ -13,11 +13,11 @@ public enum DecodeError: Error, Hashable, Sendable, CustomStringConvertible {
 
   public var description: String {
     switch self {
-    case .truncated(let field): "bytes end inside '\(field)'"
+    case .truncated(let field): "the data is truncated in field '\(field)'"
     case .invalid(let field): "field '\(field)' has an impossible value"
     case .tooLong(let field): "field '\(field)' is longer than its limit"
-    case .trailing(let count): "\(count) bytes after the end"
-    case .unknownVersion(let version): "format version \(version) is not known here"
+    case .trailing(let count): "\(count) unexpected bytes after the end"
+    case .unknownVersion(let version): "format version \(version) is not supported by this program"
     }
   }
 }

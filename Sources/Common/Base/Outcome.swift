@@ -38,9 +38,9 @@ public enum StorageError: Error, Hashable, Sendable, CustomStringConvertible {
     case .io(13, let what): "permission denied at \(what): check the owner of the directory and its files"
     case .io(let code, let what): "input or output failed (code \(code)) at \(what)"
     case .full(let what): "no space left at \(what)"
-    case .corrupt(let what): "bytes on disk are damaged: \(what)"
+    case .corrupt(let what): "data on disk is corrupt: \(what)"
     case .compacted(let first): "the log begins at \(first)"
-    case .locked(let holder): holder.map { "in use by process \($0)" } ?? "in use by another holder"
+    case .locked(let holder): holder.map { "in use by process \($0)" } ?? "already locked and in use"
     case .unknownFormat(let version): "format version \(version) is not one that this program reads"
     }
   }

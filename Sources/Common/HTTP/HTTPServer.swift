@@ -63,7 +63,7 @@ public final class HTTPServer: Sendable {
   /// - Throws: ``NetworkError`` if the address cannot be had, or the server was started before.
   public func start(report: @escaping ListenReport = { _ in }) throws(NetworkError) -> Address {
     try state.withLock { state throws(NetworkError) in
-      guard case .new = state else { throw .invalidState("an HTTP server starts once") }
+      guard case .new = state else { throw .invalidState("an HTTP server can only be started once") }
       let reactor = try Reactor()
       let options = ConnectionOptions(
         outputBytesMax: limits.outputBytesMax, outputBytesLow: limits.outputBytesLow, keepsOpenAfterEnd: true,

@@ -3,7 +3,7 @@ public struct HTTPStatus: Hashable, Sendable, CustomStringConvertible {
   public let code: Int
 
   public init(_ code: Int) {
-    precondition((200...599).contains(code), "\(code) is no final status")
+    precondition((200...599).contains(code), "\(code) is not a final HTTP status")
     self.code = code
   }
 

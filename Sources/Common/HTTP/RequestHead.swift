@@ -35,7 +35,7 @@ struct RequestHead {
     let isHTTP11 = try version(bytes, second + 1..<line.upperBound)
     let method = line.lowerBound..<first
     guard !method.isEmpty, method.count <= methodBytesMax, method.allSatisfy({ isTokenByte(bytes[$0]) }) else {
-      throw HTTPRefusal(.badRequest, "the method is no token")
+      throw HTTPRefusal(.badRequest, "the HTTP method is malformed")
     }
     let target = first + 1..<second
     guard !target.isEmpty, target.allSatisfy({ bytes[$0] > 0x20 && bytes[$0] < 0x7f && bytes[$0] != UInt8(ascii: "#") })
@@ -106,7 +106,7 @@ struct RequestHead {
       guard request.isHTTP11 else { throw HTTPRefusal(.badRequest, "HTTP/1.0 has no Transfer-Encoding") }
       guard codings.count == 1 else { throw HTTPRefusal(.badRequest, "there is more than one Transfer-Encoding") }
       guard lowercaseASCII(codings[0]) == "chunked" else {
-        throw HTTPRefusal(.notImplemented, "the only transfer coding served is chunked, once")
+        throw HTTPRefusal(.notImplemented, "only 'Transfer-Encoding: chunked' is supported")
       }
       framing = .chunked
       return
@@ -114,7 +114,7 @@ struct RequestHead {
     guard let length = lengths.first else { return }
     guard lengths.count == 1 else { throw HTTPRefusal(.badRequest, "there is more than one Content-Length") }
     guard !length.isEmpty, length.utf8.allSatisfy({ $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }) else {
-      throw HTTPRefusal(.badRequest, "Content-Length is no number")
+      throw HTTPRefusal(.badRequest, "Content-Length is not a number")
     }
     guard let count = Int(length), count <= limits.bodyBytesMax else {
       throw HTTPRefusal(.contentTooLarge, "the body is too long")
@@ -127,7 +127,7 @@ struct RequestHead {
     request.keepsAlive = !tokens.contains("close") && (request.isHTTP11 || tokens.contains("keep-alive"))
     guard request.isHTTP11, let expectation = request.headers["expect"] else { return }
     guard lowercaseASCII(expectation) == "100-continue" else {
-      throw HTTPRefusal(.expectationFailed, "the only expectation served is 100-continue")
+      throw HTTPRefusal(.expectationFailed, "only 'Expect: 100-continue' is supported")
     }
     expectsContinue = framing != .length(0)
   }
@@ -149,7 +149,7 @@ func readFields(
     // This also refuses a blank before the colon, which readers have understood in different ways.
     let name = line.lowerBound..<colon
     guard !name.isEmpty, name.allSatisfy({ isTokenByte(bytes[$0]) }) else {
-      throw HTTPRefusal(.badRequest, "the name of a header field is no token")
+      throw HTTPRefusal(.badRequest, "the name of a header field is malformed")
     }
     var value = colon + 1..<line.upperBound
     guard value.allSatisfy({ isFieldValueByte(bytes[$0]) }) else {

@@ -49,7 +49,7 @@ final class ServerLoop: ReactorHandler {
   private static let unanswered = HTTPRefusal(.internalServerError, "the request was not answered")
   private static let unaffordable = HTTPRefusal(
     .serviceUnavailable,
-    "too many bytes of answers wait to be read; what was asked for has been done, and its answer is lost",
+    "the request was carried out, but its response was dropped because too much response data is still unread",
     isCarriedOut: true)
 
   init(

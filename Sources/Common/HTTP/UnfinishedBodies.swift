@@ -21,7 +21,8 @@ final class UnfinishedBodies {
   private static let overShare = HTTPRefusal(
     .serviceUnavailable, "this caller is sending too many requests at once; finish those first, and try again")
   private static let overAllowance = HTTPRefusal(
-    .serviceUnavailable, "callers without a valid certificate or token are sending too much; show one, and try again")
+    .serviceUnavailable,
+    "callers without a valid certificate or token are sending too much; authenticate, and try again")
 
   private let limits: HTTPLimits
   private var held: [Sender: HTTPLimits.Bodies] = [:]

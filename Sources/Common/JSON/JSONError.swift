@@ -30,18 +30,18 @@ public struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
       case .tooLarge(let limit): "the text is larger than \(limit) bytes"
       case .tooDeep(let limit): "values are nested deeper than \(limit)"
       case .endOfText: "the text ends inside a value"
-      case .byteOrderMark: "a byte order mark stands before the text"
+      case .byteOrderMark: "the text must not start with a byte order mark"
       case .expectedValue: "a value is expected"
-      case .expectedMemberName: "a member's name in double quotes is expected"
-      case .expectedColon: "a colon is expected after the member's name"
+      case .expectedMemberName: "a field name in double quotes is expected"
+      case .expectedColon: "a colon is expected after the field name"
       case .expectedCommaOrEnd: "a comma or the closing bracket is expected"
-      case .trailing: "something stands after the end of the value"
+      case .trailing: "there is unexpected text after the end of the value"
       case .badNumber: "the number is malformed"
       case .badEscape: "the escape in the string is unknown"
       case .loneSurrogate: "the string has half of a surrogate pair"
       case .controlCharacter: "the string has a control character that is not escaped"
       case .badUTF8: "the string is not valid UTF-8"
-      case .duplicateMember: "the object has a member of the same name before"
+      case .duplicateMember: "the object has two fields with the same name"
       }
     }
   }

@@ -70,7 +70,7 @@ extension Reactor {
       guard address.port != 0 else { throw .invalidAddress(address.description) }
       listener.awaited = AwaitedName(address: address, backlog: backlog, report: report)
     } else {
-      guard address.isLoopback || !options.isLoopbackOnly else { throw .invalidState("it is not on loopback") }
+      guard address.isLoopback || !options.isLoopbackOnly else { throw .invalidState("only a loopback address is allowed") }
       actual = try addSocket(at: address, backlog: backlog, to: &listener, id)
       report(.success([actual]))
     }

@@ -53,7 +53,7 @@ public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
     case .local: "closed here"
     case .ended: "ended by the peer"
     // TCP_USER_TIMEOUT also ends the link to a live peer whose window stays closed (tcp(7)).
-    case .broken(ETIMEDOUT): "timed out: the peer's machine does not answer, or the peer runs and does not read"
+    case .broken(ETIMEDOUT): "timed out: the peer's machine does not answer, or the peer has stopped reading"
     case .broken(let code): "broken: \(errnoText(code))"
     case .connectFailed(ECONNREFUSED): "could not connect: nothing listens at its address"
     case .connectFailed(let code): "could not connect: \(errnoText(code))"

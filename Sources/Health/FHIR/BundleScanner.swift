@@ -43,13 +43,13 @@ public struct BundleScanner: Sendable {
 
     public var description: String {
       switch self {
-      case .notAnObject: "the text is no JSON object"
-      case .entryNotAnObject: "an entry is no object"
-      case .separator: "between two entries there is one comma, and none after the last"
-      case .bracket: "a bracket closes another than the one that is open"
+      case .notAnObject: "the text is not a JSON object"
+      case .entryNotAnObject: "an entry is not a JSON object"
+      case .separator: "entries must be separated by one comma, with none after the last"
+      case .bracket: "a closing bracket does not match the opening one"
       case .endOfText: "the text ends inside a value"
-      case .trailing: "something stands after the end of the value"
-      case .tooLarge: "what stands around the entries is too large"
+      case .trailing: "there is unexpected text after the end of the value"
+      case .tooLarge: "the bundle's fields other than 'entry' are too large"
       case .malformed(_, let reason): "\(reason)"
       }
     }

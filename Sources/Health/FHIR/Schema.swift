@@ -69,7 +69,7 @@ extension Schema {
     var entries: [Entry] = []
     for text in texts { Self.read(text, into: &entries) }
     for (place, entry) in entries.enumerated() { places[entry.name] = place }
-    precondition(places.count == entries.count, "a type stands twice in the table")
+    precondition(places.count == entries.count, "a type appears twice in the table")
     let bases = Dictionary(uniqueKeysWithValues: entries.map { ($0.name, $0.base) })
     let byName = Dictionary(uniqueKeysWithValues: entries.map { ($0.name, $0) })
     let codes = Self.codes(codes)
@@ -131,7 +131,7 @@ extension Schema {
     _ word: Substring, of owner: String, to shape: inout Shape, _ codes: [Substring: Codes], _ open: [Substring]
   ) {
     let parts = word.split(separator: ":", maxSplits: 1)
-    precondition(parts.count == 2, "the table has a word that is no element")
+    precondition(parts.count == 2, "the table has a malformed element")
     let name = String(parts[0])
     let mark = parts[1].last.flatMap { "!*+".contains($0) ? $0 : nil }
     var types = (mark == nil ? parts[1] : parts[1].dropLast()).split(separator: "|")

@@ -80,10 +80,10 @@ public struct ValidationIssue: Error, Hashable, Sendable, CustomStringConvertibl
   /// What is wrong, in words that follow ``path``.
   public var reason: String {
     switch problem {
-    case .noResource: return "is no resource: an object with a resourceType is expected"
+    case .noResource: return "is not a resource: an object with a resourceType is expected"
     case .unknownType(let name, let nearest):
-      return "\(name.isEmpty ? "its type" : "'\(name)'") is no type of R4\(Self.hint(nearest))"
-    case .abstractType(let name): return "'\(name)' is what resources have in common: no resource is of it"
+      return "\(name.isEmpty ? "its type" : "'\(name)'") is not an R4 resource type\(Self.hint(nearest))"
+    case .abstractType(let name): return "'\(name)' is an abstract type: use a concrete one, such as Patient"
     case .stu3(let what): return "this is STU3 (FHIR 3.0), not R4: only STU3 has \(what)"
     case .required: return "is required"
     case .unknownElement(let name, let nearest):
@@ -92,9 +92,9 @@ public struct ValidationIssue: Error, Hashable, Sendable, CustomStringConvertibl
     case .isAList: return "must not be a list"
     case .wrongKind(let words): return "must be \(words)"
     case .empty: return "is empty"
-    case .blank: return "has nothing but blanks"
+    case .blank: return "contains only whitespace"
     case .null: return "is null"
-    case .secondChoice(let other): return "stands beside '\(other)': only one of them can be given"
+    case .secondChoice(let other): return "conflicts with '\(other)': only one of them can be given"
     case .formTold(let words): return "is not \(words)"
     case .notACode(let codes): return "is not one of \(codes.joined(separator: " | "))"
     case .extensionOfBothOrNone: return "has to have a value or extensions, and not both"

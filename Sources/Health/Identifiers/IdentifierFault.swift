@@ -28,15 +28,15 @@ public enum IdentifierFault: Error, Hashable, Sendable, CustomStringConvertible 
       expected.lowerBound == expected.upperBound
         ? "has \(found) characters, not \(expected.lowerBound)"
         : "has \(found) characters, not \(expected.lowerBound) to \(expected.upperBound)"
-    case .character: "has a character that such an identifier cannot have there"
-    case .grouping(let form): "has blanks or hyphens elsewhere than in the form \(form)"
+    case .character: "contains an invalid character"
+    case .grouping(let form): "has misplaced spaces or hyphens: use the form \(form)"
     case .checkDigit: "fails its check digit"
     case .date: "does not begin with a date of birth"
-    case .notIssued: "is of a range that is not issued"
-    case .foreign: "is of the range of the Republic of Ireland"
-    case .otherScheme(let scheme): "is of the range of \(scheme.plural)"
+    case .notIssued: "is in a range that is not issued"
+    case .foreign: "is in the range used by the Republic of Ireland"
+    case .otherScheme(let scheme): "is in the range of \(scheme.plural)"
     case .leadingZero: "begins with 0"
-    case .partition: "has a partition that does not exist"
+    case .partition: "has an invalid SNOMED CT partition identifier"
     case .form(let words): "is not \(words)"
     }
   }

@@ -48,7 +48,7 @@ public struct RegistryCode: Hashable, Sendable {
     public var form: String {
       switch self {
       case .odsOrganisation, .odsSite: "3 to 10 capital letters and digits"
-      case .sdsUser, .sdsRoleProfile, .dosService: "a row of digits"
+      case .sdsUser, .sdsRoleProfile, .dosService: "a sequence of digits"
       case .gmc: "7 digits, or a letter and 6 or 7 digits"
       case .gphc: "7 digits of which the first is 2 or 5"
       case .nmc: "two digits, a letter, four digits and a letter"

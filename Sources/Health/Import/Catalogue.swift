@@ -431,7 +431,8 @@ struct Catalogue {
     if issue.code == Self.referredCode { return refuse(node, Self.referredCode, issue.reason) }
     let path = issue.path.isEmpty ? "" : "\(issue.path): "
     refuse(
-      node, Self.referredCode, "it refers to what is refused at \(refusal.place.short): \(path)\(issue.reason)")
+      node, Self.referredCode,
+      "it refers to a resource that was refused at \(refusal.place.short): \(path)\(issue.reason)")
   }
 
   static let referredCode = "referred"

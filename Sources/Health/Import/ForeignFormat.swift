@@ -12,7 +12,7 @@ enum ForeignFormat {
     if begins.contains(UInt8(ascii: "{")) && start != UInt8(ascii: "<") && start != UInt8(ascii: "[") { return nil }
     switch start {
     case UInt8(ascii: "<"):
-      return "this is XML: only FHIR as JSON is taken; ask for application/fhir+json, or convert it"
+      return "this is XML: only FHIR JSON can be imported; ask for application/fhir+json, or convert it"
     case UInt8(ascii: "["):
       // A complete array on the first line, followed by more lines, is just one bad NDJSON line. Keep reading the file.
       guard lines.count == 1 || first.last(where: { $0 > 0x20 }) != UInt8(ascii: "]") else { return nil }
@@ -24,16 +24,16 @@ enum ForeignFormat {
     if [",", ";", "\t", "|"].contains(where: { (mark: Unicode.Scalar) in first.contains(UInt8(ascii: mark)) }) {
       return "this is a table (CSV), not FHIR: convert each row to a resource, such as a Patient, one on each line"
     }
-    return "this is no JSON: a resource, a Bundle, or one resource on each line is taken"
+    return "this is not JSON: the file must contain a resource, a Bundle, or one resource on each line"
   }
 
   private static let packed: [(mark: [UInt8], name: String, advice: String)] = [
     (
       Array("PK\u{3}\u{4}".utf8), "a ZIP archive or a workbook", "unpack it, or export it as FHIR, and import the files"
     ),
-    (Array("BZh".utf8), "a file packed by bzip2", "unpack it first, or pack it by gzip"),
-    ([0xFD, 0x37, 0x7A, 0x58, 0x5A], "a file packed by xz", "unpack it first, or pack it by gzip"),
-    ([0x28, 0xB5, 0x2F, 0xFD], "a file packed by zstd", "unpack it first, or pack it by gzip"),
-    (Array("%PDF".utf8), "a PDF", "only FHIR as JSON is taken"),
+    (Array("BZh".utf8), "a file compressed with bzip2", "decompress it first, or use gzip"),
+    ([0xFD, 0x37, 0x7A, 0x58, 0x5A], "a file compressed with xz", "decompress it first, or use gzip"),
+    ([0x28, 0xB5, 0x2F, 0xFD], "a file compressed with zstd", "decompress it first, or use gzip"),
+    (Array("%PDF".utf8), "a PDF", "only FHIR JSON can be imported"),
   ]
 }

@@ -21,7 +21,9 @@ final class GzipStream: ImportStream {
     self.stream = stream
     self.name = name
     state.initialize(to: z_stream())
-    guard quartet_begin_gunzip(state) == Z_OK else { throw .unreadable("cannot read '\(name)': zlib does not start") }
+    guard quartet_begin_gunzip(state) == Z_OK else {
+      throw .unreadable("cannot read '\(name)': zlib failed to initialise")
+    }
   }
 
   deinit {
@@ -80,6 +82,6 @@ final class GzipStream: ImportStream {
   }
 
   private func damage(_ what: String) -> ImportError {
-    .unreadable("cannot read '\(name)': it is a damaged gzip file (\(what))")
+    .unreadable("cannot read '\(name)': it is a corrupt gzip file (\(what))")
   }
 }

@@ -90,7 +90,7 @@ public struct ImportRefusal: Hashable, Sendable {
     issues = found.map { Issue(code: $0.code, path: $0.path, reason: $0.reason) }
     if looksPartial {
       issues.append(
-        Issue(code: "partial", path: "", reason: "as the body of a PATCH it may be right, but it is no whole resource"))
+        Issue(code: "partial", path: "", reason: "it may be the body of a PATCH, but a complete resource is required"))
     }
   }
 

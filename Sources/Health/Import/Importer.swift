@@ -83,7 +83,9 @@ public struct Importer<Store: KeyValueStore> {
     if links.catalogue.nodes.contains(where: { $0.holder != nil }) { _ = links.catalogue.setLevels() }
     tell(of: finder.homeless)
     for (node, other) in finder.sharing {
-      warn(node, "shared-number", "Patient/\(other) has its number too: merge the two if they are one person's")
+      warn(
+        node, "shared-number", "Patient/\(other) has the same patient number: merge the two if they are the same person"
+      )
     }
     for (node, warning) in survey.warnings where links.catalogue.nodes[node].refusal == nil { report.warn(warning) }
     for (node, issues) in survey.unlistedWarnings where links.catalogue.nodes[Int(node)].refusal == nil {
@@ -120,7 +122,7 @@ public struct Importer<Store: KeyValueStore> {
       onRefusal(refusal)
     }
     for node in homeless {
-      warn(node, "noHome", "nothing in it tells its nation, so it is kept in england: say with --nation where to")
+      warn(node, "noHome", "its nation cannot be determined, so it is stored in england: use --nation to choose one")
     }
   }
 
@@ -262,7 +264,7 @@ public struct Importer<Store: KeyValueStore> {
     case R4.Schedule.type: return ListingGap(ofStored: json)?.reason
     case R4.Slot.type:
       let isOnRecord = links.catalogue.targets(of: node).contains { links.isOnRecord($0.target) }
-      return isOnRecord ? nil : "its schedule is not on record: it stands in no list of slots"
+      return isOnRecord ? nil : "its schedule was not found, so it will not appear in any list of slots"
     default: return nil
     }
   }
@@ -311,7 +313,7 @@ public struct Importer<Store: KeyValueStore> {
       else { continue }
       for (role, target) in links.catalogue.targets(of: place) where role == .successor || role == .replaced {
         guard let other = links.catalogue.record(of: target) else {
-          warn(place, "notMerged", "the record that its link names is not on record: import both, with --replace")
+          warn(place, "notMerged", "not merged, because the linked patient was not found: import both, with --replace")
           continue
         }
         guard other != record else { continue }

@@ -93,7 +93,9 @@ struct ItemMatcher<Store: KeyValueStore>: Sendable {
       func note(_ code: String, _ reason: String) { notes.append(Note(node: node, code: code, reason: reason)) }
       for number in mention.numbers {
         let copies: [Item] = items.filter { $0.number.matches(number) }
-        if copies.isEmpty, mention.stage == nil { note("noItem", "its patient has no item with this number yet") }
+        if copies.isEmpty, mention.stage == nil {
+          note("noItem", "its patient has no prescription item with this number yet")
+        }
         for item in copies where item.stage == .open && seen.insert(item.record).inserted {
           let about: String = "\(R4.MedicationRequest.type)/\(item.record)"
           if copies.contains(where: { $0.stage != .open }) {
@@ -103,7 +105,7 @@ struct ItemMatcher<Store: KeyValueStore>: Sendable {
           if let issue = try await writer.mark(item.record, dispensedBy: dispense) {
             note(issue.code, issue.reason)
           } else if !notified.contains(where: number.matches) {
-            note("dispensed", "\(about) is open, but \(R4.MedicationDispense.type)/\(dispense) has given it out")
+            note("dispensed", "\(about) is open, but \(R4.MedicationDispense.type)/\(dispense) has dispensed it")
           }
         }
       }

@@ -29,7 +29,8 @@ struct LinkWriter {
     let described = References.described(in: resource)
     for (_, value, condition) in described {
       guard let record = patient(with: condition, value == subject?.json ? subject : nil, from: context.input) else {
-        note("noPatient", "no single patient on record fits the one that it names: it is stored in nobody's record")
+        note(
+          "noPatient", "its patient matches no stored patient, or several: it is stored outside any patient's record")
         continue
       }
       guard value["reference"] == nil else { continue }
@@ -77,7 +78,7 @@ struct LinkWriter {
       guard subject.number == nil, References.encounterMembers.allSatisfy({ resource[$0]?["reference"] == nil }) else {
         return
       }
-      return note("noPatient", "it does not name its patient by a record or a number: it is stored in nobody's record")
+      return note("noPatient", "it has no patient id or patient number: it is stored outside any patient's record")
     }
     guard let beside = reference.beside,
       let named = catalogue.record(of: catalogue.target(of: reference, from: context.input)),
@@ -87,7 +88,7 @@ struct LinkWriter {
     else { return }
     note(
       "twoPatients",
-      "it is stored for Patient/\(named), but the number beside the reference is that of Patient/\(numbered)")
+      "it is stored for Patient/\(named), but the patient number in the reference belongs to Patient/\(numbered)")
   }
 
   private mutating func written(_ value: JSONValue, _ context: ReferenceContext) -> JSONValue {
@@ -120,7 +121,7 @@ struct LinkWriter {
       if !notes.contains(where: { $0.code == code }) { note(code, reason) }
     }
     if stored.hasPrefix("urn:") {
-      noteOnce("danglingReference", "a 'urn:' reference names no single imported entry: it is kept, but leads nowhere")
+      noteOnce("danglingReference", "a 'urn:' reference matches no imported entry, or several: it is stored unresolved")
     } else if stored != given, ReferenceText.withoutVersion(given) != given {
       // The version is dropped because the cluster numbers versions itself, so the source's number would be wrong.
       noteOnce("versionDropped", "a reference names a version at its source: it is stored without the version")

@@ -97,7 +97,7 @@ extension RecordFinder {
   func completeItems(_ writer: ImportWriter<Store>) async throws(ImportError) -> [Matcher.Note] {
     guard !itemOwners.isEmpty else { return [] }
     let matcher: Matcher = try await Matcher(encounters, options)
-    let reason: String = "its patient has no item with this number: nothing was stopped, and it is stored as it is"
+    let reason: String = "its patient has no prescription item with this number: it is stored, but nothing was stopped"
     let notes: [Matcher.Note] = try await ask(itemOwners, size: 1) { (part) async throws(EncounterError) in
       try await matcher.complete(part[0], writer)
     }

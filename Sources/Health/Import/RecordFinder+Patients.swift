@@ -22,8 +22,8 @@ extension RecordFinder {
       let earlier = PersonIdentity(patient: other.stored.body, at: now)
       if let obstacle = person.obstacle(toReplacing: earlier) {
         if !isMapped { catalogue.nodes[node].disputed = other.record }
-        var reason = "the record under this id has \(obstacle): it is another person's, and stays"
-        if !isMapped { reason += "; of another supplier's file say --source" }
+        var reason = "the record under this id has \(obstacle): it seems to be another person's, and was not changed"
+        if !isMapped { reason += "; if the file is from another supplier, use --source" }
         if person.difference(from: earlier) == .number {
           reason += ". If the stored number is wrong, run 'quartet patient correct-number \(other.record) NUMBER' first"
         }
@@ -140,7 +140,7 @@ extension RecordFinder {
         node = next
       }
       if walks[node] == first {
-        refuse(node, "circle", "its link 'replaced-by' leads back to it: say which record stays")
+        refuse(node, "circle", "its 'replaced-by' links form a cycle: remove the link from the record to keep")
       }
     }
   }

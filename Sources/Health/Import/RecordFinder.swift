@@ -169,7 +169,8 @@ struct RecordFinder<Store: KeyValueStore> {
       let people = people.contains(where: \.identity.isActive) ? people.filter(\.identity.isActive) : people
       guard let person = people.first else { continue }
       catalogue.peopleOnRecord[place] = people
-      catalogue.setFound(place, people.count == 1 ? .record(person.record) : .unsafe("several records have the number"))
+      catalogue.setFound(
+        place, people.count == 1 ? .record(person.record) : .unsafe("several patients have that number"))
     }
   }
 
@@ -200,7 +201,7 @@ struct RecordFinder<Store: KeyValueStore> {
 
   private func finding(of name: Catalogue.Name, _ sighting: EncounterStore<Store>.Sighting) -> Catalogue.Finding {
     if let record = sighting.linked.compactMap({ $0 }).first { return .record(record) }
-    if sighting.isDisputed { return .unsafe("several suppliers use this id: import both together, or say --source") }
+    if sighting.isDisputed { return .unsafe("several suppliers use this id: import both together, or use --source") }
     let id =
       name.id.hasPrefix("?")
       ? BundleLinks.id(of: .object([]), type: name.type, condition: String(name.id.dropFirst())) : name.id
@@ -209,7 +210,7 @@ struct RecordFinder<Store: KeyValueStore> {
     if name.source != 0, !id.isUnique { return .unknown }
     if name.source == 0, id.isBareNumber {
       return .unsafe(
-        "a number alone names it, which another supplier may use for somebody else: import both together, or say --source"
+        "another supplier may use the same numeric id for somebody else: import both together, or use --source"
       )
     }
     if sighting.homes.count > 1 { return .namesakes(sighting.homes) }
@@ -261,7 +262,7 @@ struct RecordFinder<Store: KeyValueStore> {
   }
 
   private func sought(_ node: Catalogue.Node) -> EncounterStore<Store>.Sought {
-    guard let id = ResourceID(node.id) else { preconditionFailure("an id that was judged is none") }
+    guard let id = ResourceID(node.id) else { preconditionFailure("a validated resource has an invalid id") }
     return EncounterStore<Store>.Sought(node.type, id, names: id.isMadeHere ? [] : [catalogue.sourceID(of: node)])
   }
 
@@ -311,7 +312,8 @@ struct RecordFinder<Store: KeyValueStore> {
       catalogue.nodes[node].disputed = known[0].record
       refuse(
         node, "anothersRecord",
-        "what is stored under this id is about another patient, and stays" + "; of another supplier's file say --source"
+        "the resource stored under this id is about another patient, and was not changed"
+          + "; if the file is from another supplier, use --source"
       )
     }
   }
@@ -373,7 +375,8 @@ struct RecordFinder<Store: KeyValueStore> {
   /// Refuses a resource if one of its references is refused, ambiguous or unknown.
   private mutating func judgeReferences(of node: Int) {
     if catalogue.condition(describingPatientOf: node).map(contested.contains) == true {
-      return refuse(node, "ambiguous", "it names its patient by a number that two people have: mend the patients first")
+      return refuse(
+        node, "ambiguous", "it names its patient by a number that two people have: correct those patients first")
     }
     for (role, target) in catalogue.targets(of: node) where role != .described {
       switch target {
@@ -382,7 +385,7 @@ struct RecordFinder<Store: KeyValueStore> {
       case .several:
         refuse(
           node, "ambiguous",
-          "several resources of this import have the id that it refers to: say --source for each file")
+          "several resources of this import have the id that it refers to: give --source for each file")
       case .name(let name):
         let named = catalogue.names[name]
         let what = "the \(named.type) that it refers to"
@@ -392,7 +395,7 @@ struct RecordFinder<Store: KeyValueStore> {
         case .namesakes where tellsWhose && record(of: target, for: node) == nil:
           refuse(
             node, "ambiguous",
-            "several nations have \(what): say with --nation whose is meant, or name the patient's number beside it")
+            "several nations have \(what): choose one with --nation, or add the patient's number to the reference")
         case .unsafe(let reason) where tellsWhose:
           refuse(node, "unknownRecord", "\(what) is not in this import: \(reason)")
         case .unknown where tellsWhose && (named.source != 0 || named.id.hasPrefix("?")) && !hasPatient(node):
@@ -403,7 +406,7 @@ struct RecordFinder<Store: KeyValueStore> {
         case .namesakes, .unsafe, .unknown: break
         }
       case .nothing where role == .patient:
-        refuse(node, "unknownRecord", "the patient that it refers to is no entry of its bundle")
+        refuse(node, "unknownRecord", "the patient that it refers to is not an entry of its bundle")
       case .nothing: break
       }
       if catalogue.nodes[node].refusal != nil { return }
@@ -453,14 +456,14 @@ struct RecordFinder<Store: KeyValueStore> {
         if !mayBeRenamed(node) { catalogue.nodes[node].disputed = catalogue.nodes[first].record }
         return refuse(
           node, "anothersRecord",
-          "another \(one.type) has this id at \(place), and is somebody else's: say --source for each file")
+          "another \(one.type) has this id at \(place), for a different patient: give --source for each file")
       }
       catalogue.nodes[node].record = catalogue.nodes[first].record
       return hold(node)
     }
     let source = catalogue.sourceID(of: one)
     guard var id = own == nil ? ResourceID(home: home, source) : ResourceID(one.id, at: home) else {
-      preconditionFailure("an id that was judged is none")
+      preconditionFailure("a validated resource has an invalid id")
     }
     // Use a keyed hash where the id could reveal a patient number. That includes conditional creates, whose id is a
     // plain hash of a condition that may contain the number.

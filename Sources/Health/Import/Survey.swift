@@ -218,7 +218,7 @@ struct Survey {
   /// Refuses the whole bundle if one entry is of another FHIR version.
   private mutating func endBundle(_ nodes: ArraySlice<Int>, _ place: ImportPlace, _ order: Int) {
     if var refusal = found.first(where: { $0.isOfAnotherVersion }) {
-      let others = nodes.count <= 1 ? "" : "; none of the \(nodes.count) entries is taken"
+      let others = nodes.count <= 1 ? "" : "; none of the \(nodes.count) entries is imported"
       refusal.issues[0].reason += others
       for node in nodes where node >= 0 {
         catalogue.refuse(node, refusal)
@@ -248,7 +248,7 @@ struct Survey {
     guard let (found, count) = foreign else { return }
     foreign = nil
     var first = found
-    if count > 1 { first.issues[0].reason += "; so are \(count - 1) others in this file" }
+    if count > 1 { first.issues[0].reason += "; \(count - 1) more in this file are not R4 either" }
     refuse(first)
     report.refuse(unlisted: count - 1)
   }
@@ -276,7 +276,8 @@ struct Survey {
     if let method = entry["request"]?["method"]?.string, method != "POST", method != "PUT" {
       let shown = ["GET", "HEAD", "PATCH"].contains(method) ? " (\(method))" : ""
       found.append(
-        ImportRefusal(place, order, "method", "it does not create or update\(shown)", path: "request.method"))
+        ImportRefusal(
+          place, order, "method", "is not supported\(shown): only POST and PUT are imported", path: "request.method"))
       return -1
     }
     if entry["search"]?["mode"]?.string == "outcome" {
@@ -294,7 +295,7 @@ struct Survey {
       case .relative(let type, let id), .absolute(_, let type, let id):
         (try? PatientNumber(id)) == nil ? "\(type)/\(id)" : "the \(type) whose id is a patient's number"
       case .conditional(let type, _): "the \(type) that its condition finds"
-      case .contained, .urn, .elsewhere: "what its url names"
+      case .contained, .urn, .elsewhere: "the resource at its url"
       }
     return "deletions are not imported, so \(what) stays: if it is wrong, import a version that says so, with --replace"
   }

@@ -27,7 +27,7 @@ package final class Certificate: @unchecked Sendable {
       }
       return ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE
     }
-    guard isWhole else { throw TLSError("a certificate in '\(file.path)' is damaged or cut off") }
+    guard isWhole else { throw TLSError("a certificate in '\(file.path)' is corrupt or truncated") }
     guard !found.isEmpty else { throw TLSError("'\(file.path)' holds no certificate in PEM form") }
     return found
   }

@@ -110,7 +110,7 @@ package struct Issuer: Sendable {
     defer { BN_free(serial) }
     try OpenSSL.require(
       X509_set_version(made.pointer, 2) == 1 && BN_rand(serial, 127, 0, 0) == 1
-        && BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(made.pointer)) != nil, "no serial number can be made")
+        && BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(made.pointer)) != nil, "cannot generate a serial number")
     let from = ASN1_TIME_set(X509_getm_notBefore(made.pointer), Int(validity.from.milliseconds / 1_000))
     let until = ASN1_TIME_set(X509_getm_notAfter(made.pointer), Int(validity.until.milliseconds / 1_000))
     try OpenSSL.require(from != nil && until != nil, "the dates cannot be set")
@@ -161,7 +161,8 @@ package struct Issuer: Sendable {
     for (id, value) in extensions + identifiers where !Self.has(id, made) {
       let part = X509V3_EXT_conf_nid(nil, &context, id, value)
       defer { X509_EXTENSION_free(part) }
-      try OpenSSL.require(part != nil && X509_add_ext(made.pointer, part, -1) == 1, "'\(value)' cannot be certified")
+      try OpenSSL.require(
+        part != nil && X509_add_ext(made.pointer, part, -1) == 1, "'\(value)' cannot be added to the certificate")
     }
     // Edwards curves take no separate digest (Ed25519(7)).
     let isEdwards = [NID_ED25519, NID_ED448].contains(EVP_PKEY_get_base_id(key.pointer))

@@ -13,7 +13,7 @@ package final class PrivateKey: @unchecked Sendable {
     var made: OpaquePointer?
     guard EVP_PKEY_keygen_init(context) == 1, EVP_PKEY_CTX_set_group_name(context, "P-256") == 1,
       EVP_PKEY_generate(context, &made) == 1, let made
-    else { throw TLSError("no key can be made: \(OpenSSL.takeError())") }
+    else { throw TLSError("cannot generate a key: \(OpenSSL.takeError())") }
     pointer = made
   }
 
@@ -21,7 +21,7 @@ package final class PrivateKey: @unchecked Sendable {
 
   init(_ file: SmallFile) throws(TLSError) {
     guard let read = OpenSSL.reading(file.bytes, { PEM_read_bio_PrivateKey($0, nil, OpenSSL.noPassword, nil) }) else {
-      throw TLSError("'\(file.path)' holds no private key in PEM form without a password")
+      throw TLSError("'\(file.path)' holds no private key in PEM form, or the key is password-protected")
     }
     pointer = read
   }

@@ -50,18 +50,19 @@ package struct Recipients: Sendable {
     let flags = UInt32(CMS_BINARY | CMS_PARTIAL | CMS_KEY_PARAM)
     let message = CMS_encrypt(nil, nil, EVP_aes_256_gcm(), flags)
     defer { CMS_ContentInfo_free(message) }
-    try OpenSSL.require(message != nil, "nothing can be encrypted")
+    try OpenSSL.require(message != nil, "encryption failed")
     for certificate in certificates {
       let context = CMS_add1_recipient_cert(message, certificate.pointer, flags).flatMap(
         CMS_RecipientInfo_get0_pkey_ctx)
       for (name, value) in Self.parameters(for: certificate) ?? [:] {
-        try OpenSSL.require(context != nil && EVP_PKEY_CTX_ctrl_str(context, name, value) > 0, "a key cannot be used")
+        try OpenSSL.require(
+          context != nil && EVP_PKEY_CTX_ctrl_str(context, name, value) > 0, "cannot encrypt to a recipient's key")
       }
     }
     let failure = OpenSSL.reading(plain) {
       CMS_final(message, $0, nil, UInt32(CMS_BINARY)) == 1 ? nil : OpenSSL.takeError()
     }
-    if let failure { throw TLSError("nothing can be encrypted: \(failure)") }
+    if let failure { throw TLSError("encryption failed: \(failure)") }
     return OpenSSL.written { i2d_CMS_bio($0, message) }
   }
 }

@@ -23,8 +23,8 @@ package final class TrustedRoots: @unchecked Sendable {
     let certificates = try Certificate.all(in: file)
     if let other = certificates.first(where: { !$0.isRoot }) {
       throw TLSError(
-        "'\(file.path)' holds \(other.title), which is no root: the root file takes roots alone, and the certificate "
-          + "file takes the own certificate followed by its authority's")
+        "'\(file.path)' holds \(other.title), which is not a root: put only roots in the root file, and put "
+          + "the holder's certificate, followed by its authority's, in the certificate file")
     }
     self.init(certificates)
   }
@@ -50,7 +50,8 @@ package final class TrustedRoots: @unchecked Sendable {
       withExtendedLifetime(chain) {}
     }
     for other in chain.dropFirst() { OPENSSL_sk_push(others, UnsafeRawPointer(other.pointer)) }
-    try OpenSSL.require(X509_STORE_CTX_init(context, store, chain[0].pointer, others) == 1, "nothing can be verified")
+    try OpenSSL.require(
+      X509_STORE_CTX_init(context, store, chain[0].pointer, others) == 1, "cannot start verifying the certificate")
     if !checksDates { X509_STORE_CTX_set_flags(context, UInt(X509_V_FLAG_NO_CHECK_TIME)) }
     do throws(Refusal) {
       let whole = try Self.chain(verifying: context)
@@ -136,10 +137,10 @@ package final class TrustedRoots: @unchecked Sendable {
     }
     let mismatches = [X509_V_ERR_AKID_SKID_MISMATCH, X509_V_ERR_AKID_ISSUER_SERIAL_MISMATCH]
     if !verdicts.contains(X509_V_OK), verdicts.contains(where: mismatches.contains) {
-      return "the authority key identifier in \(own.title) does not fit the authority in its file: issue it again "
+      return "the authority key identifier in \(own.title) does not match the authority in its file: issue it again "
         + "under that authority's certificate"
     }
-    return "\(own.title) does not lead to a root that is trusted here: it is of another cluster, or its file lacks the "
-      + "authority, whose certificate must follow it"
+    return "\(own.title) does not lead to a root that is trusted here: it belongs to another cluster, "
+      + "or its file lacks the authority, whose certificate must follow it"
   }
 }

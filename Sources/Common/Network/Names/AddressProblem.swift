@@ -16,7 +16,7 @@ public enum AddressProblem: Error, Hashable, Sendable, CustomStringConvertible {
     case .resolverFailed(let name, let reason): "the host name \(name) does not resolve (\(reason))"
     case .notLoopback(let host, let resolved):
       "without a certificate only loopback addresses are used, and \(host) "
-        + (resolved.map { "resolves to \($0)" } ?? "is none")
+        + (resolved.map { "resolves to \($0)" } ?? "is not one")
     case .cannotBind(let name, let resolved, let error): "\(name) resolves to \(resolved), where \(error)"
     }
   }

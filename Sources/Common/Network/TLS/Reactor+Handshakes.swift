@@ -47,7 +47,8 @@ extension Reactor {
     for connection in handshaking {
       guard let link = connection.tls, link.handshakeBegun <= before else { break }
       guard link.listener == listener, !link.hasSent, !link.isAway else { continue }
-      cutOff(connection, TLSError("the other side does not begin its handshake, and others wait"))
+      cutOff(
+        connection, TLSError("the other side did not start its handshake in time, and other connections are waiting"))
       return true
     }
     return false

@@ -14,9 +14,9 @@ enum TLSAlert {
       let problems = chain.compactMap { one in
         one.validity.problem(at: now).map { "\(one === chain[0] ? "it" : one.title) \($0)" }
       }
-      why = problems.first ?? "it is not valid at the time of the other side; compare the clocks"
+      why = problems.first ?? "it is expired or not yet valid by the other side's clock; compare the clocks"
     case SSL3_AD_CERTIFICATE_REVOKED: why = "it or its authority is revoked"
-    case TLS1_AD_UNKNOWN_CA: why = "it is of another cluster, or its file lacks the authority"
+    case TLS1_AD_UNKNOWN_CA: why = "it belongs to another cluster, or its file lacks the authority"
     case SSL3_AD_UNSUPPORTED_CERTIFICATE: why = "another kind, name, nation or supplier is expected there"
     case SSL3_AD_CERTIFICATE_UNKNOWN: why = "it has a name or a form that its authority may not issue"
     case SSL3_AD_BAD_CERTIFICATE, TLS1_AD_DECRYPT_ERROR, TLS13_AD_CERTIFICATE_REQUIRED:

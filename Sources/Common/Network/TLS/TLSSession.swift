@@ -128,7 +128,7 @@ final class TLSSession {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
       return TLSError("the other side shows no certificate", isRefusal: true)
     case SSL_R_UNSUPPORTED_PROTOCOL: return TLSError("the other side does not speak TLS 1.3", isRefusal: true)
-    default: return TLSError("the other side sent what is not valid TLS: \(words)")
+    default: return TLSError("the other side sent data that is not valid TLS: \(words)")
     }
   }
 
@@ -166,7 +166,7 @@ final class TLSSession {
       guard name.cluster == options.credentials.name.cluster else {
         throw .init(
           code: X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT,
-          reason: "the certificate of \(name) is of another cluster, \(name.cluster)")
+          reason: "the certificate of \(name) belongs to another cluster, \(name.cluster)")
       }
       if let error = other.revocationError(among: options.credentials.revocations) {
         refusal = error

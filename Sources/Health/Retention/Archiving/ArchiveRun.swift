@@ -59,7 +59,7 @@ extension Cluster {
     async throws -> ArchiveReport
   {
     guard options.age >= ArchiveOptions.ageMin else {
-      throw EncounterError(.invalid, "calls stay for seven days at least")
+      throw EncounterError(.invalid, "calls must be at least seven days old to be archived")
     }
     try await requireOwn(storage)
     func run(_ job: Job<Store>?) async throws -> ArchiveReport {

@@ -27,7 +27,9 @@ extension Job {
     while true {
       var current: RowSet = try await cluster.read(resources: move.addresses)
       guard let call = current.resource(move.call.address) else {
-        throw EncounterError(.notFound, "the call's stub is missing or corrupt", about: ["\(move.call.address)"])
+        throw EncounterError(
+          .notFound, "the archived call's Encounter is missing or corrupt in the cluster",
+          about: ["\(move.call.address)"])
       }
       current.add(try await cluster.read(current.requestRows(of: call)))
       let plan: (groups: [[RowEdit]], differing: [ResourceAddress]) = move.recall(over: current)
@@ -52,7 +54,8 @@ extension Job {
           guard let id = ResourceID(marker.key.parts[2]) else { continue }
           let call: ResourceAddress = ResourceAddress(R4.Encounter.type, id, in: nation)
           guard let file = ArchiveMove(marker.value?.bytes ?? [])?.file else {
-            problems.append("\(call) is half archived, and the record of its move is corrupt: recall it")
+            problems.append(
+              "\(call) is half archived, and its progress marker is corrupt: run 'quartet archive recall'")
             continue
           }
           do { try await finishMove(of: call, file, storage) } catch let error as ArchiveError {
@@ -82,7 +85,7 @@ extension ArchiveContents {
   func move(of call: ResourceAddress, in file: String, secrets: IndexKeys) throws(ArchiveError) -> CallMove {
     guard let move = CallMove(call, calls[call], in: file, secrets: secrets) else {
       throw ArchiveError(
-        .notThere, "the file '\(file)' does not have it. If an erasure was undone, see cluster/ERASURE.md")
+        .notThere, "the file '\(file)' does not contain the call. If an erasure was undone, see cluster/ERASURE.md")
     }
     return move
   }

@@ -104,8 +104,8 @@ extension Cluster {
       let cause: String =
         present[file] == nil
         ? "is missing or unreadable: copy it from the other directory"
-        : "lacks them: if an erasure was undone, see cluster/ERASURE.md"
-      return "the file '\(file)' of \(calls.count) call(s), such as \(calls.example), \(cause)"
+        : "does not contain them: if an erasure was undone, see cluster/ERASURE.md"
+      return "the file '\(file)', needed for \(calls.count) call(s) such as \(calls.example), \(cause)"
     }
   }
 }

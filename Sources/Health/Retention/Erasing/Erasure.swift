@@ -168,7 +168,7 @@ private struct Erasure<Store: ChangeSource> {
       try await cluster.scan(KeyRange(prefix: Key("un/pid/")), of: nation, pageSize: 2_000) { rows in
         edits += rows.compactMap { person.edit(ofClaim: RowAddress(nation, $0.key), $0.value?.bytes ?? []) }
         count += rows.count
-        progress("searching numbers and sources' ids: \(count)")
+        progress("searching patient numbers and source ids: \(count)")
       }
     }
     for record in plan.records {

@@ -113,7 +113,8 @@ package struct ArchiveStorage: Sendable {
     let copies: [ArchiveFile] = directories.map { ArchiveFile(directory: $0, name: name, generation: generation) }
     for copy in copies {
       guard copy == copies[0] || (try? files.exists(copy.path)) != true else {
-        throw ArchiveError(.refused, "the two directories are the same storage: give one of each of two suppliers")
+        throw ArchiveError(
+          .refused, "the two directories are the same storage: use directories at two different suppliers")
       }
       try write(body, label, to: copy)
     }

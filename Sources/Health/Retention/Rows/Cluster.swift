@@ -25,7 +25,7 @@ package struct Cluster<Store: ChangeSource>: Sendable {
 
   func now() async throws -> Instant {
     guard let now = try await store.clusterTime(of: .england, timeout: timeout) else {
-      throw EncounterError(.invalid, "the nodes tell no cluster time: upgrade them first")
+      throw EncounterError(.invalid, "the nodes do not report the cluster time: upgrade them first")
     }
     return now
   }

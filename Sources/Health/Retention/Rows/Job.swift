@@ -90,6 +90,6 @@ struct Job<Store: ChangeSource>: Sendable {
       if try await cluster.store.store(of: nation).transaction(transaction, options: options).value.succeeded { return }
       try await requireFence()
     }
-    throw EncounterError(.unavailable, "others keep changing the same rows in '\(nation)'")
+    throw EncounterError(.unavailable, "other clients keep changing the same rows in '\(nation)'")
   }
 }
