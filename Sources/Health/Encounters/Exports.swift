@@ -27,4 +27,5 @@
 @_exported public import struct QuartetWire.ReadRequest
 @_exported public import struct QuartetWire.ReadResult
 
-// `import QuartetEncounters` brings every type that a signature of this library names. Tests/Services/exports checks that.
+// These re-exports make `import QuartetEncounters` enough to use every type in this library's API.
+// Tests/Services/exports checks that.

@@ -4,15 +4,16 @@ extension R4.Task {
   private static let reachedURL: String = Vocabulary.extensionBase + "patient-reached"
   private static let timeURL: String = Vocabulary.extensionBase + "unit-time"
 
-  /// All its units, the leading one first.
+  /// All units (ambulances or responders) on the task, the leading one first.
   var crew: [Supporter] { (lead.map { [Supporter(callsign: $0, status: unitStatus)] } ?? []) + supporters }
 
-  /// Returns since when a unit has had its status. It is nil if an earlier release has set that.
+  /// Returns the time at which a unit got its current status. Nil if an earlier release, which recorded no time, set
+  /// it.
   func statusTime(of callsign: String) -> Instant? {
     crew.first { $0.callsign == callsign }.flatMap(timeEntry)?.extension("since")?["valueInstant"]?.instant
   }
 
-  /// Notes that a unit has just got its status, and forgets the units that have left.
+  /// Records the time of a unit's status change, and drops the times of units that have left the task.
   mutating func noteStatusTime(of unit: Unit, _ time: Instant) {
     let entries = crew.compactMap { one -> JSONValue? in
       guard unit.answers(to: one.callsign) else { return timeEntry(of: one) }
@@ -43,7 +44,7 @@ extension R4.Task {
     json.extension(Self.reachedURL) != nil || crew.contains { $0.status?.hasReachedPatient == true }
   }
 
-  /// A unit that leaves takes its status along, so the task keeps this much of it.
+  /// Records on the task that a unit has reached the patient, because a unit's own status is removed when it leaves.
   mutating func setReached(_ isSo: Bool) { json.setExtension(Self.reachedURL, "valueBoolean", isSo ? true : nil) }
 }
 
@@ -53,7 +54,8 @@ extension UnitStatus {
 }
 
 extension DecisionView {
-  /// Frees the leading unit, and lets the supporting one lead that has come furthest. Returns nil if there is none.
+  /// Frees the leading unit, and promotes the supporting unit with the most advanced status. Returns nil if there is no
+  /// supporting unit.
   mutating func passLead(of task: Loaded<R4.Task>) throws(DecisionStop) -> VersionedID? {
     var changed = task.resource
     guard let next = changed.supporters.max(by: { $0.status?.order ?? -1 < $1.status?.order ?? -1 }) else { return nil }

@@ -9,7 +9,7 @@ extension EncounterStore {
     try await queue(Keys.dispatch(service.nation, service.code), of: service.nation, limit, timeout)
   }
 
-  /// Returns the waiting tasks whose target passes before `instant`, soonest first.
+  /// Returns the waiting tasks that will miss their response time target before `instant`, soonest first.
   public func breaching(
     before instant: Instant, of service: Service, limit: Int = 500, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [QueueItem] {

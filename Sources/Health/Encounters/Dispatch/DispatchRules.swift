@@ -1,29 +1,29 @@
 public enum DispatchEvent: String, Hashable, Sendable, CaseIterable, Encodable {
   case claim
-  /// The claimant gives it back.
+  /// The dispatcher who claimed the task gives up the claim.
   case release
   case reprioritise
   /// A lead unit was allocated.
   case allocate
-  /// A further unit, or a status of a unit that is not the lead.
+  /// A supporting unit was added or changed its status.
   case support
-  /// The lead unit is on its way, there, conveying, or at hospital.
+  /// The lead unit is on its way, on scene, conveying the patient, or at hospital.
   case progress
-  /// The lead unit is clear: done.
+  /// The lead unit has finished, which completes the task.
   case clear
-  /// The lead unit cannot: back into the queue.
+  /// The lead unit cannot attend, so the task returns to the queue.
   case reject
   case standDown
-  /// To another queue of the same nation.
+  /// The task moves to another service's queue in the same nation.
   case reassign
-  /// Another nation's service has taken it over.
+  /// Another nation's service has taken over the task.
   case handOver
 }
 
 extension LifeCycles {
   /// The status changes of a dispatch task.
   public static let dispatch = LifeCycle<TaskStatus, DispatchEvent>([
-    // A claim whose lease has run out is claimed anew.
+    // `.received` is included because a task can be claimed again once its claim has expired.
     (from: [.requested, .received], event: .claim, to: .received),
     (from: [.received], event: .release, to: .requested),
     (from: [.requested], event: .reprioritise, to: .requested),
@@ -42,7 +42,7 @@ extension LifeCycles {
 }
 
 extension DecisionView {
-  /// Refuses what no ambulance is sent for: the task would stand in a queue where it has no place.
+  /// Throws unless `priority` is one of this nation's ambulance priorities. No other belongs in a dispatch queue.
   func requireAmbulance(_ priority: Priority) throws(DecisionStop) {
     try require(
       priority.isAmbulance(of: home), "priority",
@@ -52,8 +52,8 @@ extension DecisionView {
       """)
   }
 
-  /// A task of dispatch and the status that `event` leads to. One that another nation hands over has to have arrived,
-  /// unless it is stood down.
+  /// Loads a dispatch task, and returns it with the status that `event` leads to. For a task arriving from another
+  /// nation, every event except a stand-down requires that the handover has committed.
   mutating func dispatch(
     _ id: ResourceID, _ event: DispatchEvent
   ) throws(DecisionStop) -> (loaded: Loaded<R4.Task>, status: TaskStatus) {
@@ -76,7 +76,8 @@ extension DecisionView {
     return (loaded, try next(LifeCycles.dispatch, loaded.resource.status, event, of: loaded.reference))
   }
 
-  /// Another priority in the same place of time: the clock stays, and so does the earlier deadline.
+  /// Changes a task's priority without restarting its waiting time. An upgrade keeps the old deadline if that is
+  /// earlier.
   mutating func reprioritise(
     _ loaded: Loaded<R4.Task>, to priority: Priority, reason: String?
   ) throws(DecisionStop) -> VersionedID {
@@ -94,10 +95,11 @@ extension DecisionView {
     return try update(loaded, changed)
   }
 
-  /// The request that a task serves ends with it. Of a task taken over from another nation it is at home there.
+  /// Sets the final status of an ending task's ServiceRequest. Does nothing if that request is stored in another
+  /// nation, as it is after a handover.
   mutating func endRequest(of task: R4.Task, _ status: String) throws(DecisionStop) {
     guard let focus = task.focus, (focus.home ?? home) == home else { return }
-    // The task's index rows end with it, so they come with the same round trip.
+    // Ending the task also changes its index rows, so fetch them in the same round trip.
     var keys = [Keys.head(R4.ServiceRequest.type, focus), Keys.body(R4.ServiceRequest.type, focus)]
     if let id = task.id {
       let entries = IndexEntries(home: home, secrets: secrets).of(R4.Task.type, id, task.json)

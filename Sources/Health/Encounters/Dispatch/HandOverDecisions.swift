@@ -1,16 +1,17 @@
 import QuartetBase
 import QuartetJSON
 
-// What a task that goes over a border goes through, beside the mark at its origin.
+// The prepare, end and free steps of handing a task over to another nation. See `BorderCrossing` for the protocol.
 
-/// The other nation's task: with the rank, clock and deadline of the one whose place it is to take. It stands in its queue from
-/// the start, held by the hand-over.
+/// The prepare step of a handover: creates the replacement task in the destination nation, with the original's
+/// priority, waiting time and deadline. The new task is queued at once, but is locked until the handover commits.
 struct TakeOverTask: EncounterOperation {
   static let name = "takeOverTask"
   var origin: ResourceID
   var service: Service
   var reason: String
-  /// The id of the whole request. It is no argument: the versions before sent the same operation without it.
+  /// The id of the overall handover request. Excluded from `CodingKeys`, so that the argument digest matches that of
+  /// earlier versions, which did not send it.
   var request: Identifier
 
   private enum CodingKeys: CodingKey { case origin, service, reason }
@@ -31,7 +32,7 @@ struct TakeOverTask: EncounterOperation {
     guard let encounter = other.encounter else {
       throw .refused(.damaged("a task has no encounter", ["\(R4.Task.type)/\(origin)"]))
     }
-    // Of an imported encounter the id does not tell where to look.
+    // Skip the status check for an imported encounter, whose id does not say which nation stores it.
     if encounter.home != nil {
       let status = try view.evidence(R4.Encounter.self, encounter).status
       _ = try view.next(LifeCycles.encounter, status, .arrange, of: "\(R4.Encounter.type)/\(encounter)")
@@ -49,8 +50,8 @@ struct TakeOverTask: EncounterOperation {
     return try view.create(task, role: "task")
   }
 
-  /// Without an end: a version that does not know of hand-overs must not let a desk claim it while the other nation's can
-  /// be claimed.
+  /// Locks the new task with a claim that never expires. Otherwise a client that predates handovers could claim it
+  /// while the original task is still claimable.
   private func hold(_ task: inout R4.Task, at: Instant) {
     let intent = BorderIntent(
       request: request, since: at, origin: origin, nation: service.nation, target: service.code, reason: reason)
@@ -60,12 +61,12 @@ struct TakeOverTask: EncounterOperation {
   }
 }
 
-/// The task leaves the queue it stood in, which decides the hand-over. Among what is still to be done for the encounter it
-/// stays, as the way to the other.
+/// The commit point of a handover: ends the original task, which removes it from its queue. It stays in the encounter's
+/// index of open work, as a pointer to its successor.
 struct HandOverTask: EncounterOperation {
   static let name = "handOverTask"
   var task: ResourceID
-  /// The task that took its place.
+  /// The replacement task in the other nation.
   var successor: ResourceID
   var reason: String
 
@@ -79,7 +80,7 @@ struct HandOverTask: EncounterOperation {
           .conflict, "a desk has claimed it since, or another request hands it over: ask anew",
           about: [item.loaded.reference]))
     }
-    // One that was completed meanwhile has served the patient: to ask anew would send a second ambulance.
+    // Accept a successor that has already been completed. Refusing would lead to a new request and a second ambulance.
     let status = try view.evidence(R4.Task.self, successor).status
     guard status?.isOpen == true || status == .completed else {
       throw .refused(
@@ -93,8 +94,8 @@ struct HandOverTask: EncounterOperation {
   }
 }
 
-/// The other nation's task waits in its queue like any other, once it was handed over. Nothing is left to do where a desk has
-/// claimed it since.
+/// The last step of a handover: unlocks the new task, so that it waits in its queue like any other. Does nothing if a
+/// dispatcher has already claimed it.
 struct ReceiveTask: EncounterOperation {
   static let name = "receiveTask"
   var task: ResourceID
@@ -122,8 +123,9 @@ extension EncounterWarning {
 }
 
 extension DecisionView {
-  /// The task as it is when its origin has ended in its favour: free, and with what has changed meanwhile. That the
-  /// origin has ended stays true, so that a decision may rest on it.
+  /// Returns an incoming task unlocked, and updated with the changes made to the original during the handover. Throws
+  /// unless the original names it as its successor. That fact never changes, so it is safe to read from another
+  /// keyspace.
   mutating func received(
     _ loaded: Loaded<R4.Task>, by intent: BorderIntent
   ) throws(DecisionStop) -> Loaded<R4.Task> {

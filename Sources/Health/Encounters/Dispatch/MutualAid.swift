@@ -1,6 +1,5 @@
-/// Another service takes the task over, of the same nation or another. Between nations it gets a task of its own, and
-/// then the old one ends: what happens when the caller dies between the two stands at
-/// ``EncounterStore/mutualAid(_:as:)``.
+/// A request to hand a task over to another ambulance service, in the same nation or another. Pass it to
+/// ``EncounterStore/mutualAid(_:as:)``, which describes the steps and what happens after a crash.
 public struct MutualAid: Hashable, Sendable {
   public var task: ResourceID
   public var service: Service
@@ -14,12 +13,14 @@ public struct MutualAid: Hashable, Sendable {
 }
 
 extension EncounterStore {
-  /// Another service takes a task over.
+  /// Hands a task over to another ambulance service.
   ///
-  /// Within a nation the task changes its queue in one transaction. Between nations it stays in its queue, marked as
-  /// being handed over, until the other service has a task of its own; that one can be claimed once this one has ended.
-  /// Should the caller die half way, ``settle(_:by:at:timeout:)`` completes it or takes it back, and after a minute a
-  /// desk may claim this one. Should it be claimed meanwhile, the request is given up.
+  /// Within a nation, the task changes queue in one transaction. Across nations, it stays queued and marked as being
+  /// handed over until the other service has a replacement task. The replacement can be claimed once the original has
+  /// ended.
+  ///
+  /// If the caller crashes midway, ``settle(_:by:at:timeout:)`` completes the handover or rolls it back. After a minute
+  /// a dispatcher may also claim the original task, which aborts the handover.
   public func mutualAid(
     _ aid: MutualAid, as request: Request
   ) async throws(EncounterError) -> Performed<VersionedID> {
@@ -42,7 +43,7 @@ extension EncounterStore {
   }
 }
 
-/// Into the queue of another service of the same nation.
+/// Moves a task to the queue of another service in the same nation.
 struct ReassignTask: EncounterOperation {
   static let name = "reassignTask"
   var task: ResourceID

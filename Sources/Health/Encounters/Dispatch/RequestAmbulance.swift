@@ -1,24 +1,28 @@
 import QuartetBase
 
-/// Asks for an ambulance: a request and a task in the queue of a service. A second request for the same need while the
-/// first is open is merged into it: it raises the priority if it is the higher, and another location becomes where the
-/// patient is now. The task stays in its queue, and a warning says so if that is another service's. A task that another
-/// nation's service has taken over is given the priority and the place too, and so are the call's other tasks.
+/// Requests an ambulance, by creating a ServiceRequest and a task in a service's queue.
 ///
-/// To queue backup for a task that has its unit, give another ``need``.
+/// If the call already has an open task for the same ``need``, the request is merged into that task: it can raise the
+/// priority and update the address. The task stays in its queue, with a warning if that is another service's. The
+/// priority and address also reach a task that was handed to another nation, and the call's other tasks.
+///
+/// To queue backup for a task that already has a unit, use a different ``need``.
 public struct RequestAmbulance: EncounterOperation {
   public static let name = "requestAmbulance"
   public var encounter: ResourceID
-  /// Whose queue. For a service of another nation the task is made at home, and then handed over as by ``MutualAid``.
+  /// The service whose queue gets the task. If it is in another nation, the task is created in the call's nation and
+  /// then handed over, as with ``MutualAid``.
   public var service: Service
   public var priority: Priority
-  /// An empty one stands for the place that the call has already.
+  /// The patient's address. Pass an empty Location to use the address that the call already has.
   public var location: R4.Location
-  /// What for: one open task for each. It is stored unencrypted, so it must say nothing about the patient.
+  /// The kind of help, such as `ambulance` or `backup`. A call has one open task per need. It is stored unencrypted, so
+  /// it must not contain patient data.
   public var need: String
-  /// From which the waiting counts; nil: the request's time. So it is if this lies ahead, or more than a day before.
+  /// When the patient's waiting time began. The request's time is used if this is nil, in the future, or over a day
+  /// earlier.
   public var clockStart: Instant?
-  /// The call's earlier requests, which tell its place if `location` is empty.
+  /// The call's earlier ServiceRequests, which supply the address if `location` is empty.
   private var earlier: [JSONValue] = []
 
   private enum CodingKeys: CodingKey { case encounter, service, priority, location, need, clockStart }
@@ -52,11 +56,12 @@ public struct RequestAmbulance: EncounterOperation {
     guard let task = arranged.task else { return arranged }
     let isAboveTriage = loaded.resource.triage != nil && priority.rank < loaded.resource.rank ?? 0
     if isRaise || isAboveTriage { view.warnings.append(.unfinished(encounter)) }
-    // A first ambulance is no reason to make a clinician's call as urgent.
+    // Raise the call's callbacks only if an existing task became more urgent, and not because a new task was created.
     var change = CallChange(priority: priority, concernsCallbacks: isRaise, own: (task, need))
     if !location.isEmpty, let place = arranged.made["location"]?.id {
       change.place = (place, location)
-      // A call that was never amended keeps its places in its requests alone.
+      // Update the encounter only if it holds an address or a "scene is safe" report. A call that was never amended
+      // keeps its addresses only in its ServiceRequests.
       if loaded.resource.place != nil || loaded.resource.scene?.isSafe == true {
         var call = loaded.resource
         call.move(to: place, isSamePlace: isKnown)
@@ -67,7 +72,7 @@ public struct RequestAmbulance: EncounterOperation {
     return arranged
   }
 
-  /// Returns the place for a new task.
+  /// Returns the Location for a new task: the given address, or else the call's known one.
   private func firstPlace(_ view: inout DecisionView, _ call: Loaded<R4.Encounter>) throws(DecisionStop) -> VersionedID
   {
     guard location.isEmpty else { return try view.createInMinute(location, role: "location") }
@@ -101,7 +106,8 @@ public struct RequestAmbulance: EncounterOperation {
 
     var task = R4.Task(.dispatch, encounter: encounter, patient: patient, at: view.at)
     task.json.setMember("focus", to: .reference(R4.ServiceRequest.type, requested.id))
-    // Until another nation has the task, it waits where the desk that has the call can see it.
+    // A task for another nation starts in the queue of the call's own service, so that it is visible there until it is
+    // handed over.
     task.setService(service.nation == view.home ? service.code : keyPart(loaded.resource.service) ?? service.code)
     task.setNeed(need)
     task.setDanger(loaded.resource.scene)
@@ -111,7 +117,7 @@ public struct RequestAmbulance: EncounterOperation {
     let start = min(stated ?? view.at, view.now)
     task.setClock(start: start, deadline: priority.targetSeconds.map { start.adding(seconds: $0) })
     if service.nation != view.home {
-      // The intent stands in the task from the start, so any client can complete the hand-over if this one dies.
+      // Store the handover intent with the new task, so that any client can complete the handover if this one crashes.
       let id = ResourceID(home: view.home, inMinuteOf: view.request.id, role: "task")
       let intent = BorderIntent(
         request: Self.handOver(of: view.request).id, since: view.now, origin: id, nation: service.nation,
@@ -125,8 +131,7 @@ public struct RequestAmbulance: EncounterOperation {
       made: ["task": made, "request": requested, "location": place])
   }
 
-  /// One open task for one need: what is asked for a second time can only make it more urgent, and tell where the
-  /// patient is now.
+  /// Merges this request into the open task for the same need. That can only raise its priority and update its address.
   private func merge(
     _ view: inout DecisionView, _ loaded: Loaded<R4.Encounter>, into holder: String, _ isRaise: inout Bool
   ) throws(DecisionStop) -> Arranged {
@@ -154,7 +159,8 @@ public struct RequestAmbulance: EncounterOperation {
       wasMerged: true)
   }
 
-  /// The same for a task of another nation. The place is recorded here, and the step after the transaction tells the task.
+  /// Merges this request into a task that was handed to another nation. The changes are recorded in this nation, and
+  /// the follow-up step after the transaction applies them to the task.
   private func merge(
     _ view: inout DecisionView, _ loaded: Loaded<R4.Encounter>, into id: ResourceID, handedOverFrom origin: String
   ) throws(DecisionStop) -> Arranged {
@@ -176,7 +182,8 @@ public struct RequestAmbulance: EncounterOperation {
     if made["location"] != nil || priority.rank < task.rank ?? .max || view.isStale(R4.Task.type, id) {
       try view.requestChange(of: ended.resource.successor ?? id, to: priority, reason: nil, on: origin)
     }
-    // An earlier request with this place may not have reached the task.
+    // Return the latest address if the task lacks it, because an earlier request with that address may not have reached
+    // it.
     if made["location"] == nil, let latest = try latestPlace(of: ended.resource, &view), latest != task.movedTo {
       made["location"] = VersionedID(type: R4.Location.type, id: latest, version: 1)
     }
@@ -185,14 +192,15 @@ public struct RequestAmbulance: EncounterOperation {
       wasMerged: true)
   }
 
-  /// Returns nil unless the patient has moved since the task was made.
+  /// Returns the latest Location of the task's request, or nil if the patient has not moved since the task was created.
   private func latestPlace(of task: R4.Task, _ view: inout DecisionView) throws(DecisionStop) -> ResourceID? {
     guard let focus = task.focus else { return nil }
     let places = try view.require(R4.ServiceRequest.self, focus).resource.places
     return places.count > 1 ? places[0] : nil
   }
 
-  /// Whoever has just typed a form in may forget to give its time again.
+  /// Warns if the call was entered from a paper form but this request has no such time, which the user may have
+  /// forgotten.
   private func warnIfCallIsFromPaper(_ call: Loaded<R4.Encounter>, _ view: inout DecisionView) throws(DecisionStop) {
     guard clockStart == nil, !view.request.isFromPaper, let head = try view.stored(R4.Encounter.type, call.id)?.head,
       let typed = head.storedAt, typed.seconds(since: head.at) > Request.aheadMax
@@ -206,7 +214,7 @@ public struct RequestAmbulance: EncounterOperation {
     if let clockStart, clockStart != task.clockStart { view.warnings.append(.replaced("clockStart", of: about)) }
   }
 
-  /// Keeps where the patient is now, if that is another place than was known.
+  /// Stores the request's address and returns it, or returns nil if it is empty or the same as the task's.
   private func relocate(_ view: inout DecisionView, _ task: R4.Task) throws(DecisionStop) -> VersionedID? {
     guard !location.isEmpty, try !view.isAt(location, task) else { return nil }
     let place = try view.createInMinute(location, role: "location")
@@ -224,7 +232,8 @@ extension RequestAmbulance: Prepared {
 }
 
 extension RequestAmbulance: CheckedFirst {
-  /// A call that was transferred here stays in its first nation's keyspace, and the patient cannot wait for that.
+  /// Fails fast if the call is stored in another nation that is partitioned, so that the user can open a new call
+  /// instead of waiting. A transferred call remains in its original nation's keyspace.
   func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
   {
     guard let home, home != service.nation, await store.isAway(home, before: clock.rest) else { return }
@@ -266,13 +275,15 @@ extension RequestAmbulance: FollowedUp, Reducible {
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
     guard let task = performed.result.task else { return }
-    // If that nation is away, a desk at home must be able to send a unit at once, and the task must not leave later.
+    // If the destination is partitioned, roll the handover back at once. A local dispatcher can then send a unit, and
+    // the task cannot be handed over unexpectedly later.
     let isAway = await store.isAway(service.nation, before: clock.rest)
     let crossing = BorderCrossing(
       .task(task, to: service, reason: Self.handOverReason), as: Self.handOver(of: request),
       from: isAway ? .takingBack : .marked)
     do throws(EncounterError) {
-      // A silent nation must leave time to say where the task waits.
+      // Use only two thirds of the time, so that after a timeout there is time to look up the task's queue for the
+      // warning.
       let decided = try await store.carry(crossing, isDestinationAway: isAway, within: Deadline(clock.rest * 2 / 3))
       performed.result.made["task"] = decided.made
       performed.warnings += decided.warnings.filter { $0.code == .notConfirmed }

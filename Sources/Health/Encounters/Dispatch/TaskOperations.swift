@@ -1,5 +1,5 @@
-/// Makes a task more urgent. Its place in the queue never falls: the clock stays. If the task was handed over to another
-/// nation, the one that took its place is raised. So are the call's other open tasks and callbacks.
+/// Makes a task more urgent. It keeps its waiting time, so it never moves down the queue. If the task was handed over
+/// to another nation, its replacement is raised. The call's other open tasks and callbacks are raised too.
 public struct UpgradePriority: EncounterOperation {
   public static let name = "upgradePriority"
   public var task: ResourceID
@@ -20,7 +20,7 @@ public struct UpgradePriority: EncounterOperation {
     if let encounter = loaded.resource.encounter {
       try view.spread(CallChange(priority: priority, own: (task, loaded.resource.need)), in: encounter)
       view.warnings.append(.unfinished(encounter))
-      // The task may now hold changes for the call's other tasks.
+      // Reload the task, because `spread` may have stored requested changes for the call's other tasks on it.
       loaded = try view.require(R4.Task.self, task)
     }
     if let successor = loaded.resource.successor {
@@ -72,7 +72,8 @@ public struct DowngradePriority: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let loaded = try view.task(task, .dispatch)
     try view.requireNothingNewer(in: loaded, "priority") { $0.rank }
-    // No ambulance's priority ranks below a clinician's callback, so that a repeat caller keeps theirs.
+    // This also protects a repeat caller's minimum rank: every ambulance priority is at least as urgent as a
+    // clinician's callback.
     try view.requireAmbulance(priority)
     try view.require(
       priority.rank > (loaded.resource.rank ?? 0), "priority", "it is not less urgent than what the task has")
@@ -80,8 +81,8 @@ public struct DowngradePriority: EncounterOperation {
   }
 }
 
-/// A desk takes a task from the queue for some time. One claim at a time; when its time is over the next claim gets the
-/// next number, and the first can do nothing with the task any more.
+/// Claims a queued task for one dispatcher for a limited time. Once a claim expires, the next claim gets a higher
+/// number, which fences out the previous holder.
 public struct ClaimTask: EncounterOperation {
   public static let name = "claimTask"
   public var task: ResourceID

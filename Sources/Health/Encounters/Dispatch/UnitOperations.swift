@@ -18,7 +18,7 @@ public struct AllocateUnit: EncounterOperation {
   public var home: Nation? { task.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    // One round trip reads the task and every spelling of the unit.
+    // Fetch the task, and the assignment rows for every spelling of the unit's callsign, in one round trip.
     try view.need(
       R4.Task.type, task, likelyAbsent: unit.spellings.map { Keys.task(ofUnit: $0, service: unit.service.code) })
     let (loaded, status) = try view.dispatch(task, part == .lead ? .allocate : .support)
@@ -49,8 +49,8 @@ public struct AllocateUnit: EncounterOperation {
   }
 }
 
-/// Where a unit is in its work. The leading unit's status is the task's. Each unit clears for itself: the lead passes on,
-/// and the last unit ends the task.
+/// Records a unit's progress on a task. The leading unit's status determines the task's. Each unit reports `clear`
+/// separately: if the leading unit does, a supporting one takes the lead, and the last unit completes the task.
 public struct UpdateUnitStatus: EncounterOperation {
   public static let name = "updateUnitStatus"
   public var task: ResourceID
@@ -70,7 +70,8 @@ public struct UpdateUnitStatus: EncounterOperation {
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
       "the unit is of another service than the task")
-    // Older programs may have put two spellings on one task, as two units.
+    // An exact match with a supporting unit wins, because older clients may have allocated two spellings of one
+    // callsign as separate units.
     let leads = unit.answers(to: loaded.resource.lead) && !loaded.resource.support.contains(unit.callsign)
     if status == .clear {
       let crew = loaded.resource.crew
@@ -102,10 +103,10 @@ public struct UpdateUnitStatus: EncounterOperation {
     return try view.update(loaded, changed)
   }
 
-  /// A crew is with the patient.
+  /// Marks the task's encounter as attended, because a crew has reached the patient.
   private func attend(_ view: inout DecisionView, _ task: R4.Task) throws(DecisionStop) {
     guard let id = task.encounter, (id.home ?? view.home) == view.home else { return }
-    // An imported one may be another nation's.
+    // The encounter may be missing here: an imported id can refer to one in another nation.
     guard let encounter = try view.loadUnlessDamaged(R4.Encounter.self, id) else { return }
     guard let status = encounter.resource.status, let next = LifeCycles.encounter.next(status, .attend) else { return }
     _ = try view.move(encounter, to: next)
@@ -141,18 +142,17 @@ public struct UpdateUnitStatus: EncounterOperation {
   }
 }
 
-/// A unit cannot go, or go on, and is free. If it was leading, another takes the lead. Without one, the task returns to
-/// its old place in the queue.
+/// Frees a unit that cannot attend or continue. If it was leading, a supporting unit takes the lead. If there is none,
+/// the task returns to its old position in the queue. Fails once the unit has the patient on board.
 ///
-/// Name the unit or the claim, so that a late request cannot take the task from its successor. It is refused once the
-/// patient is on board.
+/// Pass the unit or the claim number, so that a delayed request cannot remove a later unit or claim.
 public struct RejectTask: EncounterOperation {
   public static let name = "rejectTask"
   public var task: ResourceID
   public var reason: String
   /// The unit that cannot go; nil for the leading one. The request is refused (`conflict`) if it is not on the task.
   public var unit: Unit?
-  /// The claim under which the task was taken. The request is refused (`lease-lost`) if another has followed it.
+  /// The caller's claim number. The request is refused (`lease-lost`) if a later claim has superseded it.
   public var lease: UInt64?
 
   public init(_ task: ResourceID, reason: String) {
@@ -214,7 +214,7 @@ public struct RejectTask: EncounterOperation {
   }
 }
 
-/// Where a unit is in its work. In this order, without going back; steps may be left out.
+/// A unit's progress on a task. It only moves forward in this order, and may skip steps.
 public enum UnitStatus: String, Hashable, Sendable, CaseIterable, Encodable {
   case mobile
   case onScene = "on-scene"

@@ -4,7 +4,8 @@ import QuartetJSON
 import QuartetModel
 
 extension Unit {
-  /// A request reads a row for each spelling. Real callsigns have two or three parts, and far fewer spellings.
+  /// The maximum number of spellings of a callsign to check, since each costs a row read. Real callsigns have two or
+  /// three parts and far fewer spellings.
   private static let spellingsMax: Int = 64
   /// Numbers are padded with zeros to this many digits at most.
   private static let digitsMax: Int = 4
@@ -12,10 +13,11 @@ extension Unit {
   /// The callsign without hyphens between letters and digits, and without leading zeros. People type `A-01` for `A1`.
   static func plain(_ callsign: String) -> String { parts(of: callsign).map { paddings(of: $0, to: 0)[0] }.joined() }
 
-  /// Whether this unit is meant by a callsign of its service.
+  /// Returns true if `other` is a spelling of this unit's callsign.
   func answers(to other: String?) -> Bool { other.map(Self.plain) == Self.plain(callsign) }
 
-  /// The spellings under which this unit may be on a task, its own first.
+  /// The equivalent spellings of the callsign under which the unit may have been allocated, starting with the given
+  /// one.
   var spellings: [String] {
     let parts = Self.parts(of: callsign)
     let padded = (0...Self.digitsMax).reversed().map { digits in parts.map { Self.paddings(of: $0, to: digits) } }
@@ -30,7 +32,7 @@ extension Unit {
     return callsign == parts.joined() ? [callsign] : [callsign, parts.joined()]
   }
 
-  /// Returns the ways to write one part whose number has up to so many digits, the shortest first.
+  /// Returns the zero-padded variants of one part of a callsign, up to `digits` digits, shortest first.
   private static func paddings(of part: String, to digits: Int) -> [String] {
     let written = part.prefix(while: \.isNumber)
     guard !written.isEmpty else { return [part] }
@@ -58,7 +60,8 @@ extension Unit {
 }
 
 extension DecisionView {
-  /// Refuses a unit that is on a task under another spelling. Its own spelling is refused when its row is written.
+  /// Throws if the unit is already on a task under another spelling of its callsign. The exact spelling is checked when
+  /// its index row is written.
   mutating func requireFreeInOtherSpellings(_ unit: Unit) throws(DecisionStop) {
     for spelling in unit.spellings.dropFirst() {
       guard let holder = try row(Keys.task(ofUnit: spelling, service: unit.service.code)) else { continue }
@@ -73,10 +76,10 @@ public struct BusyUnit: Hashable, Sendable {
   public var callsign: String
   public var task: ResourceID
   public var part: AllocateUnit.Part
-  /// Nil until the crew has told one.
+  /// Nil until the crew has reported a status.
   public var status: UnitStatus?
   public var priorityCode: String?
-  /// When it got its status. Nil if an earlier release has set that.
+  /// When the unit got its current status. Nil if an earlier release, which recorded no time, set it.
   public var since: Instant?
   public var encounter: ResourceID?
 }
@@ -101,7 +104,7 @@ extension EncounterStore {
         return true
       }
     }
-    // Without its task, a unit would look like one that leads and has told no status.
+    // Fail if the tasks cannot be fetched. Otherwise each unit would wrongly appear as leading, with no status.
     let tasks = try await details(R4.Task.type, rows.map(\.task), near: service.nation, clock, mustArrive: true).found
     return rows.map { callsign, id in
       let task = tasks[id].flatMap { R4.Task(json: $0) }

@@ -1,19 +1,20 @@
 import QuartetBase
 
-/// The forms in which a service accepts values: in clear, or encrypted under one of its keys.
+/// The keys with which a service encrypts and decrypts values, and whether it also accepts plaintext.
 ///
-/// The service's own list decides whether clear values count. Otherwise a lying node could ask for clear writes.
+/// Only this client-side list decides whether plaintext is allowed. Otherwise a malicious node could make clients write
+/// plaintext.
 public struct DataKeys: Sendable {
-  /// One way in which values are stored.
+  /// How a value is stored: as plaintext, or encrypted with a particular key.
   enum Form: Sendable {
     case clear
     case encrypted(id: UInt32, SIVCipher)
 
-    /// It is zero for clear values.
+    /// The encryption key's id, or zero for plaintext.
     var keyID: UInt32 { if case .encrypted(let id, _) = self { id } else { 0 } }
   }
 
-  /// The oldest comes first. There is at least one.
+  /// The accepted forms, oldest first. Never empty.
   let forms: [Form]
 
   /// Nothing is encrypted.
@@ -24,7 +25,7 @@ public struct DataKeys: Sendable {
   private init(forms: [Form]) { self.forms = forms }
 
   /// - Parameter keys: secrets of at least 32 bytes, the oldest first.
-  /// - Parameter acceptsClear: whether values that are not encrypted count too, as they must until a store is switched.
+  /// - Parameter acceptsClear: whether to accept plaintext values too. Required until all existing data is encrypted.
   public init(_ keys: [[UInt8]], acceptsClear: Bool = false) throws(KeyFileError) {
     guard SIVCipher.isPrepared else { throw KeyFileError("OpenSSL cannot be initialised") }
     var forms: [Form] = acceptsClear ? [.clear] : []
@@ -48,19 +49,20 @@ public struct DataKeys: Sendable {
 
   package var count: Int { forms.count }
   package var acceptsClear: Bool { forms[0].keyID == 0 }
-  /// The id of the last key. It is nil if there is no key.
+  /// The id of the newest key, or nil if only plaintext is listed.
   package var newestKeyID: UInt32? { forms.last.flatMap { $0.keyID == 0 ? nil : $0.keyID } }
 
-  /// Returns the form's place in the list, or nil if it is not listed.
+  /// Returns the index in `forms` of the key with this id, or nil if it is not listed.
   func place(ofKeyID id: UInt32) -> Int? { forms.firstIndex { $0.keyID == id } }
 
-  /// Appends the keys that `newer` lists after the last entry of both. It returns nil if they have none in common.
+  /// Returns this list plus the keys that `newer` has after their last common entry, or nil if they have none in
+  /// common.
   func extended(by newer: DataKeys) -> DataKeys? {
     guard let common = newer.forms.lastIndex(where: { place(ofKeyID: $0.keyID) != nil }) else { return nil }
     return DataKeys(forms: forms + newer.forms[(common + 1)...])
   }
 
-  /// Returns the id as people see it in messages.
+  /// Formats a key id for messages, as eight hexadecimal digits.
   package static func text(ofKeyID id: UInt32) -> String {
     let digits = String(id, radix: 16)
     return String(repeating: "0", count: 8 - digits.count) + digits

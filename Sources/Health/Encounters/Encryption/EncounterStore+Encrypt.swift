@@ -2,13 +2,13 @@ package import QuartetBase
 import QuartetClient
 import QuartetModel
 
-/// How far the rows of one nation are under the newest key.
+/// The progress of re-encrypting one nation's rows with the newest data key.
 package struct EncryptionProgress: Sendable {
   package let nation: Nation
-  /// The rows of other applications count too.
+  /// The number of rows scanned, including those of other applications.
   package var rowsSeen: Int = 0
   package var rowsRewritten: Int = 0
-  /// These rows do not open, and stay as they are. Only the first are named.
+  /// The first few rows that could not be re-encrypted and were left unchanged. `badRowCount` has the total.
   package var badRows: [DamagedRow] = []
   package var badRowCount: Int = 0
 }
@@ -18,7 +18,8 @@ extension EncounterStore {
   private static var rewrittenBytesMax: Int { 1 << 20 }
   private static var namedBadRowsMax: Int { 20 }
 
-  /// Makes every desk write under the newest key, and then rewrites the live rows of other forms. A repeat goes on.
+  /// Switches all clients to writing with the newest data key, and then re-encrypts the current rows that do not use
+  /// it. If it is interrupted, calling it again completes the work.
   package func encrypt(timeout: Interval, onProgress: (EncryptionProgress) -> Void = { _ in })
     async throws(EncounterError) -> [EncryptionProgress]
   {
@@ -47,7 +48,7 @@ extension EncounterStore {
     return done
   }
 
-  /// Whether a nation that answers encrypts its new values.
+  /// Returns true if any reachable nation encrypts new values.
   package func isEncrypted(timeout: Interval) async throws(EncounterError) -> Bool {
     guard secrets.data.acceptsClear, secrets.data.newestKeyID != nil else { return !secrets.data.acceptsClear }
     return try await everywhere { (store) async throws(QuartetError) in
@@ -56,7 +57,8 @@ extension EncounterStore {
     }.heard.contains(where: \.value)
   }
 
-  /// A list in the wrong order would move the store back to a key that may be stolen.
+  /// Throws if the nation has already retired this key. A key file in the wrong order would otherwise switch the
+  /// cluster back to a key that may be compromised.
   private func requireNotRetired(_ form: DataKeys.Form, in nation: Nation, _ timeout: Interval)
     async throws(EncounterError)
   {
@@ -116,7 +118,7 @@ extension EncounterStore {
           guard let old = row.value else { throw .notGenuine }
           let new = cipher.stored(try cipher.open(old, at: row.key), at: row.key, in: form)
           guard new.bytes.count <= Limits.valueBytesMax else { throw .notGenuine }
-          // The digest shows that the node has told the truth of this revision, and not an older value.
+          // Compare by digest instead of revision, so that a dishonest node cannot get an older value written back.
           transaction.compares.append(Compare(key: row.key, relation: .equal, target: .value(old.digest)))
           transaction.success.append(.put(key: row.key, value: new, wantsPrevious: false))
           bytes += new.bytes.count
@@ -131,7 +133,7 @@ extension EncounterStore {
         progress.rowsRewritten += transaction.success.count
         continue
       }
-      // A desk has changed one of them, and that one is in the new form now.
+      // A client changed one of the rows, which thereby got the new key. Read the batch again and retry the rest.
       let (keyspace, keys) = (rawStore(of: nation), transaction.compares.map(\.key))
       let again = try await reading { () async throws(QuartetError) in
         try await keyspace.get(keys, options: ReadOptions(timeout: timeout))

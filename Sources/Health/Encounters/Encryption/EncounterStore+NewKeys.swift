@@ -1,9 +1,11 @@
 extension EncounterStore {
-  /// Takes the data keys that a changed key file adds. It drops none, because only a read of every row would show
-  /// that none needs it, and all servers would lose those rows at once.
+  /// Adds the new data keys from a reloaded key file.
   ///
-  /// - Returns: false if the store now has other entries than the file.
-  /// - Throws: why nothing has changed. The text follows the file's name.
+  /// It never removes a key. Only a scan of all rows could show that a key is unused, and after a mistake all servers
+  /// would lose access to those rows at once.
+  /// - Returns: false if the keys in use afterwards differ from the file's list.
+  /// - Throws: if the file is incompatible, leaving the keys unchanged. The message is worded to follow the file's
+  ///   name.
   @discardableResult
   package func addKeys(of file: IndexKeys) throws(KeyFileError) -> Bool {
     var keys = secrets

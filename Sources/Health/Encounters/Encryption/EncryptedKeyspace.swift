@@ -3,21 +3,23 @@ public import QuartetClient
 public import QuartetModel
 public import QuartetWire
 
-/// A keyspace whose values are encrypted on their way in, and opened on their way out.
+/// Wraps a keyspace to encrypt values on write and decrypt them on read.
 ///
-/// A value that does not open is reported and gets a stand-in, so that one bad row stops no list.
+/// A value that cannot be decrypted is reported and replaced by a placeholder, so that one bad row does not fail a
+/// whole list.
 public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   let store: Store
   let nation: Nation
   let cipher: KeyspaceCipher
   let report: (@Sendable (DamagedRow) -> Void)?
-  /// Whether a range also has the bad rows whose key alone says something. Only the checker wants them.
+  /// If true, range reads keep the undecryptable index rows that `isBadPointer` would drop. Only the checker sets this.
   let keepsBadRows: Bool
   let shared: SharedByCopies
-  /// If it is set, a read may be answered from an old state. Only ``EncounterStore/watchedStore(of:)`` sets it.
+  /// If set, reads fall back to stale data when the nation is partitioned. Only ``EncounterStore/watchedStore(of:)``
+  /// sets it.
   var absence: AbsenceWatch?
 
-  /// The ways in which a read is asked.
+  /// A function that performs a read on the underlying keyspace, either linearizable or stale.
   private typealias Ask = (ReadRequest.Query) async throws(QuartetError) -> StaleReply<ReadResult.Value>
 
   public var name: String { store.name }
@@ -63,7 +65,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
       if found.items.isEmpty, found.more, let last { next = range.continued(after: last, at: reply.revision) }
       reply.staleValue = .range(found)
     case (.rows(let keys, _), .range(var found)):
-      // The caller's gathering refuses a row that was not asked for.
+      // No check for unrequested keys is needed here. The caller rejects those when it matches the rows to its keys.
       opener.open(&found.items)
       if !found.more, keys.contains(Keys.indexKeys), !found.items.contains(where: { $0.key == Keys.indexKeys }) {
         cipher.learn(seal: nil)
@@ -78,16 +80,19 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     default: break
     }
     try await judge(opener.bad, by: ask)
-    // A caller goes on behind the last row of a page, so a page must have one.
+    // If every row of the page was dropped, fetch the next page. Callers resume after a page's last row, so they need
+    // one.
     return if let next { try await answer(.range(next), by: ask) } else { reply }
   }
 
-  /// Readers of an encounter's parts trust the key alone, so a forged row would add another patient's resource.
+  /// Returns true for a row of the by-encounter index that fails decryption. Such rows are dropped: readers use only
+  /// their keys, so a forged one could add another patient's resource to an encounter.
   private static func isBadPointer(_ row: KeyValue) -> Bool {
     RowCipher.Fault(standIn: row.value?.bytes) != nil && row.key.bytes.starts(with: "ix/enc/".utf8)
   }
 
-  /// Reports bad rows. If the seal has the same fault, the key file is wrong and not the rows.
+  /// Reports rows that could not be decrypted. If the keyspace's key fingerprint fails in the same way, it throws
+  /// instead, because then the key file is at fault.
   private func judge(_ bad: [DamagedRow], by ask: Ask) async throws(QuartetError) {
     let rows = bad.filter { $0.key != Keys.indexKeys }
     guard !rows.isEmpty else { return }
@@ -115,7 +120,8 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
       !cipher.hasKeys || transaction.compares.count == Limits.transactionOperationsMax
       || transaction.compares.contains { $0.key == Keys.indexKeys }
     guard !isGuarded else { return try await send(transaction, guardedBy: [], options) }
-    // Without this, a row could be written under the old key after a rotation has passed it.
+    // Make the write conditional on the key fingerprint row, and retry if that has changed. Otherwise a row could be
+    // written with the old key after a key rotation has already scanned past it.
     while true {
       if cipher.hasUnopenedSeal { try await readSeal(reading) }
       let seal = cipher.sealCompare
@@ -144,7 +150,8 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     var opener = Opener(cipher: cipher, nation: nation, node: reply.node)
     for (place, operation) in (result.succeeded ? sent.success : sent.failure).enumerated() {
       if case .put(Keys.indexKeys, let seal, _) = operation { cipher.learn(seal: seal) }
-      // The library asks for no previous rows.
+      // Only range responses need decrypting, because this library never requests the previous value of a put or
+      // delete.
       guard case .range(let range) = operation, place < result.responses.count,
         case .range(var found) = result.responses[place]
       else { continue }
@@ -175,7 +182,7 @@ extension EncryptedKeyspace: ChangeSource where Store: ChangeSource {
   }
 }
 
-/// Opens the rows of one answer, and collects those that do not open.
+/// Decrypts the rows of one response, and collects those that fail.
 private struct Opener {
   let cipher: KeyspaceCipher
   let nation: Nation
@@ -188,7 +195,8 @@ private struct Opener {
     self.node = node
   }
 
-  /// Another patient's row is genuine too, so each row must be one that was asked for.
+  /// The error for a response with an unrequested row. Decryption would not catch this, because another patient's row
+  /// is authentic too.
   var unasked: QuartetError {
     QuartetError(
       code: .malformedAnswer, outcome: .notApplied,

@@ -2,11 +2,13 @@ package import QuartetBase
 package import QuartetModel
 import Synchronization
 
-/// Turns one keyspace's transactions into their stored form and its rows back, without input or output.
+/// Encrypts one keyspace's transactions and decrypts its rows. It does no I/O.
 ///
-/// The form of the keyspace's seal is the form of new values. Operations compare the seal, so one put switches them all.
+/// New values are encrypted with the same data key as the keyspace's key fingerprint row (the "seal"). Transactions are
+/// conditional on that row, so rewriting it switches all clients to a new key at once.
 package final class KeyspaceCipher: Sendable {
-  /// A compare names the digest of a plain value, and a node knows only that of the stored bytes.
+  /// The digests of a row's plaintext and ciphertext. Callers compare by the first, which has to be translated because
+  /// nodes know only the second.
   private struct Digests {
     let plain: Digest
     let stored: Digest
@@ -14,15 +16,17 @@ package final class KeyspaceCipher: Sendable {
 
   private struct State {
     var rows: RowCipher
-    /// The place of the current form in the list. It is nil until the seal was seen, and it never goes back.
+    /// The index in `DataKeys.forms` used for new values. Nil until the key fingerprint has been read, and it never
+    /// decreases.
     var place: Int?
-    /// It is nil if the keyspace has no seal.
+    /// The digests of the key fingerprint row, or nil if the keyspace has none.
     var seal: Digests?
     var young: [Key: Digests] = [:]
     var old: [Key: Digests] = [:]
   }
 
-  /// It is more than ``RecentRows`` holds. A digest that is forgotten costs one more try.
+  /// The number of digests per cache generation, chosen to exceed what ``RecentRows`` holds. A cache miss costs one
+  /// retry of the transaction.
   private static let generationMax: Int = 16_384
 
   private let state: Mutex<State>
@@ -31,41 +35,43 @@ package final class KeyspaceCipher: Sendable {
 
   package var rows: RowCipher { state.withLock { $0.rows } }
 
-  /// Takes a longer list of data keys. New values keep their form, so requests in flight are not affected.
+  /// Installs a cipher with additional data keys. The key for new values stays the same, so requests in flight are
+  /// unaffected.
   func replace(_ rows: RowCipher) { state.withLock { $0.rows = rows } }
 
-  /// Whether the list has one form only, or the seal has told which one counts.
+  /// True if it is known how to store new values: either there are no data keys, or the key fingerprint has been read.
   var knowsSeal: Bool { !hasKeys || state.withLock { $0.place != nil } }
   var hasKeys: Bool { rows.keys.newestKeyID != nil }
-  /// The id of the key of new values. It is zero if they stay in clear.
+  /// The id of the key that encrypts new values, or zero if they are stored as plaintext.
   var currentKeyID: UInt32 { state.withLock { $0.rows.keys.forms[$0.place ?? 0].keyID } }
 
   var hasUnopenedSeal: Bool { state.withLock { $0.seal?.plain == .zero } }
 
-  /// The condition that the seal is as it was last seen.
+  /// A transaction condition that the key fingerprint row is unchanged since it was last seen.
   var sealCompare: Compare {
     let digest = state.withLock { $0.seal?.stored }
     return Compare(key: Keys.indexKeys, relation: .equal, target: digest.map { .value($0) } ?? .modRevision(.zero))
   }
 
-  /// Takes the seal's row as it is stored, or nil if there is none.
+  /// Updates the current key from the stored key fingerprint row. Pass nil if the keyspace has no such row.
   package func learn(seal stored: Value?) {
     guard hasKeys else { return }
-    // One lock covers it all, so that no transaction has the new seal's digest and the old form or list.
+    // Update everything under one lock, so that no transaction combines the new fingerprint's digest with the old key
+    // or key list.
     state.withLock { state in
       let rows = state.rows
       let plain = stored.flatMap { try? rows.open($0, at: Keys.indexKeys) }
-      // Anybody can store a seal that does not open, so that one moves no desk to another key.
+      // Do not switch keys for a fingerprint that fails to decrypt, because it can be written without having any key.
       let place = stored.flatMap { plain == nil ? nil : rows.keys.place(ofKeyID: $0.isEncrypted ? $0.keyID : 0) } ?? 0
       state.place = max(state.place ?? 0, stored == nil && !rows.keys.acceptsClear ? rows.keys.count - 1 : place)
       state.seal = stored.map { Digests(plain: plain?.digest ?? .zero, stored: $0.digest) }
     }
   }
 
-  /// Makes new values take this form of the list, unless they have a later one.
+  /// Uses the key at index `place` for new values, unless a newer one is already in use.
   func advance(to place: Int) { state.withLock { $0.place = max($0.place ?? 0, place) } }
 
-  /// Returns the row's plain value.
+  /// Decrypts a row's value.
   package func open(_ stored: Value, at key: Key) throws(RowCipher.Fault) -> Value {
     if key == Keys.indexKeys { learn(seal: stored) }
     let rows = rows
@@ -76,7 +82,7 @@ package final class KeyspaceCipher: Sendable {
     return plain
   }
 
-  /// Returns the transaction as it is sent.
+  /// Returns the transaction with its values encrypted, and its digest conditions translated to match the ciphertext.
   package func encrypting(_ transaction: Transaction) -> Transaction {
     guard hasKeys else { return transaction }
     var sent = transaction
@@ -86,7 +92,8 @@ package final class KeyspaceCipher: Sendable {
         let key = sent.compares[place].key
         guard case .value(let digest) = sent.compares[place].target, RowCipher.covers(key) else { continue }
         let known = key == Keys.indexKeys ? state.seal : state.young[key] ?? state.old[key]
-        // The digest of a plain value must not reach an encrypted keyspace's log. With zero the compare fails.
+        // If the ciphertext's digest is not cached, send zero, which makes the condition fail. A plaintext digest must
+        // not leak into an encrypted keyspace's Raft log.
         let otherwise = form.keyID == 0 ? digest : .zero
         sent.compares[place].target = .value(known.flatMap { $0.plain == digest ? $0.stored : nil } ?? otherwise)
       }

@@ -1,6 +1,6 @@
-/// The text from which packed values quote: what rows of each kind have in common, the most frequent last.
+/// The preset deflate dictionary for compressing values: text that is common in rows, with the most frequent last.
 ///
-/// Stored values depend on every byte of it, so it never changes. Another text needs another codec.
+/// Never change it, because stored values depend on every byte. A different dictionary needs a new codec number.
 enum PackingDictionary {
   static let bytes: [UInt8] = lines.utf8.filter { $0 != UInt8(ascii: "\n") }
 

@@ -1,11 +1,12 @@
 package import QuartetBase
 package import QuartetModel
 
-/// Encrypts and opens the values of one keyspace. A value is bound to its keyspace and its key.
+/// Encrypts and decrypts the values of one keyspace. Each ciphertext is bound to its keyspace and row key, so it cannot
+/// be moved to another row.
 package struct RowCipher: Sendable {
-  /// Why a stored value does not count.
+  /// The reason why a stored value is rejected.
   package enum Fault: UInt8, Error, Sendable {
-    /// It was forged, changed or moved.
+    /// Authentication failed: the value was forged, modified or moved from another row.
     case notGenuine = 1
     case unknownKey
     case clearNotAccepted
@@ -18,7 +19,8 @@ package struct RowCipher: Sendable {
       }
     }
 
-    /// Stands in for the value. No UTF-8 has the first byte, so every reader of rows takes it for damage.
+    /// A placeholder that replaces the rejected value. 0xFF is never valid UTF-8, so every reader treats the row as
+    /// corrupt.
     package var standIn: Value { Value([0xFF, rawValue]) }
 
     init?(standIn bytes: [UInt8]?) {
@@ -28,7 +30,7 @@ package struct RowCipher: Sendable {
   }
 
   private static let deflateCodec: UInt8 = 1
-  /// OpenSSL cannot encrypt an empty text, so this byte comes first.
+  /// A format byte that is prepended to every plaintext, because OpenSSL cannot encrypt an empty input.
   private static let textFormat: UInt8 = 1
   private static let prefixes: [[UInt8]] = (RowCheck.words.sorted() + ["quartet"]).map { Array("\($0)/".utf8) }
 
@@ -40,13 +42,14 @@ package struct RowCipher: Sendable {
     keyspace = Array(nation.description.utf8)
   }
 
-  /// Whether the row is this library's. Those of other applications stay as they are.
+  /// Returns true if the key belongs to this library. Other applications' rows are neither encrypted nor decrypted.
   package static func covers(_ key: Key) -> Bool {
     let first = key.bytes.first
     return prefixes.contains { $0[0] == first && key.bytes.starts(with: $0) }
   }
 
-  /// Stores the bytes in the form that another value has, or else in the newest.
+  /// Encodes bytes the way that `other` is stored: with the same key, or as plaintext. Falls back to the newest listed
+  /// form.
   package func stored(_ plain: [UInt8], at key: Key, like other: Value?) -> Value {
     let place = other.flatMap { keys.place(ofKeyID: $0.isEncrypted ? $0.keyID : 0) } ?? keys.forms.count - 1
     return stored(Value(plain), at: key, in: keys.forms[place])
@@ -75,7 +78,7 @@ package struct RowCipher: Sendable {
     return Value(plain)
   }
 
-  /// Returns the plain value, or the stand-in of its fault.
+  /// Returns the decrypted value, or the ``Fault/standIn`` placeholder if decryption fails.
   package func opened(_ value: Value, at key: Key) -> Value {
     guard Self.covers(key) else { return value }
     do { return try open(value, at: key) } catch { return error.standIn }
@@ -89,7 +92,8 @@ package struct RowCipher: Sendable {
     }
   }
 
-  /// It leaves out the cluster's id and the revision, because a restore and a revert change them.
+  /// Returns the associated data that binds a ciphertext to its row. It omits the cluster id and the revision, because
+  /// a restore or a revert changes those.
   private func binding(_ codec: UInt8, _ id: UInt32, _ key: Key) -> [UInt8] {
     var writer = ByteWriter()
     writer.u8(Value.encryptedFormat)

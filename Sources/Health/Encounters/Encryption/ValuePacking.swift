@@ -4,10 +4,10 @@ import Synchronization
 
 /// Compresses values by raw deflate with ``PackingDictionary``.
 enum ValuePacking {
-  /// Packing shorter values would double the time, and save few bytes.
+  /// Shorter values are not compressed, because that would double their processing time and save few bytes.
   private static let packedBytesMin: Int = 256
 
-  /// Keeps zlib's memory between values, because to allocate it takes longer than to pack one.
+  /// Reusable zlib streams. Allocating them takes longer than compressing one value.
   private final class Streams {
     let deflating: UnsafeMutablePointer<z_stream> = .allocate(capacity: 1)
     let inflating: UnsafeMutablePointer<z_stream> = .allocate(capacity: 1)
@@ -15,14 +15,15 @@ enum ValuePacking {
     init() {
       deflating.initialize(to: z_stream())
       inflating.initialize(to: z_stream())
-      // zlib clears its hash table for each value, so a small one is quicker.
+      // Use a low memory level: zlib clears its hash table for each value, so a small table is faster.
       let isReady =
         quartet_begin_raw_deflate(deflating, 6, 14, 6) == Z_OK && quartet_begin_raw_inflate(inflating) == Z_OK
       precondition(isReady, "zlib has no memory")
     }
   }
 
-  /// Each is used by one thread at a time. There are never more than threads have packed at once.
+  /// An entry of the stream pool. Only one thread uses it at a time, which makes it safe to send. The pool grows only
+  /// to the peak number of concurrent users.
   private struct Lent: @unchecked Sendable {
     let streams: Streams
   }
@@ -35,7 +36,7 @@ enum ValuePacking {
     return work(lent.streams)
   }
 
-  /// Returns nil unless the packed bytes are fewer.
+  /// Compresses a value. Returns nil if it is too short to compress, or would not get smaller.
   static func pack(_ bytes: [UInt8]) -> [UInt8]? {
     guard bytes.count >= packedBytesMin else { return nil }
     return withStreams { streams in
@@ -47,7 +48,7 @@ enum ValuePacking {
     }
   }
 
-  /// Returns nil if the bytes are no packed value, or unpack to more than a value may have.
+  /// Decompresses a value. Returns nil if the input is invalid, or the output would exceed the size limit for values.
   static func unpack(_ bytes: ArraySlice<UInt8>) -> [UInt8]? {
     let packed = Array(bytes)
     return withStreams { streams in
@@ -62,7 +63,7 @@ enum ValuePacking {
     }
   }
 
-  /// Returns nil unless one step takes all the input and ends within the room.
+  /// Runs one zlib call. Returns nil unless it consumes all input and the complete output fits into `room` bytes.
   private static func run(
     _ stream: UnsafeMutablePointer<z_stream>, on input: [UInt8], room: Int,
     _ step: (UnsafeMutablePointer<z_stream>) -> Int32

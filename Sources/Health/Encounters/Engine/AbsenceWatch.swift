@@ -4,18 +4,20 @@ import QuartetModel
 package import QuartetWire
 import Synchronization
 
-/// Keeps one question from waiting for a nation that is away, and gives it what a single node knows instead.
+/// Stops a query from waiting for a partitioned nation, by falling back to a stale read from a single node.
 ///
-/// When a read is late, a stale read goes out beside it. If all nodes in reach have only old answers, the keyspace has
-/// had no leader here for longer than an election takes. A young answer is dropped, and the read waits on.
+/// When a linearizable read is slow, a stale read is sent in parallel. If every reachable node's state is older than an
+/// election takes, no leader is reachable: the nation counts as "away", and the stale answer is used. If some node's
+/// state is recent, the stale answer is discarded and the original read continues.
 package final class AbsenceWatch: Sendable {
-  /// How old a single node's answer may be.
+  /// The maximum age of a stale answer.
   package static let staleAgeMax: Interval = .seconds(7 * 24 * 3_600)
   private static let lateAfter: Interval = .milliseconds(100)
   private static let awayAfter: Interval = .seconds(2)
-  /// How long the other nodes have to show a younger state than the first. A new client must also connect to them.
+  /// How long to wait for another node to show a more recent state. This includes the time that a new client needs to
+  /// connect.
   private static let othersPatience: Interval = .milliseconds(200)
-  /// A caller that allows more than the default deadline prefers to wait.
+  /// Reads with a longer timeout than this, the default deadline, never fall back: their caller prefers to wait.
   static let timeoutMax: Interval = .seconds(10)
 
   private typealias Answer = StaleReply<ReadResult.Value>
@@ -32,7 +34,7 @@ package final class AbsenceWatch: Sendable {
 
   package init(_ recent: RecentContacts) { self.recent = recent }
 
-  /// Whether some answer was an old one. The caller must then not take any of them for the truth.
+  /// True if any read has fallen back to stale data. The caller must then treat all results as possibly out of date.
   package var isAway: Bool { hasSeenAbsence.load(ordering: .relaxed) }
 
   package func read(_ query: ReadRequest.Query, from store: some KeyValueStore, options: ReadOptions)
@@ -63,7 +65,7 @@ package final class AbsenceWatch: Sendable {
     return try result.get()
   }
 
-  /// Returns nil unless the keyspace is away.
+  /// Returns a stale answer if the keyspace appears to be partitioned, and nil otherwise.
   private func oldAnswer(_ query: ReadRequest.Query, _ store: some KeyValueStore, _ options: ReadOptions) async
     -> Answer?
   {
@@ -74,7 +76,7 @@ package final class AbsenceWatch: Sendable {
       answer.age > Self.awayAfter
     else { return nil }
     if isKnown { return answer }
-    // That node may be out of touch by itself.
+    // Perhaps only the node that answered is isolated, so check whether any node has a recent state.
     let young = try? await store.readStale(
       query, within: StaleBound(maxAge: Self.awayAfter), options: ReadOptions(timeout: Self.othersPatience))
     guard young == nil, !Swift.Task.isCancelled else { return nil }
@@ -94,10 +96,10 @@ package final class AbsenceWatch: Sendable {
   }
 }
 
-/// What was found out about each keyspace in the last second.
+/// Caches for one second whether each keyspace was reachable or partitioned.
 ///
-/// An operation asks several times, and should wait only once for a nation that is away. A nation that has just
-/// answered cannot count as away yet, so a busy desk pays nothing for the watch.
+/// An operation makes several reads, and should wait only once to detect a partition. Detection is skipped for a nation
+/// that has just answered, so it costs a busy client nothing.
 package final class RecentContacts: Sendable {
   enum Finding {
     case heard, away
@@ -113,7 +115,8 @@ package final class RecentContacts: Sendable {
 }
 
 extension EncounterStore {
-  /// Asks a nation that may be away. If it is, the value is what a single node knew last.
+  /// Runs a query against a nation. If the nation is partitioned, the value comes from stale reads and `isAway` is
+  /// true.
   func unlessAway<Value>(
     _ nation: Nation, _ question: (EncryptedKeyspace<Store>) async throws(QuartetError) -> Value
   ) async throws(QuartetError) -> (value: Value, isAway: Bool) {
@@ -121,14 +124,16 @@ extension EncounterStore {
     return (try await question(keyspace), keyspace.absence?.isAway ?? false)
   }
 
-  /// The caller must ask its `absence` afterwards whether the answers were old.
+  /// Returns a keyspace that falls back to stale reads during a partition. Check its `absence` afterwards to see
+  /// whether it did.
   func watchedStore(of nation: Nation) -> EncryptedKeyspace<Store> {
     var keyspace = store(of: nation)
     keyspace.absence = watchesAbsence ? AbsenceWatch(contacts) : nil
     return keyspace
   }
 
-  /// Finds out quickly whether a write to that nation would wait in vain. In doubt it returns false.
+  /// Quickly probes whether a nation is partitioned, so that a write to it would time out. Returns false if unsure, or
+  /// if `deadline` exceeds ``AbsenceWatch/timeoutMax``.
   func isAway(_ nation: Nation, before deadline: Interval) async -> Bool {
     guard deadline <= AbsenceWatch.timeoutMax else { return false }
     let options = ReadOptions(timeout: min(deadline / 4, .milliseconds(500)))
@@ -138,7 +143,8 @@ extension EncounterStore {
     return answer?.isAway ?? false
   }
 
-  /// Asks all four keyspaces at once, for a desk. A nation that is away counts as silent, and its answer is in `stale`.
+  /// Queries all four keyspaces in parallel without waiting for partitioned nations. Those are listed in `silent`, with
+  /// their stale results in `stale`.
   func everywhereInReach<Value: Sendable>(
     _ question: @escaping @Sendable (EncryptedKeyspace<Store>) async throws(QuartetError) -> Value
   ) async throws(EncounterError) -> Answers<Value> {
@@ -153,7 +159,7 @@ extension EncounterStore {
       answers.silent.append(
         (nation, EncounterError(.unavailable, "'\(nation)' does not answer: no leader is in reach")))
     }
-    // Without any keyspace no desk can work, so a restart of the cluster is worth the wait.
+    // If no nation has a leader, the cluster may be restarting. No work is possible then anyway, so retry and wait.
     guard !answers.heard.isEmpty else { return try await everywhere(question) }
     answers.silent.sort { $0.nation.rawValue < $1.nation.rawValue }
     return answers

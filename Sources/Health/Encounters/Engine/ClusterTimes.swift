@@ -2,11 +2,11 @@ public import QuartetBase
 import QuartetClient
 import Synchronization
 
-/// What the nodes of each keyspace told of the cluster's time, carried on by this machine's running clock, which nobody sets.
+/// Caches the cluster time that each keyspace's nodes last reported, and advances it with the local monotonic clock.
 final class ClusterTimes: Sendable {
   enum Answer {
     case time(Instant)
-    /// The nodes are of an earlier version and tell none.
+    /// The nodes run an earlier version, which does not report the cluster time.
     case none
   }
 
@@ -15,7 +15,7 @@ final class ClusterTimes: Sendable {
     var at: ContinuousClock.Instant
   }
 
-  /// In a minute two running clocks part by some milliseconds.
+  /// How long a reading is used. Two monotonic clocks drift apart by a few milliseconds in that time.
   private static let validity = Duration.seconds(60)
   private let readings = Mutex<[Nation: Reading]>([:])
 
@@ -24,7 +24,8 @@ final class ClusterTimes: Sendable {
     readings.withLock { $0[nation] = Reading(time: time, at: .now) }
   }
 
-  /// Never later than the cluster's time, as the answer had to travel. Nil when nobody told lately.
+  /// Returns the estimated cluster time, which lags the true one by the network delay. Nil if there is no recent
+  /// reading.
   func now(of nation: Nation) -> Answer? {
     guard let reading = readings.withLock({ $0[nation] }) else { return nil }
     let passed = ContinuousClock.now - reading.at
@@ -36,8 +37,8 @@ final class ClusterTimes: Sendable {
 }
 
 extension EncounterStore {
-  /// The cluster's time, by which claims, queues and targets go. Nil where the nodes are of an earlier version and tell none: then
-  /// the caller's clock decides.
+  /// Returns the cluster time, which governs claim expiry, queue order and response targets. Returns nil if the nodes
+  /// are too old a version to report it, in which case the caller's clock is used.
   public func clusterTime(
     of nation: Nation, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> Instant? {
@@ -51,9 +52,10 @@ extension EncounterStore {
     return nil
   }
 
-  /// The cluster's time, or what the caller's clock shows where the nodes tell none.
+  /// Returns the cluster time, or `stated` if the nodes are too old a version to report it.
   ///
-  /// Nil when no node answered: by a clock that is fast, work of others would look as if it had been left.
+  /// Returns nil if no node answers. Falling back to a local clock that runs fast would make other clients' requests
+  /// look abandoned.
   func now(orElse stated: Instant, of nation: Nation?, within clock: Deadline) async -> Instant? {
     guard let nation else { return stated }
     do throws(EncounterError) {

@@ -2,18 +2,18 @@ import QuartetJSON
 
 /// Something that the caller must know about a request that was carried out.
 public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
-  /// An open set: later versions add reasons.
+  /// The kind of a warning. Later versions may add codes.
   public struct Code: Hashable, Sendable, CustomStringConvertible {
     public let name: String
     init(_ name: String) { self.name = name }
 
-    /// The request was merged into a task that waits with another service than the one that it named.
+    /// The request was merged into an existing task, which is queued at a different service from the requested one.
     public static let inAnotherQueue = Code("in-another-queue")
     /// No earlier task of the service is known, so its code may be mistyped.
     public static let firstTask = Code("first-task")
-    /// An encounter with an ambulance's priority has ended, and none was requested.
+    /// An encounter was triaged as needing an ambulance, but none was requested.
     public static let noAmbulance = Code("no-ambulance")
-    /// An encounter with a callback's priority has ended, and none was requested.
+    /// An encounter that was triaged as needing a callback has ended without one being requested.
     public static let noCallback = Code("no-callback")
     /// The request joined a task that already has its unit or clinician, so nothing was queued.
     public static let alreadyAssigned = Code("already-assigned")
@@ -25,21 +25,21 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let addressChanged = Code("address-changed")
     /// A request gave an address that had been corrected since, so the corrected one stays.
     public static let addressKept = Code("address-kept")
-    /// A claim, allocation or stand-down first brought the task a change from another nation.
+    /// The task received a pending change from another nation while it was being claimed, allocated or stood down.
     public static let taskChanged = Code("task-changed")
     /// The recorded dispenses add up to more than was prescribed.
     public static let overSupplied = Code("over-supplied")
     /// A claimed message would issue items that were cancelled, or dispensed elsewhere.
     public static let superseded = Code("superseded")
-    /// A dispense was voided, and its item stays ended.
+    /// A dispense was voided, but its prescription item had already ended and was not reopened.
     public static let notReopened = Code("not-reopened")
     /// A cluster with TLS is bound to the public development keys.
     public static let developmentKeys = Code("development-index-keys")
-    /// An encounter was entered in error, and something that it had ordered still stands.
+    /// An encounter was entered in error, but one of its prescriptions or bookings was not cancelled.
     public static let notWithdrawn = Code("not-withdrawn")
-    /// The request ended a claim without naming it.
+    /// The request ended an active claim on the task without giving its claim number.
     public static let claimEnded = Code("claim-ended")
-    /// The slot is over.
+    /// The slot's end time has already passed.
     public static let slotOver = Code("slot-over")
     /// The record says that the patient has died.
     public static let deceased = Code("deceased")
@@ -49,43 +49,44 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let unchecked = Code("unchecked")
     /// The facts of two records contradict each other, or their merge could not be made.
     public static let contradiction = Code("contradiction")
-    /// Another record has the same number.
+    /// Another Patient record has the same NHS, CHI or H&C number.
     public static let sharedNumber = Code("shared-number")
-    /// A record has gained, kept or lost a death or restriction through another record.
+    /// A Patient record has gained, kept or lost a death or restriction alert because of another record.
     public static let alertChanged = Code("alert-changed")
-    /// Another source says things about a patient that were not stored.
+    /// The patient already has a record, and some of the submitted details were not stored.
     public static let factsLeftOut = Code("facts-left-out")
     /// An imported version or a fact on a paper form was skipped, because the stored one is newer.
     public static let olderVersion = Code("older-version")
     /// An import has recorded a dispense of the item.
     public static let givenOutBefore = Code("given-out-before")
-    /// A resource that the operation would have read or changed beside its own is damaged.
+    /// The operation skipped a related resource because it is corrupt.
     public static let damaged = Code("damaged")
-    /// A member of the caller's resource was not stored as it was given. The message names it.
+    /// A field of the submitted resource was not stored as given. The message names the field.
     public static let replaced = Code("replaced")
     /// Not all earlier calls are known, so the caller may be a repeat caller.
     public static let unheard = Code("unheard")
     /// The patient has an active allergy.
     public static let allergy = Code("allergy")
-    /// The same, with the hint that an item has the allergy's code or name. ``allergy`` is no less serious.
+    /// The patient has an active allergy whose code or name matches a prescribed item. The match is only a hint, and
+    /// ``allergy`` is just as serious.
     public static let allergyToItem = Code("allergy-to-item")
     /// A triage is more urgent than a waiting task, which could not be raised.
     public static let notRaised = Code("not-raised")
     /// A repeat caller's encounter has ended, and no clinician is known to have dealt with it.
     public static let noClinician = Code("no-clinician")
-    /// The other nation's service has not got the task. It waits in the encounter's nation.
+    /// The handover to another nation's service failed, so the task stays in the encounter's nation.
     public static let notHandedOver = Code("not-handed-over")
-    /// A task or call has gone to another nation, which may not know that.
+    /// A task or call was passed to another nation, which has not confirmed receiving it.
     public static let notConfirmed = Code("not-confirmed")
     /// The request went to a task that another service has taken over.
     public static let handedOver = Code("handed-over")
-    /// A task that another nation's service has taken over may lack the new priority or place.
+    /// A task that another nation's service has taken over may lack the new priority or address.
     public static let notPassedOn = Code("not-passed-on")
     /// A request is less urgent than the triage, or a duplicate call was more urgent than the one that is kept.
     public static let belowTriage = Code("below-triage")
-    /// A link has left the record that was made with the call unmerged.
+    /// A call was linked to a patient, but the Patient record created with the call was not merged into theirs.
     public static let notMerged = Code("not-merged")
-    /// An encounter was entered in error, and something that was recorded in it is not marked.
+    /// An encounter was entered in error, but some of its resources were not marked as such.
     public static let notMarked = Code("not-marked")
     /// A code or an identifier breaks the rules of its system. It is stored as it was given.
     public static let doubtfulCode = Code("doubtful-code")
@@ -99,21 +100,23 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let newRecord = Code("new-record")
     /// The patient has a prescription that must be checked against an allergy.
     public static let openPrescription = Code("open-prescription")
-    /// A hint that another item has the same code or name. Its absence says nothing.
+    /// Another prescribed item has the same code or name. This is only a hint, and its absence does not rule out
+    /// duplicates.
     public static let sameMedicine = Code("same-medicine")
     /// A prescription has expired, or is not valid yet.
     public static let notValid = Code("not-valid")
     /// A prescription lacks its quantity or prescriber, or a request for an ambulance its address.
     public static let incomplete = Code("incomplete")
-    /// An order was made before its call was linked to the present patient.
+    /// A prescription or booking was made before its call was linked to the current patient.
     public static let relinked = Code("relinked")
-    /// Something has not followed a link, a transfer or the cancelling of a duplicate call.
+    /// A resource or detail was not carried over by a patient link, a transfer or the cancellation of a duplicate call.
     public static let notMoved = Code("not-moved")
     /// A change has not reached another task of the call.
     public static let notUpdated = Code("not-updated")
-    /// A change has reached another task than the one that the request named.
+    /// The change was also applied to other tasks of the call.
     public static let alsoChanged = Code("also-changed")
-    /// A call was cancelled, was entered in error or became more urgent, and an order of it still stands.
+    /// A call was cancelled, entered in error or made more urgent, but one of its prescriptions or bookings is still
+    /// open.
     public static let orderStands = Code("order-stands")
     /// The reopened call had been cancelled as a duplicate.
     public static let wasDuplicate = Code("was-duplicate")
@@ -123,7 +126,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let unsafeScene = Code("unsafe-scene")
     /// A call was entered from paper, and its ambulance was requested without the form's time.
     public static let clockStartsNow = Code("clock-starts-now")
-    /// The leading unit has left a task, which goes on with another.
+    /// The leading unit has left the task, and a supporting unit has taken the lead.
     public static let leadPassed = Code("lead-passed")
     /// A unit was freed whose last status says that it carries the patient.
     public static let patientOnBoard = Code("patient-on-board")
@@ -133,7 +136,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let unresolved = Code("unresolved")
     /// The answer lacks what was moved to the archive.
     public static let archived = Code("archived")
-    /// Only earlier releases return it, when they repeat a request of this one.
+    /// The steps after the request's transaction were not run. Callers see this only when an earlier release retries a
+    /// request that this release began.
     public static let unfinished = Code("unfinished")
 
     public var description: String { name }
@@ -146,10 +150,10 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
   public var about: [String]
   /// What the patient reacts to, if the warning is of an allergy. **This is patient data**: show it, but never log it.
   public var substance: String?
-  /// The patient on whose record ``substance`` stands.
+  /// The Patient record that holds the allergy to ``substance``.
   package var owner = Uncompared<ResourceID>()
 
-  /// The ``substance`` of an allergy that cannot be read, or that a search must not show.
+  /// The placeholder for ``substance`` if the allergy cannot be read, or must be hidden from a search.
   package static let withheldSubstance = "not shown"
 
   package init(_ code: Code, _ message: String, about: [String] = []) {
@@ -160,7 +164,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
 
   public var description: String { message + (about.isEmpty ? "" : " (\(about.joined(separator: ", ")))") }
 
-  /// As commands print it.
+  /// The warning as it appears in the commands' JSON output.
   package var json: JSONValue {
     .object(present: [
       "code": .string(code.name), "message": .string(message), "about": .array(about.map { .string($0) }),
@@ -168,7 +172,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     ])
   }
 
-  /// Roles that may not read allergies may read request records, so these only say that there was a substance.
+  /// The warning as it is stored in a request record. The substance is replaced by `true`, because roles that may not
+  /// read allergies can read request records.
   var recorded: JSONValue {
     var recorded = json
     if substance != nil { recorded.setMember("substance", to: true) }

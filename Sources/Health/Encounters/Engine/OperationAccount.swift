@@ -2,16 +2,17 @@ package import QuartetBase
 import QuartetJSON
 package import QuartetModel
 
-/// Tells an administrator what one operation has done.
+/// A summary of what one encounter operation changed, for administrators.
 ///
-/// A stolen key can forge a request's record, and the old versions beside it. So only the name comes from there, and
-/// all else from the store's own history. It holds ids, statuses and codes, but nobody's details and no free text.
+/// An attacker with a stolen key can forge a request record and the old resource versions written with it. So only the
+/// operation's name comes from the record, and the rest from the key-value history. The summary contains ids, statuses
+/// and codes, but no personal details or free text.
 package struct OperationAccount: Sendable {
   /// What has happened to one resource or unit.
   package struct Effect: Sendable {
     package let key: Key
     package let text: String
-    /// Says what is missing if the effect was not wanted, and how to mend that.
+    /// Advice in case the change was unwanted: its consequence, and how to repair it.
     package let remedy: String?
   }
 
@@ -25,16 +26,16 @@ package struct OperationAccount: Sendable {
   package let putCount: Int
   package let deletionCount: Int
 
-  /// Whether a transaction with these keys may be an operation.
+  /// Returns true if the keys include a request record, so that the transaction may be an encounter operation.
   package static func mayApply(to keys: [Key]) -> Bool { keys.contains { Keys.requests.contains($0) } }
 
-  /// Whether an account needs the value that this key had before.
+  /// Returns true if the summary needs this key's previous value.
   package static func needsEarlierValue(of key: Key) -> Bool { key.bytes.starts(with: bodyPrefix.utf8) }
 
-  /// Returns nil unless the rows of this one revision hold a request's new record.
+  /// Summarises the rows of one revision. Returns nil unless they include a new request record.
   ///
   /// - Parameter earlier: what the keys held just before that revision.
-  /// - Parameter cipher: without it, the account of an encrypted operation has only what the keys tell.
+  /// - Parameter cipher: decrypts the values. Without it, an encrypted operation is summarised from its row keys alone.
   package init?(_ stored: [StateRow], earlier storedEarlier: [Key: Value], cipher: RowCipher? = nil) {
     let rows = cipher?.opened(stored) ?? stored
     var earlier = storedEarlier
@@ -95,7 +96,7 @@ package struct OperationAccount: Sendable {
     if after.flatMap({ R4.Encounter(json: $0) })?.archiveFile != nil {
       return "The call stays archived. 'quartet archive recall' brings it back."
     }
-    // Somebody waits in vain if an open task was ended, and no other took its place.
+    // Give advice if an open task was ended without a successor, because its patient may still be waiting.
     guard let before, let open = R4.Task(json: before) else { return nil }
     guard open.status?.isOpen == true, let encounter = open.encounter else { return nil }
     let task = after.flatMap { R4.Task(json: $0) }
@@ -112,7 +113,8 @@ package struct OperationAccount: Sendable {
     return try? JSONValue(parsing: bytes)
   }
 
-  /// Returns `Type/id` or `service/callsign`. The text of any other key is not shown: it may pass for our own words.
+  /// Returns the `Type/id` or `service/callsign` in a key. A malformed key yields `standIn`, because its text could be
+  /// crafted to look like Quartet's own output.
   private static func name(in key: Key, after prefix: String, orElse standIn: String) -> String? {
     guard key.bytes.starts(with: prefix.utf8) else { return nil }
     let parts = key.parts.dropFirst()
@@ -120,7 +122,8 @@ package struct OperationAccount: Sendable {
     return isSound ? parts.joined(separator: "/") : standIn
   }
 
-  /// Returns nil for a text that is no short code, because it may be a patient's data or pass for our own words.
+  /// Returns `text` only if it is a short code. Other text could be patient data, or be crafted to look like Quartet's
+  /// own output.
   private static func code(_ text: String?) -> String? {
     guard let text, (1...32).contains(text.utf8.count) else { return nil }
     let isCode = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }

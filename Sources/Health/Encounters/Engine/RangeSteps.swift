@@ -1,20 +1,22 @@
 import QuartetBase
 import QuartetClient
 
-// A decision reads single rows. What needs a range of rows is done before or after its transaction.
+// An operation's `decide` can only read individual rows. These protocols add steps before or after its transaction, for
+// work that needs range reads.
 
-/// An operation that is checked against ranges of rows before it is decided.
+/// An operation with a precondition that is checked before `decide` runs, typically with range reads.
 protocol CheckedFirst: EncounterOperation {
   func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
 }
 
-/// An operation that looks something up before it is decided. What it finds is no argument, so a repeat may find more.
+/// An operation that fetches data before `decide` runs. That data is not part of the argument digest, so a retry still
+/// counts as the same request if it finds more.
 protocol Prepared: EncounterOperation {
   func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> Self
 }
 
-/// An operation whose main effect must not fail for a side effect. After such a failure it is decided once more with
-/// ``Request/isMinimal``, and warns of what it leaves out.
+/// An operation whose main effect must succeed even if a side effect cannot. After such a failure it is retried with
+/// ``Request/isMinimal``, and warns of the side effects that it skips.
 protocol Reducible: EncounterOperation {
   func isReduced(after error: EncounterError) -> Bool
 }
@@ -27,16 +29,17 @@ extension Reducible {
 /// finds nothing to change commits nothing, not even a request record.
 protocol Reconciling: EncounterOperation {}
 
-/// An operation that has more to do after its transaction. A repeat of the request does that again.
+/// An operation with a follow-up step after its transaction. Retrying the request runs that step again.
 protocol FollowedUp: EncounterOperation {
-  /// It cannot fail, because the request has been carried out. It says in the warnings what it could not do.
+  /// Runs the follow-up step. The request has already committed, so failures are reported as warnings instead of
+  /// thrown.
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Result>
   ) async
 }
 
 extension FollowedUp {
-  /// The same for a caller that does not know that `Other` is this operation's result.
+  /// Calls `followUp` from generic code, where the compiler cannot prove that `Other` is this operation's result type.
   func followingUp<Store, Other>(
     _ performed: Performed<Other>, in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline
   ) async -> Performed<Other> {
@@ -47,8 +50,8 @@ extension FollowedUp {
 }
 
 extension EncounterWarning {
-  /// A decision records this if a step follows its transaction, and the step takes it back. So the repeat of a request
-  /// that an earlier release carried out starts no such step.
+  /// A marker that an operation stores in its request record if a follow-up step is due. That step removes it from the
+  /// response. Records from earlier releases lack the marker, so retrying their requests starts no such step.
   static func unfinished(_ encounter: ResourceID) -> EncounterWarning {
     EncounterWarning(
       .unfinished, "the change may not have reached everything in the call: repeat the request with this release",
@@ -57,21 +60,21 @@ extension EncounterWarning {
 }
 
 extension Performed {
-  /// Takes the warning `unfinished` back, and returns whether there was one.
+  /// Removes the `unfinished` marker from the warnings, and returns whether it was present.
   mutating func takeUnfinished() -> Bool {
     defer { warnings.removeAll { $0.code == .unfinished } }
     return warnings.contains { $0.code == .unfinished }
   }
 }
 
-/// An operation whose caller is warned of things that only ranges of rows tell. They are read while it decides, and
-/// the warnings go into the request's record.
+/// An operation with warnings that need range reads, such as those about allergies. The reads run in parallel with
+/// `decide`, and the warnings are stored in the request record.
 protocol Advised: EncounterOperation {
-  /// It cannot fail. It says in the warnings what it could not read.
+  /// Looks up the warnings. A failed read is reported as a warning instead of thrown.
   func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice
 }
 
-/// What was found out about a patient.
+/// The warnings and allergy status that an ``Advised`` operation has looked up.
 struct Advice: Sendable {
   /// Nil if the patient was not found. A warning then says so.
   var patient: ResourceID?
@@ -82,7 +85,8 @@ struct Advice: Sendable {
     allergyStatus != nil && decided != nil && patient != decided ? .unread : allergyStatus
   }
 
-  /// The encounter may have been linked to another patient since the search.
+  /// Returns the warnings, provided that they concern the patient whom the operation acted on. The encounter may have
+  /// been linked to another patient since the lookup.
   func warnings(about decided: ResourceID?) -> [EncounterWarning] {
     guard patient != nil, patient != decided else { return warnings }
     return [.allergiesUnchecked("the encounter's patient has just changed")]

@@ -2,13 +2,14 @@ import QuartetBase
 import QuartetModel
 import Synchronization
 
-/// The rows that a desk has read or written lately. A first try decides on them without asking the cluster. They may be
-/// out of date, which the conditions of its transaction find out.
+/// A cache of the rows that this client has recently read or written. An operation's first attempt uses them instead of
+/// reading from the cluster. If one is stale, the transaction's conditions fail and the operation is retried.
 package struct RecentRows: Sendable {
   /// When the younger generation is this large, it replaces the older one.
   private static let bytesMax = 4 << 20
   private static let entryBytes = 128
-  /// Resources, their heads, units, and the work of an encounter. Other rows are seldom read twice.
+  /// The key prefixes that are cached: resources, their version metadata, unit assignments and each encounter's open
+  /// tasks. Other rows are seldom read twice.
   private static let prefixes: [[UInt8]] = ["r/", "v/", "u/", "ix/open/", "ix/need/"].map { Array($0.utf8) }
 
   private struct Place: Hashable {
@@ -31,8 +32,8 @@ package struct RecentRows: Sendable {
 
   package init() {}
 
-  /// Returns one caller's part of the same memory. A remembered row passes no check of rights, so a decision on another
-  /// caller's rows could tell what they hold, or that they were read.
+  /// Returns a view of the cache that is private to one caller. Cache hits bypass permission checks, so sharing entries
+  /// could reveal another caller's rows, or the fact that they were read.
   func of(_ caller: Principal?) -> RecentRows {
     var own = self
     own.caller = caller

@@ -3,11 +3,13 @@ import QuartetClient
 import QuartetNetwork
 import Synchronization
 
-/// A store is copied at every step of a request, so what never differs between copies is behind one reference.
+/// The state that all copies of an `EncounterStore` share. That struct is copied at every step of a request, and
+/// keeping this state behind one reference makes copying cheap.
 final class SharedByCopies: Sendable {
   let secrets: Mutex<IndexKeys>
   let ciphers: [KeyspaceCipher]
-  /// Whether binding a keyspace to the development keys is a mistake: the store uses TLS, and was given no keys.
+  /// True if binding a keyspace to the public development keys should give a warning, because the client uses TLS but
+  /// was given no keys.
   let warnsOfSealing: Bool
   let clock: @Sendable () -> Instant
   let sealed: SealedKeyspaces = SealedKeyspaces()
@@ -17,7 +19,7 @@ final class SharedByCopies: Sendable {
   private let defaults: DefaultKeys?
   private let hasChosenKeys: Atomic<Bool> = Atomic(false)
 
-  /// - Parameter defaults: replaces `secrets` before the first read or write.
+  /// - Parameter defaults: if set, it chooses keys that replace `secrets` before the first read or write.
   init(
     _ secrets: IndexKeys, orElse defaults: DefaultKeys? = nil, warnsOfSealing: Bool = false,
     clock: (@Sendable () -> Instant)?
@@ -29,10 +31,11 @@ final class SharedByCopies: Sendable {
     self.clock = clock ?? { Instant(milliseconds: Clock.wall().milliseconds) ?? SharedRow.epoch }
   }
 
-  /// Nil once ``secrets`` is final.
+  /// The key chooser that has yet to run, or nil once ``secrets`` has been chosen.
   var pendingKeys: DefaultKeys? { hasChosenKeys.load(ordering: .acquiring) ? nil : defaults }
 
-  /// Every read and write calls this first. Code that hashes with ``secrets`` before its first read must call it too.
+  /// Chooses the default keys if that is still pending. Every read and write calls this first. Code that hashes with
+  /// ``secrets`` before its first read must call it too.
   func chooseKeys(timeout: Interval?) async throws(QuartetError) {
     guard let pending = pendingKeys else { return }
     replace(try await pending.keys(timeout: timeout ?? .seconds(5)))

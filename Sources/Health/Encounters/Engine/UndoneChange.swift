@@ -2,8 +2,8 @@ import QuartetBase
 import QuartetJSON
 import QuartetModel
 
-/// What one revision has done to one resource. An operation keeps the earlier version in the same revision, so these
-/// rows alone tell it.
+/// A change to one resource that a restore from backup has undone. An operation writes the new version and a copy of
+/// the previous one in the same revision, so that revision's rows are enough to derive the change.
 struct UndoneChange {
   typealias Effect = UndoneOperation.Effect
 
@@ -14,7 +14,7 @@ struct UndoneChange {
 
   let type: String
   let id: ResourceID
-  /// It is nil for a new resource.
+  /// The resource before the change, or nil if the change created it.
   let before: JSONValue?
   let after: JSONValue
 
@@ -24,7 +24,7 @@ struct UndoneChange {
     var bodies: [(type: String, id: String, row: StateRow)] = []
     var earlier: [[String]: StateRow] = [:]
 
-    // Most rows are index rows, and splitting their keys would take longer than all the rest.
+    // Filter by prefix first. Most rows are index rows, and splitting their keys would dominate the running time.
     for row in rows where row.key.bytes.starts(with: bodyPrefix) || row.key.bytes.starts(with: oldBodyPrefix) {
       let parts = row.key.parts
       guard parts.count >= 3, types.contains(parts[1]) else { continue }
@@ -62,7 +62,7 @@ struct UndoneChange {
     return (R4.Encounter(json: body)?.rank, body["priority"]?.priorityCode)
   }
 
-  /// What people outside the store have acted on, and the restored cluster does not know.
+  /// The real-world effects of this change, which people may have acted on but the restored cluster has lost.
   var effects: [Effect] {
     guard let before else { return effectsOfCreation }
     var effects: [Effect] = []
@@ -101,7 +101,7 @@ struct UndoneChange {
     return status == before?["status"]?.string ? nil : status
   }
 
-  /// The reason that this change has given, such as that of a cancellation.
+  /// The reason recorded with this change, such as why a task was cancelled.
   var reason: String? {
     func reason(in body: JSONValue?) -> String? {
       let concept = body?["statusReason"] ?? body?["cancelationReason"]
@@ -111,7 +111,7 @@ struct UndoneChange {
     return given == reason(in: before) ? nil : given?.shortened(to: TextLimit.name)
   }
 
-  /// Returns words such as `C3 to C1` and `active to cancelled`.
+  /// Short descriptions of the changed priority, status and service, such as `C3 to C1` and `active to cancelled`.
   var words: [String] {
     guard let before else { return [] }
     var pairs = [(Self.urgency(of: before).code, priority), (before["status"]?.string, after["status"]?.string)]

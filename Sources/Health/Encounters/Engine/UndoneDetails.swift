@@ -2,8 +2,8 @@ package import QuartetBase
 import QuartetIdentifiers
 import QuartetJSON
 
-/// What a control room needs to follow up an undone operation. All of it is as it was last known, also after the point
-/// of the restore. It is patients' data.
+/// The details that a control room needs to follow up an operation that a restore has undone. They are the last known
+/// values, even if those are later than the recovery point. They are patient data.
 package struct UndoneDetails {
   /// Returns the last value that a key had in a nation's keyspace.
   package typealias Lookup = (Key, Nation) throws -> [UInt8]?
@@ -12,7 +12,7 @@ package struct UndoneDetails {
     R4.Task.type, R4.ServiceRequest.type, R4.Location.type, R4.Encounter.type, R4.Patient.type,
     R4.MedicationRequest.type, R4.Appointment.type,
   ].map { Array("r/\($0)/".utf8) }
-  /// Merges can form a circle while one is under way.
+  /// The maximum number of patient merges to follow, because merges can form a cycle while one is in progress.
   private static let mergesMax: Int = 8
 
   package private(set) var service: String = ""
@@ -20,9 +20,9 @@ package struct UndoneDetails {
   package private(set) var medicine: String = ""
   package private(set) var patient: String = ""
   package private(set) var phone: String = ""
-  /// The status of the task, item, appointment or call when the sources end.
+  /// The last status of the task, prescription item, appointment or call that the restore's sources contain.
   package private(set) var lastStatus: String = ""
-  /// The common rank and the code of the task's or call's priority.
+  /// The priority of the task or call, as a rank that is comparable across nations and as a national code.
   package private(set) var rank: Int?
   package private(set) var priority: String = ""
   package private(set) var isCompleted: Bool = false
@@ -31,7 +31,7 @@ package struct UndoneDetails {
   private let nation: Nation
   private let lookup: Lookup
 
-  /// Whether the details of some operation may be read from this key.
+  /// Returns true if the key holds a type of resource from which these details are read.
   package static func mayNeed(_ key: Key) -> Bool { bodyPrefixes.contains { key.bytes.starts(with: $0) } }
 
   /// - Parameter subjects: these are ``UndoneOperation/subjects``.
@@ -52,7 +52,7 @@ package struct UndoneDetails {
       try readState(of: main)
     }
 
-    // The call may have been linked to its patient only later.
+    // Prefer the encounter's latest patient, because the call may have been linked to its patient after this operation.
     var known = bodies.lazy.compactMap { R4.Patient(json: $0) }.first
     if let linked = encounter?.patient, linked != known?.id, let json = try body(R4.Patient.type, linked) {
       known = R4.Patient(json: json)
@@ -65,7 +65,7 @@ package struct UndoneDetails {
 
   private mutating func readState(of main: JSONValue) throws {
     guard main.resourceType != R4.Patient.type else { return }
-    // A task that was handed over goes on as another.
+    // If the task was handed over to another nation, report the state of its replacement.
     let successor = try body(R4.Task.type, R4.Task(json: main)?.successor)
     let current = successor ?? main
     let prefix = successor.flatMap { R4.Task(json: $0)?.service }.map { "handed over to \(Self.code($0)): " }
@@ -100,7 +100,7 @@ package struct UndoneDetails {
     return try body(R4.Location.type, id)?.placeText
   }
 
-  /// A prescription's place is its pharmacy, and an appointment has a time instead.
+  /// Returns the text to show instead of an address: a prescription's pharmacy, or an appointment's time.
   private static func describePlace(among bodies: [JSONValue]) -> String {
     for body in bodies {
       if let pharmacy = R4.MedicationRequest(json: body)?.pharmacy { return "pharmacy \(code(pharmacy))" }

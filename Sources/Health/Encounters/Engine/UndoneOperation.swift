@@ -3,9 +3,9 @@ import QuartetClient
 import QuartetJSON
 package import QuartetModel
 
-/// An operation that was carried out after the point of a restore.
+/// An operation that a restore from backup undoes, because it ran after the recovery point.
 package struct UndoneOperation {
-  /// Something that an operation has set in motion outside the store, or that somebody waits for.
+  /// A real-world consequence of an operation, which somebody may have acted on or be waiting for.
   package enum Effect: String, CaseIterable {
     case ambulanceRequest = "ambulance request"
     case unit
@@ -25,7 +25,7 @@ package struct UndoneOperation {
     case completion
   }
 
-  /// The name of an operation whose record does not open.
+  /// The name shown for an operation whose request record cannot be decrypted.
   package static let unreadableName = "unreadable"
   private static let unitPrefix = "u/"
   private static let slotClaimPrefix = "un/slot/"
@@ -36,32 +36,30 @@ package struct UndoneOperation {
   package let agent: Agent
   package let at: WallTime
   package let effects: [Effect]
-  /// The units that it has sent, as SERVICE/CALLSIGN.
+  /// The units that the operation dispatched, as SERVICE/CALLSIGN.
   package let units: [String]
-  /// The patient, the encounter and what it has written, as Type/id.
+  /// The patient, the encounter and the resources that the operation wrote, as Type/id.
   package let resources: [String]
-  /// The units that were on its task before or after it.
+  /// The units that were on the task before or after the operation.
   package let unitsOnTask: [String]
-  /// Says what it has changed, such as `C3 to C1`, and why.
+  /// A description of the change, such as `C3 to C1`, with its reason.
   package let change: String
   /// The resources that ``UndoneDetails`` describes, as Type/id. The main one comes first.
   package let subjects: [String]
-  /// The patient whom it has erased, as Type/id.
+  /// The patient whom the operation erased, if any, as Type/id.
   package let erased: String?
-  /// The row that takes the place of its record, so that a repeat is refused.
-  /// It is nil if a repeat does no harm.
+  /// The row to store instead of the request record, so that a retry is refused. Nil if a retry is harmless.
   package let marker: (key: Key, value: Value)?
 
-  /// Returns nil unless the rows of this one revision hold a request's new record.
-  ///
-  /// - Parameter rows: their values are opened, or stand in for those that do not open.
+  /// Derives the operation from the rows of one revision. Returns nil unless they include a new request record.
+  /// - Parameter rows: decrypted rows, with placeholders for values that could not be decrypted.
   package init?(_ rows: [StateRow], in nation: Nation) {
     guard case .request(let text)? = OperationTrace(rows), let id = Identifier(text) else { return nil }
     guard let row = rows.first(where: { $0.key == Keys.request(id) }) else { return nil }
     let isUnreadable = RowCipher.Fault(standIn: row.value?.bytes) != nil
     let stored = RequestRecord(row.value?.bytes ?? [], request: id, home: nation)
     guard let record = isUnreadable ? Self.unreadable(id, row) : stored else { return nil }
-    // Nobody has acted on a read, or on a move into or out of the archive.
+    // Ignore access log entries and moves into or out of the archive, which have no real-world effect to follow up.
     let unseen = [Access.operation, RetentionOperation.archive, RetentionOperation.tombstone]
     guard !unseen.contains(record.operation), !record.isRecalled else {
       return nil
@@ -86,8 +84,8 @@ package struct UndoneOperation {
 
     if isImport {
       effects = []
-      // An import derives its ids from its files, so it could never store them again if they
-      // were refused.
+      // Let imports be retried. An import derives its request ids from its files, so refusing those ids would make the
+      // files impossible to import again.
       marker = nil
     } else {
       let found = Set(Self.effects(of: record.operation, rows: rows) + changes.flatMap(\.effects))
@@ -96,7 +94,8 @@ package struct UndoneOperation {
     }
   }
 
-  /// The keys of its rows still tell of units, bookings and messages.
+  /// Returns a placeholder for a record that cannot be decrypted. The operation is still reported, because its row keys
+  /// reveal the units, bookings and messages involved.
   private static func unreadable(_ id: Identifier, _ row: StateRow) -> RequestRecord {
     RequestRecord(
       request: id, operation: unreadableName, arguments: .zero, result: .null, writes: [],
@@ -105,7 +104,7 @@ package struct UndoneOperation {
       encounter: nil)
   }
 
-  /// Returns the effects that the changes of resources do not show.
+  /// Returns the effects that follow from the operation's name and new keys, which ``UndoneChange`` does not detect.
   private static func effects(of operation: String, rows: [StateRow]) -> [Effect] {
     var effects: [Effect] = []
     if operation == RequestAmbulance.name { effects.append(.ambulanceRequest) }
@@ -156,7 +155,8 @@ package struct UndoneOperation {
     let isMarkedAlready = record.undone != nil
     if isMarkedAlready { return record }
 
-    // Older programs find another operation under the id, and refuse a repeat with these words.
+    // Older clients ignore the `undone` field. Changing the operation's name makes them refuse a retry as a reused
+    // request id, and show this text in the error.
     let operation = "\(record.operation), undone by a restore"
     var marked = RequestRecord(
       request: id, operation: operation, arguments: .zero, result: .null, writes: [],
@@ -169,9 +169,9 @@ package struct UndoneOperation {
 }
 
 extension EncounterStore {
-  /// Returns the refusal of a request that a restore has undone in any nation that answers.
+  /// Returns an `undone` error if any reachable nation records that a restore has undone this request.
   ///
-  /// A program that looks up a task before it repeats a request would otherwise learn only that the task is missing.
+  /// A client that looks up a task before retrying a request would otherwise only see that the task is missing.
   package func undoneRefusal(of request: Identifier, timeout: Interval) async -> EncounterError? {
     for nation in Nation.allCases {
       let options = ReadOptions(timeout: timeout / 4)

@@ -3,7 +3,8 @@ import QuartetClient
 package import QuartetModel
 import Synchronization
 
-/// Chooses the keys of a store that was given none, over TLS, while `QUARTET_INDEX_KEYS` names a file.
+/// Chooses the keys for an `EncounterStore` that uses TLS and was given no keys, when `QUARTET_INDEX_KEYS` names a key
+/// file.
 ///
 /// Released programs ignored that variable, and may have bound their cluster to the development keys. They must keep
 /// working, so the choice depends on the cluster's key fingerprints. It is made once, before the first read or write.
@@ -20,7 +21,8 @@ final class DefaultKeys: Sendable {
     self.keyspaces = keyspaces
   }
 
-  /// A failure is not remembered, so a file that is repaired needs no restart.
+  /// Returns the chosen keys. Success is cached but failure is not, so a repaired key file takes effect without a
+  /// restart.
   func keys(timeout: Interval) async throws(QuartetError) -> IndexKeys {
     if let keys = chosen.withLock({ $0 }) { return keys }
     let keys: IndexKeys = try choose(for: try await seals(timeout: min(timeout / 4, .seconds(1))))
@@ -34,7 +36,7 @@ final class DefaultKeys: Sendable {
     if seals.contains(where: { IndexKeys.isDevelopmentSeal($0.value, of: $0.key) }) { return .development }
     let keys: IndexKeys
     do { keys = try IndexKeys(path: path) } catch { throw refusal("cannot be used: \(error)") }
-    // One false fingerprint must not stop the work in the other nations.
+    // Reject the file only if it matches no nation, so that one wrong key fingerprint does not stop work in the others.
     let misfits: [String] = seals.compactMap { keys.misfit(with: $0.value, at: Keys.indexKeys, of: $0.key) }
     if misfits.count == seals.count, let misfit = misfits.min() { throw refusal(misfit) }
     return keys

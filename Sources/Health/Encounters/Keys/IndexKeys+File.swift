@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetJSON
 import QuartetSystem
 
-/// Says why keys cannot be used. It repeats nothing of them.
+/// The reason why a key file or key cannot be used. The message never contains key material.
 public struct KeyFileError: Error, Hashable, Sendable, CustomStringConvertible {
   public let description: String
 

@@ -1,6 +1,7 @@
 package import QuartetBase
 
-// Which resources an index row is made of, as far as its key tells. Whether they have such a row, `IndexEntries` tells.
+// Maps an index row's key back to the resources that it may belong to. `IndexEntries` determines whether they should
+// really have that row.
 extension Keys {
   /// Types that have index rows.
   private static let indexed = [
@@ -8,7 +9,7 @@ extension Keys {
     R4.Communication.type,
   ]
 
-  /// How keys begin that end with the id of one type.
+  /// The prefixes of index keys that end with a resource id, with that resource's type.
   private static let owners: [(prefix: [UInt8], type: String)] = [
     ("ix/pat/", R4.Encounter.type), ("q/enc/", R4.Encounter.type), ("ix/pid/", R4.Patient.type),
     ("ix/pd/", R4.Patient.type), ("un/pid/pd/", R4.Patient.type),
@@ -16,7 +17,8 @@ extension Keys {
     ("ix/rx/", R4.MedicationRequest.type), ("ix/slot/", R4.Slot.type), ("ob/", R4.Communication.type),
   ].map { (Array($0.0.utf8), $0.1) }
 
-  /// Types of the resource whose id ends the key: the only one, or all that it may be.
+  /// Returns the possible types of the resource whose id ends the key. For an unknown prefix, that is all indexed
+  /// types.
   static func types(ofOwner key: Key) -> [String] {
     if key.isFiling || key.bytes.starts(with: Array("ix/enc/".utf8)), let type = keyPart(key.part(fromEnd: 1)) {
       return [type]
@@ -24,19 +26,19 @@ extension Keys {
     return owners.first { key.bytes.starts(with: $0.prefix) }.map { [$0.type] } ?? indexed
   }
 
-  /// Of a row that many resources share: the type of those that its entries name.
+  /// Returns the type of the resources that a shared index row lists, or nil if the key is not that of a shared row.
   static func type(ofEntriesIn key: Key) -> String? {
     if key.isOfCalls { return R4.Encounter.type }
     if key.bytes.starts(with: Array("ix/open/".utf8)) { return R4.Task.type }
     return key.bytes.starts(with: Array("ix/rxi/".utf8)) ? R4.MedicationRequest.type : nil
   }
 
-  /// Of a row that tells who holds a slot: the slot.
+  /// Returns the slot id in the key of a slot's booking row (`un/slot/`), or nil for any other key.
   static func slot(ofHolder key: Key) -> ResourceID? {
     key.bytes.starts(with: Array("un/slot/".utf8)) ? key.lastPart.flatMap { ResourceID($0) } : nil
   }
 
-  /// Of a row of the audit: the request.
+  /// Returns the request id in the key of an audit index row, or nil for any other key.
   package static func request(ofAudit key: Key) -> Identifier? {
     key.bytes.starts(with: Array("ix/au/".utf8)) ? key.lastPart.flatMap { Identifier($0) } : nil
   }
@@ -45,6 +47,7 @@ extension Keys {
 extension Key {
   private static let calls = ["ix/rc/", "ix/rcp/", "ix/rcd/"].map { Array($0.utf8) }
 
-  /// Whether it is of a row of recent calls, which rests on the records of calls and not on encounters.
+  /// True for a key of the recent-call indexes. These are derived from callers' hashed details (`rc/`), not from
+  /// encounters.
   var isOfCalls: Bool { Self.calls.contains { bytes.starts(with: $0) } }
 }

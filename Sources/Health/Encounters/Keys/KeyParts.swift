@@ -14,14 +14,15 @@ extension KeyValue {
 }
 
 extension Key {
-  /// What stands between the slashes. Bytes are split, because a slash and an accent behind it are one character.
+  /// The key's slash-separated components. It splits bytes, because a String would merge a slash with a following
+  /// combining accent.
   package var parts: [String] {
     bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).map {
       String(decoding: $0, as: UTF8.self)
     }
   }
 
-  /// What stands behind the last slash.
+  /// The component after the last slash.
   var lastPart: String? { part(fromEnd: 0) }
 
   func part(fromEnd count: Int) -> String? { parts.dropLast(count).last }

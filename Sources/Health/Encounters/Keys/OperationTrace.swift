@@ -1,11 +1,11 @@
 import QuartetBase
 package import QuartetModel
 
-/// Tells the work of this library from other writes, by the rows of one revision.
+/// Classifies the rows of one revision, to distinguish this library's writes from other writes.
 package enum OperationTrace: Hashable {
   /// The rows hold the new record of the request with this id.
   case request(String)
-  /// The rows are claims, fences or markers, which an operation puts in transactions of their own.
+  /// The rows are number reservations, fences or markers, which operations write in separate, auxiliary transactions.
   case beside
   /// The rows are one step of archiving, recalling or erasing.
   case jobStep
@@ -14,7 +14,7 @@ package enum OperationTrace: Hashable {
   package init?(_ rows: [StateRow]) {
     if let record = rows.first(where: { $0.version == 1 && Keys.requests.contains($0.key) }) {
       let id = String(decoding: record.key.bytes.dropFirst(Keys.requests.start.bytes.count), as: UTF8.self)
-      // A record that the library cannot have written hides nothing.
+      // Require a well-formed request key, so that other writes cannot pass as an operation by adding an arbitrary one.
       if let request = Identifier(id), Keys.request(request) == record.key {
         self = .request(id)
         return
@@ -22,7 +22,8 @@ package enum OperationTrace: Hashable {
     }
     let others: [StateRow] = rows.filter { $0.version != 1 || !Keys.jobSteps.contains($0.key) }
     if others.count < rows.count {
-      // A revert may leave calls archived, and then answers must still warn of them.
+      // Treat a step that only sets the archive horizon as auxiliary, so that a revert keeps it. Calls may stay
+      // archived after a revert, and reads need the horizon to warn of that.
       self = others.allSatisfy { $0.key == Keys.archiveHorizon && $0.value != nil } ? .beside : .jobStep
       return
     }

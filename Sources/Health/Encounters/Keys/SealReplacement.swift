@@ -5,17 +5,17 @@ import QuartetModel
 extension EncounterStore {
   private static var sampleSize: Int { 16 }
 
-  /// Puts the seal of this store's index keys in the place of a false one.
-  ///
-  /// - Parameter isForced: go ahead although the nation's patients were indexed with other keys.
-  /// - Returns: false if the nation had this seal already.
+  /// Overwrites a nation's wrong key fingerprint (its "seal") with that of this client's index keys.
+  /// - Parameter isForced: proceed even if the nation's patients were indexed with other keys.
+  /// - Returns: false if the nation already had this fingerprint.
   package func replaceSeal(of nation: Nation, isForced: Bool, timeout: Interval) async throws -> Bool {
     let clock = Deadline(timeout)
     let row = try await sealRow(of: nation, clock)
     if row?.value?.bytes == secrets.seal { return false }
 
     try await requireRecordsStayReadable(in: nation, clock)
-    // A true seal that is replaced by mistake stops the nation just as a false one does.
+    // Check for signs that the stored fingerprint is correct. Replacing it by mistake would stop all operations in the
+    // nation.
     if !isForced, try await hasPatientsOfOtherKeys(nation, clock) {
       throw EncounterError(
         .wrongIndexKeys,
@@ -30,7 +30,8 @@ extension EncounterStore {
           + "the wrong one. If all those seals are false, add --force")
     }
 
-    // A false seal says nothing of the form, and one in clear must not end the encryption.
+    // Encrypt the new fingerprint with the newest data key that the other nations use. The wrong fingerprint is no
+    // guide, and a plaintext one must not turn encryption off.
     let cipher = store(of: nation).cipher
     for other in Nation.allCases where other != nation && cipher.hasKeys {
       _ = try? await sealRow(of: other, Deadline(clock.rest / 4))
@@ -62,7 +63,8 @@ extension EncounterStore {
         + "\"clear\" first in its 'data', and follow 'The cluster has the development keys' in RECOVERY.md")
   }
 
-  /// Returns another nation that has this seal, unless one has the seal of this store's keys. Silent nations do not count.
+  /// Returns another nation whose key fingerprint equals `present`, or nil if any nation's matches this client's keys.
+  /// Unreachable nations are ignored.
   private func twin(of nation: Nation, sealed present: [UInt8], _ clock: Deadline) async -> Nation? {
     var twin: Nation?
     for other in Nation.allCases where other != nation {
@@ -73,7 +75,8 @@ extension EncounterStore {
     return twin
   }
 
-  /// Looks at some rows that lead to patients. Returns true if there are any, and these keys make none of them.
+  /// Samples the hashed patient indexes. Returns true if it finds patients, but this client's index keys reproduce none
+  /// of their index rows.
   private func hasPatientsOfOtherKeys(_ nation: Nation, _ clock: Deadline) async throws(EncounterError) -> Bool {
     var sample: [(key: Key, patient: ResourceID)] = []
     for range in Keys.patientsByHashes {

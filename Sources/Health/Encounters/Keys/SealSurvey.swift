@@ -2,18 +2,18 @@ package import QuartetBase
 import QuartetClient
 package import QuartetModel
 
-/// Says which nations cannot be worked in with a store's index keys.
+/// The result of comparing a client's index keys with each nation's key fingerprint.
 package struct SealSurvey: Sendable {
   package var silent: [Nation] = []
-  /// These nations have a seal that the index keys do not make.
+  /// The nations whose key fingerprint does not match the index keys.
   package var mismatches: [(nation: Nation, error: EncounterError)] = []
 
-  /// Somebody who is not found in one of these nations may be on record there.
+  /// The nations in which a search may miss a patient, because they are unreachable or use other index keys.
   package var doubtful: [Nation] { silent + mismatches.map(\.nation) }
 }
 
 extension EncounterStore {
-  /// Reads the seals of all four nations.
+  /// Compares the key fingerprints of all four nations with this client's index keys.
   ///
   /// - Throws: if no nation answers.
   package func surveySeals(timeout: Interval) async throws(EncounterError) -> SealSurvey {
@@ -21,10 +21,10 @@ extension EncounterStore {
       try await store.get(Keys.indexKeys, options: ReadOptions(timeout: timeout))
     }
     var survey = SealSurvey(silent: answers.silent.map(\.nation))
-    // A true seal never changes, so an old copy of it will do.
+    // A correct fingerprint never changes, so a stale read that matches is good enough.
     for (nation, reply) in answers.stale where reply.value?.value?.bytes == secrets.seal { sealed.insert(nation) }
     for (nation, reply) in answers.heard {
-      // A keyspace without a seal has no rows of operations yet.
+      // A keyspace without a fingerprint has not been written to by any operation yet.
       guard let seal = reply.value?.value?.bytes else { continue }
       if seal == secrets.seal {
         sealed.insert(nation)
@@ -35,7 +35,8 @@ extension EncounterStore {
     return survey
   }
 
-  /// Returns the error that a nation's seal causes for every operation there, or nil.
+  /// Returns the error that operations in this nation would get because of a key fingerprint mismatch, or nil if there
+  /// is none.
   package func sealMismatch(in nation: Nation, timeout: Interval) async throws(EncounterError) -> EncounterError? {
     guard let seal = try await sealRow(of: nation, Deadline(timeout))?.value?.bytes else { return nil }
     return seal == secrets.seal ? nil : .otherSeal(seal, in: nation)
@@ -49,7 +50,7 @@ extension EncounterStore {
 }
 
 extension EncounterError {
-  /// The seal's bytes stay out of the message, because anybody's text may stand there.
+  /// Returns the error for a key fingerprint mismatch. The message omits the stored bytes, which are untrusted.
   static func otherSeal(_ seal: [UInt8], in nation: Nation) -> EncounterError {
     switch RowCipher.Fault(standIn: seal) {
     case .unknownKey:
@@ -85,7 +86,8 @@ extension EncounterError {
 extension IndexKeys {
   package static var sealKey: Key { Keys.indexKeys }
 
-  /// Says why these keys cannot serve a keyspace that has this stored row. It is nil if they can.
+  /// Returns the reason why these keys do not fit a keyspace that contains this row, or nil if the row shows no
+  /// mismatch.
   package func misfit(with value: Value, at key: Key, of nation: Nation) -> String? {
     guard RowCipher.covers(key) else { return nil }
     do {

@@ -3,11 +3,12 @@ import QuartetClient
 package import QuartetJSON
 package import QuartetModel
 
-/// ``LinkRows`` that their owner reads in rounds.
+/// A cache of ``LinkRows`` that is filled in rounds: lookups record the keys that are missing, and the caller fetches
+/// those and tries again.
 package struct FetchedLinkRows: LinkRows, Sendable {
   private var rows: [RowAddress: [UInt8]?] = [:]
   private var lacking: Set<RowAddress> = []
-  /// Nothing more is asked of these nations.
+  /// The nations that did not answer. No further reads are sent to them.
   package private(set) var silent: Set<Nation>
   private var hasMissedCall: Bool = false
 
@@ -60,17 +61,18 @@ package struct FetchedLinkRows: LinkRows, Sendable {
     return hasMissedCall ? .unknown : standing
   }
 
-  /// The call's row has been read for the link, so its status costs nothing.
+  /// Returns the patient link and call status of a prescription or booking. Both use the call's row, so the status
+  /// needs no extra read.
   fileprivate mutating func standing(ofOrder order: JSONValue, in nation: Nation) -> OrderStanding {
     let link = standingUnlessSilent(of: order, in: nation)
     let call = order.encounterReferred.flatMap { json(Keys.body(R4.Encounter.type, $0), $0.home ?? nation) }
     return OrderStanding(link: link, callStatus: call.flatMap { R4.Encounter(json: $0) }?.status)
   }
 
-  /// Returns nil if the nation does not answer.
+  /// Reads rows from a nation, or returns nil if the nation does not answer.
   package typealias Read = (Nation, [Key]) async -> [KeyValue?]?
 
-  /// Asks a question until all its rows are there.
+  /// Evaluates `question` repeatedly, fetching the rows that it missed, until none is missing.
   mutating func answer<Answer>(_ question: (inout Self) -> Answer, reading read: Read) async -> Answer {
     while true {
       let answer = question(&self)
@@ -87,7 +89,8 @@ package struct FetchedLinkRows: LinkRows, Sendable {
     await answer({ rows in resources.map { rows.standingUnlessSilent(of: $0.json, in: $0.nation) } }, reading: read)
   }
 
-  /// The same in a decision, which no other nation may hold up.
+  /// Looks up an order's patient link and call status from within an operation's `decide`. Reads from other nations are
+  /// optional, so that an outage there does not block the operation.
   static func standing(ofOrder resource: JSONValue, in view: inout DecisionView) throws(DecisionStop) -> OrderStanding {
     var links = FetchedLinkRows()
     while true {
@@ -107,7 +110,8 @@ package struct FetchedLinkRows: LinkRows, Sendable {
 }
 
 extension EncounterStore {
-  /// An old copy may lack a link, so a nation that is away counts as silent.
+  /// Reads rows for a link lookup. Returns nil if the nation is unreachable or partitioned, because a stale read could
+  /// miss a link.
   func linkRows(_ keys: [Key], of nation: Nation, _ clock: Deadline) async -> [KeyValue?]? {
     let answer = try? await unlessAway(nation) { (store) async throws(QuartetError) in
       try await store.get(keys, options: ReadOptions(timeout: clock.rest / 2)).value

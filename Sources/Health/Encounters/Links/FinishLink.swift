@@ -3,9 +3,11 @@ import QuartetClient
 import QuartetJSON
 import QuartetModel
 
-/// Gives each resource of a linked call a version that names the call's patient, and tells pharmacies and clinics.
+/// Completes the linking of a call to a patient: updates the call's resources to refer to that patient, and notifies
+/// pharmacies and clinics.
 ///
-/// ``LinkPatient`` does this as far as its caller's roles allow. The warning `not-moved` names what is left.
+/// ``LinkPatient`` already does this as far as its caller's roles allow. The warning `not-moved` lists the resources
+/// that remain.
 public struct FinishLink: EncounterOperation {
   public static let name = "finishLink"
   public var encounter: ResourceID
@@ -14,7 +16,8 @@ public struct FinishLink: EncounterOperation {
 
   public var home: Nation? { encounter.home }
 
-  /// The step after the transaction adds what it has written to the result.
+  /// Only validates the call. The follow-up step after the transaction does the work, and adds its writes to the
+  /// result.
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     let call = try view.subject(R4.Encounter.self, encounter).resource
     try call.requireNotArchived()
@@ -48,7 +51,8 @@ extension LinkPatient: FollowedUp {
   }
 }
 
-/// An operation that carries an order out. Whoever linked the order's call may have lacked the right to change it.
+/// An operation that fulfils a prescription or booking, and then completes any pending patient link of its call. The
+/// user who linked the call may have lacked permission to update the order.
 protocol FinishesLink: FollowedUp, Reducible {}
 
 extension RecordDispense: FinishesLink {}
@@ -62,15 +66,16 @@ extension FinishesLink {
     guard let id = names.first(where: { $0.type == R4.Encounter.type })?.id,
       let encounter = try? await store.locate(R4.Encounter.type, id, near: performed.nation, timeout: clock.rest)
     else { return }
-    // What this desk may not change is no news to it, and readers derive its owner.
+    // Drop the steps' warnings: the caller may lack permission to relink the other resources. Until they are relinked,
+    // reads derive the correct patient.
     var steps = LinkSteps(store: store, encounter: encounter, request: request, clock: clock)
     await steps.run()
   }
 }
 
 extension EncounterStore {
-  /// Returns the calls with a resource that names a patient from whom they were linked away, or that could not be
-  /// checked. ``FinishLink`` repairs each. It reads the records of all requests.
+  /// Returns the relinked calls that still have a resource referring to the previous patient, or that could not be
+  /// checked. Repair each with ``FinishLink``. This scans all request records.
   ///
   /// - Parameter timeout: for each read.
   public func unfinishedLinks(timeout: Interval = .seconds(10), progress: (Int) -> Void = { _ in })

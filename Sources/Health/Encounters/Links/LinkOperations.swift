@@ -1,7 +1,7 @@
 import QuartetBase
 import QuartetJSON
 
-/// Gives one resource the patient to whom its call was linked.
+/// Updates one resource to refer to the patient to whom its call was linked.
 struct MovePart: EncounterOperation {
   static let name = "movePart"
   var type: String
@@ -24,15 +24,17 @@ struct MovePart: EncounterOperation {
   }
 }
 
-/// Queues the message that tells a pharmacy or clinic whose an order is.
+/// Queues a message to a pharmacy or clinic with the corrected patient of a prescription or booking.
 struct TellOfLink: EncounterOperation {
   static let name = "tellOfLink"
   var encounter: ResourceID
   var type: String
   var order: ResourceID
-  /// It follows from the link and the order, so there is one message, whoever finishes the link.
+  /// The message's id. It is derived from the link and the order, so that only one message is created, whoever runs
+  /// this.
   var message: ResourceID
-  /// It is no argument, because a repeat with other roles may know more.
+  /// The pharmacy or clinic. Excluded from `CodingKeys`, because a retry with more permissions may identify it better
+  /// and must still count as the same request.
   var recipient: JSONValue
 
   private enum CodingKeys: CodingKey { case encounter, type, order, message }

@@ -1,14 +1,16 @@
-/// Makes another patient the subject of an encounter. The call keeps its place in every queue, and counts for that
-/// patient from then on.
+/// Makes another patient the subject of an encounter. The call keeps its position in every queue, and counts as that
+/// patient's from then on.
 ///
-/// The record that was made with the call is taken back from any that an earlier link merged it into, and merged into
-/// the patient's unless it describes another person. Other records stay as they are. Then the call's resources follow, as by ``FinishLink``.
+/// The Patient record that was created with the call (the placeholder) is merged into the patient's record, unless it
+/// describes another person. If an earlier link merged it elsewhere, that merge is undone first. Other records are
+/// unchanged. Afterwards the call's resources are updated, as with ``FinishLink``.
 public struct LinkPatient: EncounterOperation {
   public static let name = "linkPatient"
   public var encounter: ResourceID
-  /// At home wherever it is.
+  /// The patient to link the call to, in any nation.
   public var patient: ResourceID
-  /// It is needed if the call has ended, or its patient has a verified number or is at home in another nation.
+  /// The reason for the link. Required if the call has ended, or if its current patient has a verified number or is
+  /// stored in another nation.
   public var reason: String?
 
   static let reasonURL: String = Vocabulary.extensionBase + "link-reason"
@@ -38,13 +40,14 @@ public struct LinkPatient: EncounterOperation {
     var identified = try view.activePatient(patient)
     let since = try view.forgetCall(encounter)
     var placeholder = try placeholder(earlier, &view, of: loaded, for: identified)
-    // The patient gets a version even if it has the alert, so that taking another link back cannot remove it.
+    // Copy the placeholder record's alerts to the patient. Write a new version even if the patient already has them, so
+    // that undoing another call's link cannot remove them.
     if let alerting = placeholder?.resource, !alerting.alerts.isEmpty {
       if try view.home(of: R4.Patient.type, patient) == view.home {
         view.warn(ofGained: identified.takeAlerts(from: alerting), patient)
         try view.update(try view.require(R4.Patient.self, patient), identified)
       } else {
-        // Only a merge can carry an alert to another nation.
+        // Leave the placeholder unmerged, because only an explicit merge can carry its alerts to another nation.
         placeholder = nil
       }
     }
@@ -54,7 +57,8 @@ public struct LinkPatient: EncounterOperation {
     }
     let verdict = try view.recordCall(
       of: identified, patient, by: encounter, since: since ?? loaded.resource.start ?? view.at)
-    // A duplicate does not count, and a call that was reopened counts as its continuation.
+    // Keep an ended call out of the repeat caller index if it was not in it before. Duplicates do not count, and a
+    // reopened call is counted through its continuation.
     if since == nil, loaded.resource.status?.isTerminal == true { _ = try view.forgetCall(encounter) }
     var changed = loaded.resource
     changed.setPatient(patient)
@@ -81,8 +85,8 @@ public struct LinkPatient: EncounterOperation {
       var replaced = placeholder.resource
       replaced.replace(by: patient)
       try view.update(placeholder, replaced)
-      // What else was taken for the placeholder is the patient's, as after a merge. Where there is nothing the
-      // patient's record need not know: it leads to so many others only.
+      // If other calls used the placeholder, link back to it from the patient's record, so that they count as the
+      // patient's too. Otherwise omit the link, because only a limited number of merged records is followed.
       if try isFiled(&view, placeholder, besides: loaded), try view.home(of: R4.Patient.type, patient) == view.home {
         var known = identified
         known.setReplaces(placeholder.id, true)
@@ -114,7 +118,8 @@ public struct LinkPatient: EncounterOperation {
     return loaded
   }
 
-  /// With a reason, the caller has said that an earlier record of its own standing is another person's.
+  /// Warns of conflicts between the call's previous and new Patient records. It does not warn if the previous record is
+  /// independent of the call and a reason was given, which means that the two are known to be different people.
   private func warn(
     of earlier: Loaded<R4.Patient>, isMerged: Bool, beside identified: R4.Patient, _ view: inout DecisionView
   )
@@ -139,7 +144,8 @@ public struct LinkPatient: EncounterOperation {
     }
   }
 
-  /// Whether an encounter before this one, or another call of the last 96 h, is filed under the placeholder.
+  /// Returns true if the placeholder record has other calls: one that this encounter reopens, or one in the last 96
+  /// hours.
   private func isFiled(
     _ view: inout DecisionView, _ placeholder: Loaded<R4.Patient>, besides encounter: Loaded<R4.Encounter>
   ) throws(DecisionStop) -> Bool {
@@ -147,8 +153,8 @@ public struct LinkPatient: EncounterOperation {
     return try view.row(Keys.calls(ofPatient: CallerMarks.name(placeholder.id, at: view.home))) != nil
   }
 
-  /// Returns the record of an unknown person that was made with the encounter, or nil if there is none to replace.
-  /// A patient for whom the encounter was opened by mistake keeps their record.
+  /// Returns the placeholder record to merge into the patient's: the unverified record that was created with the
+  /// encounter. Returns nil if there is none, so an existing patient who was chosen by mistake keeps their record.
   private func placeholder(
     _ before: ResourceID?, _ view: inout DecisionView, of encounter: Loaded<R4.Encounter>, for identified: R4.Patient
   ) throws(DecisionStop) -> Loaded<R4.Patient>? {
@@ -156,13 +162,14 @@ public struct LinkPatient: EncounterOperation {
       !loaded.resource.numbers.contains(where: \.isVerified),
       PersonIdentity(patient: loaded.resource.json).canDescribe(PersonIdentity(patient: identified.json))
     else { return nil }
-    // A record that others were merged into is no placeholder.
+    // A record that others have been merged into does not count as a placeholder.
     guard loaded.resource.isActive, loaded.resource.replaced.isEmpty, let opened = try opening(&view, with: before)
     else {
       return nil
     }
     guard opened == encounter.id || opened == encounter.resource.partOf else { return nil }
-    // A named record that another call has used may be a real person's, whom this call was not about.
+    // Do not merge a record that has personal details and that another call has used. It may belong to a different,
+    // real person.
     if reason != nil, PersonIdentity(patient: loaded.resource.json).isKnown {
       let calls = Keys.calls(ofPatient: CallerMarks.name(before, at: view.home))
       try view.needEvidence(Nation.allCases.map { RowAddress($0, calls) }, mustAnswer: false)
@@ -171,22 +178,24 @@ public struct LinkPatient: EncounterOperation {
       }
     }
     guard try view.home(of: R4.Patient.type, patient) != view.home else { return loaded }
-    // Over a border the patient's record does not hear of it, and would not lead to an earlier encounter: that takes a
-    // merge.
+    // The patient is in another nation, so their record gets no link back to the placeholder, and an earlier encounter
+    // of the placeholder could not be found from it. That case needs an explicit merge.
     guard opened == encounter.id else { return nil }
     return try mayYield(&view, loaded, to: identified) ? loaded : nil
   }
 
-  /// Two nations may each link their own unknown caller to the other's record at once, and neither sees the other: both
-  /// records would end in favour of each other. So over a border a record yields only to a lower id, or to somebody
-  /// identified by a number; and one that ever had such a number yields to nobody. No circle satisfies that.
+  /// Returns true if the placeholder can be merged into another nation's record without risking a cycle.
+  ///
+  /// Two nations could concurrently merge their placeholders into each other, leaving neither active. To rule that out,
+  /// the target must have a lower id or a verified number, and the placeholder must never have had a verified number.
   private func mayYield(
     _ view: inout DecisionView, _ placeholder: Loaded<R4.Patient>, to identified: R4.Patient
   ) throws(DecisionStop) -> Bool {
     guard patient < placeholder.id || identified.numbers.contains(where: \.isVerified), placeholder.version <= 16 else {
       return false
     }
-    // The version before a staged one is not in the history yet.
+    // Count from the stored version. If this transaction has already updated the record, its previous version is not in
+    // the history yet.
     let stored = try view.stored(R4.Patient.type, placeholder.id)?.head.version ?? 1
     let earlier = (1..<stored).map { Keys.oldBody(R4.Patient.type, placeholder.id, $0) }
     try view.need(earlier)
@@ -199,7 +208,7 @@ public struct LinkPatient: EncounterOperation {
     return true
   }
 
-  /// The encounter that the request which made a record would have opened with it.
+  /// Returns the id that an encounter would have if it was opened by the request that created this Patient record.
   private func opening(_ view: inout DecisionView, with patient: ResourceID) throws(DecisionStop) -> ResourceID? {
     guard let head = try view.stored(R4.Patient.type, patient)?.head else { return nil }
     var first: ResourceHead? = head

@@ -1,23 +1,24 @@
 import QuartetBase
 package import QuartetJSON
 
-/// Whether a resource of a call belongs to the patient whom it names.
+/// Whether a resource's patient reference is still correct, given that its call may have been linked to another
+/// patient.
 package enum LinkStanding: Hashable, Sendable {
   case asNamed
-  /// It names a patient from whom the call was linked away, and belongs to the call's subject.
-  ///
-  /// - Parameter isMerged: whether the named record leads to that subject, so that nobody is misled.
+  /// The resource refers to a previous patient of its call, but belongs to the call's current subject.
+  /// - Parameter isMerged: true if merges connect the two records, so that the old reference still resolves to the
+  ///   right person.
   case linkedAway(to: JSONValue, isMerged: Bool)
   /// The call or its history could not be read.
   case unknown
 
-  /// The Reference that the resource should have, if it has another.
+  /// The correct patient Reference if the resource's own is outdated, and nil otherwise.
   package var subject: JSONValue? {
     guard case .linkedAway(let subject, _) = self else { return .none }
     return subject
   }
 
-  /// Whether it names another person than its own.
+  /// True if the resource's patient reference resolves to the wrong person.
   package var isMisleading: Bool { if case .linkedAway(_, false) = self { true } else { false } }
 }
 
@@ -26,18 +27,20 @@ struct CallLink {
   var formerSubject: JSONValue
   var request: Identifier
 
-  /// The id of the message that tells an order's pharmacy or clinic of this link.
+  /// Returns the id of the message that notifies an order's pharmacy or clinic of this link.
   func message(about order: ResourceName, in home: Nation) -> ResourceID {
     ResourceID(home: home, request: request, role: "message about \(order)")
   }
 }
 
-/// The rows from which a call's links are derived, for readers, decisions, exports and the checker alike.
+/// Provides the rows from which a call's history of patient links is derived. Reads, operations, exports and the
+/// checker all share this logic.
 ///
-/// A row that has not been read counts as absent. The answer is then void, and is asked for again once the row is there.
+/// A row that has not been fetched is returned as nil and makes `isComplete` false. The caller must then discard the
+/// result, fetch the row and try again.
 protocol LinkRows {
   var isComplete: Bool { get }
-  /// - Parameter version: nil for the current one.
+  /// Returns the patient Reference in a version of an encounter. Pass a nil `version` for the current one.
   mutating func subject(of encounter: ResourceID, version: UInt64?, in nation: Nation) -> JSONValue?
   mutating func head(of encounter: ResourceID, version: UInt64?, in nation: Nation) -> ResourceHead?
   mutating func operation(of request: Identifier, in nation: Nation) -> String?
@@ -45,10 +48,10 @@ protocol LinkRows {
 }
 
 extension LinkRows {
-  /// A head that claims more is damaged.
+  /// An encounter with a higher version number than this is treated as corrupt.
   private static var versionsMax: UInt64 { 4_096 }
 
-  /// Returns the links of a call, oldest first, or nil if its history is damaged.
+  /// Returns the patient links of a call, oldest first, or nil if its history is corrupt.
   mutating func links(of encounter: ResourceID, in nation: Nation) -> [CallLink]? {
     guard let last = head(of: encounter, version: nil, in: nation)?.version, last <= Self.versionsMax else {
       return nil
@@ -72,7 +75,8 @@ extension LinkRows {
     return standing(of: named.json, in: encounter, near: nation)
   }
 
-  /// - Parameter named: the Reference by which a resource of `nation` names its patient.
+  /// Determines whether the patient Reference `named`, in a resource of `encounter` that is stored in `nation`, is
+  /// outdated.
   mutating func standing(of named: JSONValue, in encounter: ResourceID, near nation: Nation) -> LinkStanding {
     guard let (subject, home) = call(encounter, near: nation), !named.namesSamePatient(as: subject) else {
       return .asNamed
@@ -81,7 +85,7 @@ extension LinkRows {
     guard !links.isEmpty else { return .asNamed }
     let records = merges(from: named, near: nation)
     let isMerged = !records.isDisjoint(with: merges(from: subject, near: home))
-    // The resource may name a record that was merged with the former patient's.
+    // Match a previous patient directly, or through a record that was merged with theirs.
     let wasLinked = links.contains { link in
       named.namesSamePatient(as: link.formerSubject)
         || !isMerged && !records.isDisjoint(with: merges(from: link.formerSubject, near: home))
@@ -89,7 +93,8 @@ extension LinkRows {
     return wasLinked ? .linkedAway(to: subject, isMerged: isMerged) : .asNamed
   }
 
-  /// An imported id means the encounter of the nation that refers to it, or else the only one elsewhere.
+  /// Returns an encounter's patient and nation. An imported id is looked up in `nation` first, and otherwise must exist
+  /// in exactly one other nation.
   private mutating func call(_ id: ResourceID, near nation: Nation) -> (subject: JSONValue, home: Nation)? {
     if let subject = subject(of: id, version: nil, in: id.home ?? nation) { return (subject, id.home ?? nation) }
     guard id.home == nil, isComplete else { return nil }
@@ -97,7 +102,7 @@ extension LinkRows {
     return found.count == 1 ? found[0] : nil
   }
 
-  /// Returns a record and those that took its place.
+  /// Returns the referenced Patient record and the chain of records that it was merged into.
   private mutating func merges(from reference: JSONValue, near nation: Nation) -> Set<ResourceID> {
     var records: Set<ResourceID> = []
     var next = reference.referenced(R4.Patient.type)
@@ -109,12 +114,13 @@ extension LinkRows {
 }
 
 extension JSONValue {
-  /// Compares two References.
+  /// Returns true if two FHIR References are equal, or point to the same Patient id.
   package func namesSamePatient(as other: JSONValue?) -> Bool {
     self == other || referenced(R4.Patient.type).map { $0 == other?.referenced(R4.Patient.type) } == true
   }
 
-  /// Returns this resource with another patient, and without what it has copied of the earlier one.
+  /// Returns this resource with its patient references replaced by `subject`. Generated narrative and unreferenced
+  /// contained Patients are removed, because they may describe the previous patient.
   package func naming(patient subject: JSONValue) -> JSONValue {
     guard let named = PatientReference(in: self)?.json else { return self }
     var changed = replacing(named, by: subject)

@@ -2,7 +2,8 @@ import QuartetBase
 import QuartetClient
 import QuartetJSON
 
-/// What follows a link. Each step is a transaction of its own, and is derived from the store, so anybody can resume.
+/// The work that follows linking a call to another patient: notifying pharmacies and clinics, and updating the call's
+/// resources. Each step is a separate transaction derived from stored state, so any client can resume the work.
 struct LinkSteps<Store: KeyValueStore> {
   let store: EncounterStore<Store>
   let encounter: ResourceID
@@ -39,8 +40,9 @@ struct LinkSteps<Store: KeyValueStore> {
     warnings += parts.warnings(ofSilence: .notMoved, "a booking or task there may name the earlier patient")
     let standings = await rows.standings(of: parts.read.map { ($0.json, $0.nation) }, reading: read)
     let outdated = zip(parts.read, standings).filter { $1 != .asNamed }.map(\.0)
-    // Messages come first, because a resource that has moved does not show that one is owed.
-    // An order that still names the patient may have had a message about the link before this one.
+    // Queue the messages first, because once an order is updated nothing shows that a message is still due. The linking
+    // request also covers orders that already refer to the right patient, since an earlier link may have announced a
+    // different one.
     var held = await tellRecipients(of: link.request == request.id ? parts.read : outdated.filter(\.isOpenOrder), link)
     for (part, standing) in zip(parts.read, standings) where standing.isMisleading {
       if await !recall(part, link) { held.append(part.reference) }
@@ -58,7 +60,8 @@ struct LinkSteps<Store: KeyValueStore> {
         + "'quartet encounters finish-links' with a role that may change them corrects it", left.sorted())
   }
 
-  /// Returns the items and messages that were made for another person. A repeat of the link must warn of them again.
+  /// Returns the prescription items and messages that were created for another person and have already been updated. A
+  /// retry of the link must warn of them again.
   private func movedAlready(_ parts: [StoredJSON], _ rows: inout FetchedLinkRows, _ read: FetchedLinkRows.Read) async
     -> [StoredJSON]
   {
@@ -75,11 +78,13 @@ struct LinkSteps<Store: KeyValueStore> {
 
   // MARK: Messages
 
-  /// - Returns: the orders whose message failed for a reason that may pass.
+  /// Queues a patient correction for each order's pharmacy or clinic. Returns the orders for which that failed
+  /// transiently.
   private mutating func tellRecipients(of candidates: [StoredJSON], _ link: CallLink) async -> [String] {
     let live = candidates.filter { !["cancelled", "entered-in-error"].contains($0.json["status"]?.string) }
       .filter { $0.type == R4.Appointment.type || R4.MedicationRequest(json: $0.json)?.pharmacy != nil }
-    // Whoever finishes a link later cannot tell whether an order that it may not read came before that.
+    // Include unreadable orders only in the linking request itself. A later request cannot know whether they predate
+    // the link.
     let names = live.map { ResourceName(type: $0.type, id: $0.id) } + (link.request == request.id ? parts.unread : [])
     var steps: [(String, TellOfLink)] = []
     for name in names where CallParts.orderTypes.contains(name.type) {
@@ -97,7 +102,8 @@ struct LinkSteps<Store: KeyValueStore> {
     return failures.filter(\.value.mayPass).map(\.key)
   }
 
-  /// If the caller's roles may not read who has the order, the message's sender must look that up.
+  /// Returns the pharmacy or clinic that has the order. If the caller may not read that, it returns only a description,
+  /// and the message's sender must look up the recipient.
   private func recipient(of name: ResourceName, _ order: StoredJSON?) async -> JSONValue {
     guard name.type == R4.Appointment.type else {
       if let pharmacy = order.flatMap({ R4.MedicationRequest(json: $0.json) })?.pharmacy {
@@ -113,7 +119,8 @@ struct LinkSteps<Store: KeyValueStore> {
     return ["identifier": service]
   }
 
-  /// Deals with what has left the store in another person's name, or is about to. Returns whether it may move.
+  /// Warns of an item or message that went out under the wrong patient's name, and stops a message that is still
+  /// queued. Returns false if stopping failed, in which case the resource must not be relinked yet.
   private mutating func recall(_ part: StoredJSON, _ link: CallLink) async -> Bool {
     if let item = R4.MedicationRequest(json: part.json) {
       if item.status == .completed || item.isPartlyGiven {
@@ -149,7 +156,8 @@ struct LinkSteps<Store: KeyValueStore> {
     warnings += found.filter { isConcerned || $0.code == .allergyToItem }
   }
 
-  /// The record that was made with the call may bring an allergy that names no encounter.
+  /// Returns true if the Patient record created with the call has an allergy. Such an allergy need not refer to the
+  /// encounter, so `parts` may lack it.
   private func callerHasAllergy() async throws(EncounterError) -> Bool {
     var reader: RecordReader = RecordReader(store.without(parts.silent)) { [clock] in clock.rest / 2 }
     let ranges: [KeyRange] = try await reader.callers(of: [encounter]).map {
@@ -158,7 +166,7 @@ struct LinkSteps<Store: KeyValueStore> {
     return try await !reader.rows(ranges).isEmpty
   }
 
-  /// Names what was probably recorded about this call's patient, but stays with the earlier one.
+  /// Warns of data that was probably meant for this call's patient, but remains on the previous patient's record.
   mutating func nameWhatStays() async {
     guard let former = link?.formerSubject.referenced(R4.Patient.type) else { return }
     do {
@@ -182,7 +190,7 @@ struct LinkSteps<Store: KeyValueStore> {
       guard let owner, let caller = try await reader.patient(id), caller.resource.isActive,
         let patient = try await reader.patient(owner.id, near: owner.home)
       else { continue }
-      // A record that fits the patient needs no correction, and checks go on covering it.
+      // Skip a record whose details fit the new patient. It needs no correction, and safety checks still include it.
       if caller.identity.canDescribe(patient.identity) { left.remove(caller.key) } else { left.insert(caller.key) }
     }
     for id in parts.read.filter({ $0.type == R4.Encounter.type }).map(\.id) + [resource.partOf].compactMap(\.self) {
@@ -199,7 +207,8 @@ struct LinkSteps<Store: KeyValueStore> {
     }
   }
 
-  /// Nothing tells whether these were meant for the call's patient, so a person decides.
+  /// Warns of what was added to or changed in `record` since the call began. Only a person can judge whether it was
+  /// meant for the call's new patient.
   private mutating func nameWrites(
     to record: ResourceID, since start: Instant, in store: EncounterStore<AnsweringKeyspace<Store>>
   ) async throws(EncounterError) {
@@ -235,7 +244,7 @@ struct LinkSteps<Store: KeyValueStore> {
     if !about.isEmpty { warnings.append(EncounterWarning(.notMoved, message, about: about)) }
   }
 
-  /// Returns the failures by the name of their resource.
+  /// Runs the steps in concurrent batches, and returns the errors keyed by resource name.
   private mutating func perform<Step: EncounterOperation>(_ steps: [(String, Step)], _ link: CallLink) async
     -> [String: EncounterError]
   {
@@ -268,7 +277,7 @@ struct LinkSteps<Store: KeyValueStore> {
 }
 
 extension JSONValue {
-  /// A link writes these itself, when it merges a record and when it takes that back.
+  /// The resource without `link` and `active`, which linking itself changes when it merges a record or undoes a merge.
   fileprivate var withoutMergeMarks: JSONValue {
     var json = self
     for member in ["link", "active"] { json.setMember(member, to: nil) }

@@ -1,13 +1,13 @@
 import QuartetBase
 import QuartetJSON
 
-/// The current patient link and status of an order's call. They are looked up when the order is read, because a user
-/// who corrects the call may lack the right to update the order.
+/// The current patient link and status of the call behind an order (a prescription or booking). They are looked up when
+/// the order is read, because a user who corrects the call may lack permission to update the order.
 struct OrderStanding {
   var link: LinkStanding
   var callStatus: EncounterStatus?
 
-  /// Returns the order with the patient whom it is for.
+  /// Returns the order with its patient reference corrected, if the call was relinked.
   func corrected(_ order: JSONValue) -> JSONValue { link.subject.map(order.naming) ?? order }
 
   func warnings(of name: String, _ order: JSONValue) -> [EncounterWarning] {
@@ -22,7 +22,7 @@ struct OrderStanding {
 }
 
 extension DecisionView {
-  /// Gives an order the patient of its call, if a link has changed that, and warns of a call that was withdrawn.
+  /// Corrects an order's patient if its call was relinked, and warns if the call was cancelled or entered in error.
   mutating func followLink<Order>(_ order: inout Loaded<Order>) throws(DecisionStop) {
     let json = order.resource.json
     let standing =

@@ -2,9 +2,9 @@ import QuartetBase
 import QuartetJSON
 
 extension DecisionView {
-  /// Undoes the merge by which an earlier link gave the record that was made with a call to the wrong patient.
-  ///
-  /// - Returns: that record if it is active now, also if no link has merged it.
+  /// Unmerges the Patient record that was created with a call, if an earlier link merged it into the wrong patient's
+  /// record.
+  /// - Returns: that record's id if it is unmerged afterwards, including if it was never merged.
   mutating func takeBackCaller(of encounter: Loaded<R4.Encounter>) throws(DecisionStop) -> ResourceID? {
     guard encounter.version > 1, let first = try row(Keys.oldBody(R4.Encounter.type, encounter.id, 1)),
       let id = (try? JSONValue(parsing: first))?["subject"]?.referenced(R4.Patient.type), id.home == home,
@@ -32,14 +32,15 @@ extension DecisionView {
     return id
   }
 
-  /// Takes back what a link wrote into the stranger's record.
+  /// Reverts the changes that an earlier link made to the wrong patient's record.
   private mutating func undo(_ written: VersionedID, ofLinking caller: Loaded<R4.Patient>) throws(DecisionStop) {
     let stranger = try require(R4.Patient.self, written.id)
     let bytes = try row(Keys.oldBody(written.type, written.id, written.version - 1))
     guard let before = (try? JSONValue(parsing: bytes ?? [])).flatMap({ R4.Patient(json: $0) }) else {
       throw .refused(.damaged("a version is missing", [stranger.reference]))
     }
-    // Whoever has changed the record since may have confirmed an alert.
+    // Restore the old version only if the record has not changed since the link. A later edit may have confirmed an
+    // alert.
     let isUnchanged = stranger.version == written.version
     var restored = isUnchanged ? before : stranger.resource
     restored.setReplaces(caller.id, false)

@@ -1,5 +1,5 @@
 extension R4 {
-  /// A message to the outside: the outbox's item. Its id never changes, so that a receiver can tell a repeat.
+  /// An outbox message to an external organisation. Its id never changes, so that the receiver can detect duplicates.
   public struct Communication: R4Resource {
     public static let type = "Communication"
     public var json: JSONValue
@@ -30,22 +30,24 @@ extension R4 {
       json["category"]?[0]?.code(in: Vocabulary.channel).flatMap { OutboxChannel(rawValue: $0) }
     }
     public var encounter: ResourceID? { referenced("encounter", Encounter.type) }
-    /// When it is to be sent, or sent again.
+    /// When the next attempt to send the message is due.
     public var due: Instant? { json.extension(Self.dueURL)?["valueInstant"]?.instant }
     public var lease: Lease? { Lease(json) }
 
-    /// What a message about an order asks of its recipient. The item's status cannot tell, as it may have changed.
+    /// The action that a message about an order requests. It is stored explicitly, because the order's status may have
+    /// changed by the time the message is sent.
     enum Topic: String {
       case issue = "issue-prescription"
       case cancel = "cancel-prescription"
       case cancelItem = "cancel-item"
-      /// An order is for the message's `subject`, whomever it named before.
+      /// Corrects the order's patient to the message's `subject`.
       case correctPatient = "correct-patient"
     }
 
     var topic: Topic? { json["topic"]?.code(in: Vocabulary.topic).flatMap { Topic(rawValue: $0) } }
 
-    /// Whether it must not be sent once its call is entered in error. Cancellations and corrections still go out.
+    /// True if the message must not be sent once its call is entered in error. Cancellations and corrections are still
+    /// sent.
     var endsWithItsCall: Bool { topic == .issue || channel == .postEvent && json["topic"] == nil }
 
     mutating func setTopic(_ topic: Topic) { json.setMember("topic", to: .concept(Vocabulary.topic, topic.rawValue)) }
@@ -58,13 +60,13 @@ extension R4 {
   }
 }
 
-/// R4's Communication.status: of a message to the outside.
+/// The status of an outbox message (FHIR R4's Communication.status).
 public enum MessageStatus: String, Hashable, Sendable, CaseIterable, Encodable {
   /// Waits to be sent.
   case preparation
-  /// Somebody is sending it.
+  /// A sender has claimed the message.
   case inProgress = "in-progress"
-  /// It will not be sent; the reason stands in the resource.
+  /// The message will not be sent. Its `statusReason` says why.
   case notDone = "not-done"
   case onHold = "on-hold"
   case stopped, completed
@@ -80,12 +82,12 @@ public enum MessageEvent: String, Hashable, Sendable, CaseIterable, Encodable {
   /// Sending failed: to be tried again later.
   case putBack
   case acknowledge
-  /// Given up: a human takes over.
+  /// Sending was abandoned, and a person must follow up.
   case giveUp
 }
 
 extension LifeCycles {
-  /// The status changes of a message to the outside.
+  /// The status changes of an outbox message.
   public static let message = LifeCycle<MessageStatus, MessageEvent>([
     (from: [.preparation, .inProgress], event: .claim, to: .inProgress),
     (from: [.inProgress], event: .putBack, to: .preparation),

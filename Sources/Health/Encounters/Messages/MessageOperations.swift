@@ -42,8 +42,8 @@ public struct ClaimMessage: EncounterOperation {
 }
 
 extension ClaimMessage: Reducible {
-  /// A refusal writes nothing, so a second transaction takes the message out of the outbox. If that fails, the next
-  /// claim tries again.
+  /// Removes the message from the outbox if the claim was refused because its call was entered in error. This takes a
+  /// second transaction, since a refused request writes nothing. If it fails, the next claim tries again.
   func stopMessage<Store>(ifRefusedBy error: EncounterError, in store: EncounterStore<Store>, _ request: Request) async
   {
     guard error.rule == 17 else { return }
@@ -53,7 +53,8 @@ extension ClaimMessage: Reducible {
 }
 
 extension ClaimMessage: FollowedUp {
-  /// A sender need not be allowed to read items, so the transaction leaves them out.
+  /// Warns if the message's prescription items were cancelled or dispensed elsewhere. This runs after the transaction,
+  /// because a sender may lack permission to read the items.
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Claimed>
   ) async {
@@ -90,7 +91,7 @@ struct RetractMessage: EncounterOperation {
 
   func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     let issue: R4.Communication = try view.require(R4.Communication.self, message).resource
-    // The id follows from the message, so that two callers queue only one cancellation.
+    // Derive the id from the original message, so that two callers queue only one cancellation.
     let id = ResourceID(home: view.home, digest: Digest(of: Array("retract \(message)".utf8)))
     guard try view.fresh(Keys.head(R4.Communication.type, id)) == nil, let item = issue.json["about"]?[0] else {
       return Written([])
@@ -104,7 +105,8 @@ struct RetractMessage: EncounterOperation {
   }
 }
 
-/// The receiver has it. It may have got it more than once: the message's id never changes.
+/// Records that a message was delivered. Delivery is at least once, so receivers should deduplicate by the message's
+/// id.
 public struct AcknowledgeMessage: EncounterOperation {
   public static let name = "acknowledgeMessage"
   public var message: ResourceID
@@ -117,8 +119,8 @@ public struct AcknowledgeMessage: EncounterOperation {
 
   public var home: Nation? { message.home }
 
-  /// A sender whose claim is over may still say that the message went out: that is true from any sender, and only keeps
-  /// it from being sent again.
+  /// Accepts an expired or superseded claim too. The message was delivered whoever sent it, and recording that only
+  /// prevents it from being sent again.
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let (loaded, status) = try view.message(message, .acknowledge)
     guard let current = loaded.resource.lease, lease <= current.number else {
@@ -131,7 +133,7 @@ public struct AcknowledgeMessage: EncounterOperation {
   }
 }
 
-/// Sending failed: to be tried again.
+/// Returns a message to the outbox after a failed attempt, to be retried at `due`.
 public struct PutBackMessage: EncounterOperation {
   public static let name = "putBackMessage"
   public var message: ResourceID
@@ -160,7 +162,7 @@ public struct PutBackMessage: EncounterOperation {
   }
 }
 
-/// It is not sent any more; a human takes over.
+/// Abandons a message and removes it from the outbox. A person must follow up instead.
 public struct GiveUpMessage: EncounterOperation {
   public static let name = "giveUpMessage"
   public var message: ResourceID

@@ -1,6 +1,6 @@
 import QuartetModel
 
-/// Where messages to the outside go.
+/// The external system to which an outbox message is sent.
 public enum OutboxChannel: String, Hashable, Sendable, CaseIterable, Encodable {
   /// Post event messages to the patient's practice.
   case postEvent = "pem"
