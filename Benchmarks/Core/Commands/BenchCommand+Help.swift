@@ -33,9 +33,10 @@ extension BenchCommand {
 
   private static let thresholds: String = """
     A threshold is a figure, one of < <= = >= > and a limit. The figures are p50, p99, p99.9 or any other percentile, \
-    max, gap (the longest time in which no nation had a success), rate (successes a second) and failed (a count, or e.g. \
-    0.1%). To judge some operations only, write writes.p99, reads.p99 or dispatch.p99. Latency counts from an \
-    operation's scheduled start, and covers successes only. So failed=0 applies unless you set another limit on failed.
+    max, gap (the longest time in which no nation had a success), rate (successes a second) and failed (a count, \
+    or a percentage such as 0.1%). To judge some operations only, write writes.p99, reads.p99 or dispatch.p99. \
+    Latency counts from an operation's scheduled start, and covers successes only. So failed=0 applies unless \
+    you set another limit on failed.
     """
 
   private static let access: String = """
