@@ -38,7 +38,7 @@ struct EtcdCalls: Sendable {
       let row = try await page(query, serializable: false, notBefore: .zero).result.items.first
       // Every copy of a named request must have the same body, so its conditions cannot depend on what is read.
       guard headers.request.isZero else {
-        guard row?.lease == nil else { throw .unimplemented("'ignore_lease' on a leased key takes no X-Request-ID: name the lease") }
+        guard row?.lease == nil else { throw .unimplemented("'ignore_lease' on a leased key cannot be used with X-Request-ID: name the lease") }
         return try await single(request.operation, transaction)
       }
       guard let row else { throw Self.missingKey }
@@ -49,7 +49,7 @@ struct EtcdCalls: Sendable {
   }
 
   private static var missingKey: GatewayError {
-    .invalid("the key does not exist, and ignore_lease asks that it does", error: EtcdText.keyNotFound)
+    .invalid("the key does not exist, but ignore_lease requires an existing key", error: EtcdText.keyNotFound)
   }
 
   func delete(_ request: EtcdDeleteRange) async throws(GatewayError) -> JSONValue {
@@ -69,7 +69,7 @@ struct EtcdCalls: Sendable {
         guard case .range(let query) = operation, query.limit == 0, case .range(let found) = result, found.more else { continue }
         throw GatewayError(
           .invalidArgument, reason: "tooLarge",
-          "a range of the transaction holds more than \(Limits.rangeKeysMax) keys: set a limit, or read it apart")
+          "a range of the transaction holds more than \(Limits.rangeKeysMax) keys: set a limit, or read it separately")
       }
       return try EtcdAnswer.transaction(reply.value, reply.origin)
     }
@@ -200,7 +200,7 @@ struct EtcdCalls: Sendable {
       let before = gathering.bytes
       try gathering.add(page)
       guard ticket.charge(gathering.bytes - before) else {
-        throw .overloaded("the answers under way are too large in all; ask for less, or later")
+        throw .overloaded("the responses in flight use too much memory; request fewer keys, or retry later")
       }
     }
   }
@@ -280,7 +280,7 @@ extension GatewayError {
   /// A store that answers another question than the one asked.
   static func mismatch(_ outcome: Outcome) -> GatewayError {
     GatewayError(
-      .internal, reason: "malformedAnswer", "the store's answer is of another kind than the question",
+      .internal, reason: "malformedAnswer", "the cluster's response does not match the kind of request",
       outcome: outcome)
   }
 }

@@ -147,7 +147,7 @@ public final class Gateway: Sendable {
     case .watch: Task { await answerWatch(match, exchange, Self.boundedShare(of: caller, state)) }
     case .unknown: exchange.respond(.unknownPath())
     case .noKeyspace: exchange.respond(.noKeyspace())
-    case .unimplemented: exchange.respond(.unimplemented("this service of etcd's is not served here"))
+    case .unimplemented: exchange.respond(.unimplemented("this part of etcd's API is not supported"))
     case .put, .range, .deleteRange, .transaction, .compaction, .status, .outcome, .keyspaces, .grant, .keepAlive, .revoke,
       .timeToLive, .leases, .members:
       answerFromStore(match, exchange, caller, state)
@@ -229,10 +229,10 @@ public final class Gateway: Sendable {
     let allowed = share.map { max($0.amounts[.watchers] / 4, 1) }
     if let place = watches.enter(for: share?.name, atMost: allowed, bytes: 0) { return place }
     guard let share, let allowed, watches.requests(of: share.name) >= allowed else {
-      throw .overloaded("this node has \(limits.watchesMax) watches open: ask another, or let one watch a prefix")
+      throw .overloaded("this node has \(limits.watchesMax) watches open: use another node, or watch a prefix instead")
     }
     if NodeID(keyspace) != nil { refusals.noteWatcher(of: share, in: keyspace, at: Clock.now()) }
-    throw .overloaded("\(share.name) has met its share of watchers at this node (\(allowed)): let one watch a prefix")
+    throw .overloaded("\(share.name) exceeded its quota of watchers at this node (\(allowed)): watch a prefix instead")
   }
 
   private func answerWatch(_ match: RouteMatch, _ exchange: Exchange, _ share: Share?) async {
@@ -297,7 +297,7 @@ public final class Gateway: Sendable {
     of name: String, _ reader: inout MessageReader, _ headers: CallHeaders, isEncrypted: Bool
   ) async throws(GatewayError) -> JSONValue {
     guard try !reader.bool("linearizable") else {
-      throw .unimplemented("field 'linearizable' is not served: leave it out to get the members that one node knows")
+      throw .unimplemented("field 'linearizable' is not supported: leave it out to get the members that one node knows")
     }
     try reader.finish()
     let map = try await clusterMap(headers)

@@ -55,7 +55,7 @@ struct GatewayError: Error, Hashable, Sendable {
   }
 
   static func unknownPath() -> GatewayError {
-    GatewayError(.notFound, reason: "unknownPath", "nothing is served at this path; GET / names what is")
+    GatewayError(.notFound, reason: "unknownPath", "nothing is served at this path; GET / lists the available paths")
   }
 
   /// etcd's clients ask at `/v3` unless they are told another path.

@@ -102,7 +102,7 @@ struct RangeGathering {
 extension GatewayError {
   fileprivate static func tooMuchToSort(_ limits: GatewayLimits) -> GatewayError {
     .unimplemented(
-      "sorting by another target than KEY, and filters by revision, are served for ranges of at most "
+      "sorting by a target other than KEY, and filters by revision, work only for ranges of at most "
         + "\(limits.sortKeysMax) keys and \(limits.sortBytesMax) bytes; ask for narrower ranges")
   }
 
@@ -111,6 +111,6 @@ extension GatewayError {
       .invalidArgument, reason: "tooLarge",
       "the answer to this range would have more than \(limits.rangeBytesMax) bytes; read it in pages: set "
         + "'limit', and while an answer says 'more' ask again with the same 'range_end', the first answer's revision, "
-        + "and as 'key' the last key with a zero byte behind it")
+        + "and as 'key' the last key followed by a zero byte")
   }
 }

@@ -16,17 +16,17 @@ extension NodeLog {
     case .leftService(let group, let reason): error("\(name(group)) left service: \(reason)")
     case .inDoubt(let group):
       error(
-        "\(name(group)) serves nobody: replicas differ, and too few have told their state to say which is right. Start the nodes that "
-          + "are down; if that does not end it, see 'Replicas that differ' in RECOVERY.md")
+        "\(name(group)) is unavailable: replicas differ, and too few have reported their state to decide which is right. Start the nodes that "
+          + "are down; if that does not help, see 'Replicas that differ' in RECOVERY.md")
     case .rebuilding(let group, let peer):
       warning("\(name(group)) is rebuilt on \(peer.map { "\($0)" } ?? "a node that is gone") from the state of this node")
     case .rebuilt(let group, let index): warning("\(name(group)) was rebuilt at \(index) and is back in service")
     case .snapshotSent(let group, let node, let index): info("\(name(group)) sent its snapshot at \(index) to \(node)")
     case .snapshotInstalled(let group, let index): info("\(name(group)) installed a snapshot at \(index)")
-    case .snapshotNotNeeded(let group): info("\(name(group)) has caught up by its log, and drops the snapshot on its way")
+    case .snapshotNotNeeded(let group): info("\(name(group)) has caught up from the log, and discards the incoming snapshot")
     // Of interest where it is counted.
     case .leaseRanOut, .fateTold: break
-    case .allReplicasHandedOver: info("leads nothing any more")
+    case .allReplicasHandedOver: info("no longer leads any keyspace")
     case .membershipRefused(let group, let refusal): warning("\(name(group)): membership is not changed: \(refusal)")
     case .membersProposed(let group, let next):
       let members = next.members.map { "\($0.node) (\($0.role), replica \($0.replica))" }
@@ -36,17 +36,17 @@ extension NodeLog {
     case .callerRefused: break
     case .supplierCut(let cut):
       switch cut.purpose {
-      case .isolation: warning("cuts \(cut.subject) off, which is being isolated")
+      case .isolation: warning("disconnects from \(cut.subject), which is being isolated")
       case .drill: warning("does not talk to the nodes of \(cut.subject): a drill begins")
       case .endOfDrill: info("talks to the nodes of \(cut.subject) again: the drill is over")
       }
     case .cutEnded(let cut, let keyspace):
-      let reason = keyspace.map { "'\($0)' has no majority without it" } ?? "the time of the cut is over"
+      let reason = keyspace.map { "'\($0)' has no majority without it" } ?? "the deliberate partition has reached its time limit"
       warning("talks to \(cut.subject) again: \(reason)")
     case .putBack:
       warning(
-        "less time has passed here than at other nodes: this machine stood still, or was put back to a snapshot with its memory; "
-          + "the node takes part again when others have told what it missed")
+        "less time has passed here than at other nodes: this machine was paused, or rolled back to a memory snapshot; "
+          + "the node rejoins once other nodes have reported what it missed")
     }
   }
 
@@ -57,14 +57,14 @@ extension NodeLog {
       debug("\(group) follows \(leader.map(name) ?? "nobody") in term \(term)")
     case .truncated(let index): info("\(group) dropped uncommitted entries from \(index) on")
     case .peerLost(let replica, let acknowledged, let last):
-      error("\(group): \(name(replica)) acknowledged \(acknowledged) and now holds \(last): its store lost entries")
+      error("\(group): \(name(replica)) acknowledged entry \(acknowledged), but its log now ends at \(last): it has lost entries")
     case .hashDiffers(let replica, let index):
-      error("\(group): \(name(replica)) holds another entry \(index) of the same term: one of the logs is damaged")
+      error("\(group): \(name(replica)) has a different entry \(index) with the same term: one of the logs is corrupt")
     case .configurationChanged(let index): info("\(group) has a new configuration, entry \(index)")
     case .transferEnded(let succeeded): debug("\(group) \(succeeded ? "handed" : "could not hand") its leadership over")
     case .leftJoint(let index): info("\(group) has left the joint configuration of entry \(index)")
     case .lostQuorum: warning("stops leading \(group): no majority answers")
-    case .abdicated(let replica): warning("\(group) hands over to \(name(replica)), for the disk here hangs")
+    case .abdicated(let replica): warning("\(group) transfers leadership to \(name(replica)): this node's disk is not responding")
     case .steppingDown(let replica, .drained): info("\(group) transfers leadership to \(name(replica)): this node is drained")
     case .steppingDown(let replica, _):
       warning("\(group) transfers leadership to \(name(replica)): this node fails its health probes")

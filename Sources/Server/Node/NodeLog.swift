@@ -47,7 +47,7 @@ public struct NodeLog: Sendable {
     var text = text()
     if line != .debug {
       guard let silent = repetitions.state.withLock({ $0.tell(fact ?? text, at: Clock.now()) }) else { return }
-      if silent > 0 { text += " (and \(silent) times since this was last written)" }
+      if silent > 0 { text += " (repeats since it was last logged: \(silent))" }
     }
     writer.write(LogLine(line, text))
   }

@@ -83,7 +83,7 @@ extension NodeLoop {
       guard member.store == record.store else {
         refuse(
           token, .invalidArgument,
-          "the genesis record binds node \(node) to store \(member.store), this one is \(record.store): it was "
+          "the genesis record binds node \(node) to data directory \(member.store), but this one is \(record.store): it was "
             + "wiped or replaced, and joins only as a new member")
         return
       }
@@ -92,10 +92,10 @@ extension NodeLoop {
     guard restored == record.restored else {
       return refuse(
         token, .invalidArgument,
-        "node \(node) has other restored states than the genesis record names: use 'quartet cluster init --restored'")
+        "node \(node) has restored data that does not match the genesis record: use 'quartet cluster init --restored'")
     }
     guard !isFounding else {
-      refuse(token, .unavailable, "genesis is being stored; ask again in a moment")
+      refuse(token, .unavailable, "this node is still storing the genesis record; retry in a moment")
       return
     }
     isFounding = true
@@ -179,7 +179,7 @@ extension NodeLoop {
 
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
     var warnings = (context.tls?.warnings ?? []) + addressWarnings + healthWarnings
-    warnings += monitoring.silentPeers.map { "\($0) is connected but silent, so it may be frozen: restart it" }
+    warnings += monitoring.silentPeers.map { "\($0) is connected but not responding, so it may be frozen: restart it" }
     let drain = "'quartet cluster drain \(context.configuration.node.id)' moves leadership away"
     if relays.hasRelayedClients(at: reactor.now), !hasNetworkFault {
       warnings.append("some clients reach it only through relays, which older clients cannot use. Check their network; \(drain)")

@@ -306,7 +306,7 @@ final class NodeLoop: ReactorHandler {
       ?? all.max(by: { reactor.bufferedOutput(of: $0) < reactor.bufferedOutput(of: $1) })
     else { return }
     context.log.warning(
-      "\(connection) is closed: it reads too little, and \(reactor.bufferedOutput >> 20) MiB of answers wait",
+      "\(connection) is closed: the client reads too slowly, and \(reactor.bufferedOutput >> 20) MiB of responses are waiting",
       fact: "reads too little")
     reactor.close(connection)
   }
@@ -360,10 +360,10 @@ final class NodeLoop: ReactorHandler {
       case .logDamaged(let group, let load):
         replicas.handle(.logDamaged(group, load), at: now, into: &effects)
       case .founded(let founding): founded(founding, at: now)
-      case .foundingFailed(let error): fail("the cluster's genesis could not be stored: \(error)")
+      case .foundingFailed(let error): fail("the cluster's genesis record could not be stored: \(error)")
       case .status(let question): question.answer(status(at: now), revocationWait == nil && replicas.servesReads(at: now))
       case .hangUp:
-        context.log.info("goes on after SIGHUP: it takes up renewed TLS files by itself, and changed settings at a restart")
+        context.log.info("ignores SIGHUP: renewed TLS files are loaded automatically, and changed settings need a restart")
       case .stop:
         stopBy = now + Self.stopPatience
         replicas.handle(.stopping, at: now, into: &effects)
@@ -443,7 +443,7 @@ final class NodeLoop: ReactorHandler {
     if version >= 6, case .cluster = reply.body { reply.busyNodes = replicas.busyNodes }
     // Thousands of watchers may share a connection. Their answers must not fill it until it is closed for everybody.
     if case .changes(let page, _) = reply.body, !page.rows.isEmpty, reactor.bufferedOutput(of: connection) > 16 << 20 {
-      reply.body = .failed(Failure(code: .overloaded, outcome: .notApplied, message: "too many answers are unread"))
+      reply.body = .failed(Failure(code: .overloaded, outcome: .notApplied, message: "too many responses are waiting to be read; retry later"))
     }
     if case .cut(let supplier, _) = reply.body { reply.body = .cut(supplier: supplier, keys: shownKeys[supplier]) }
     scratch.removeAll()
@@ -466,7 +466,7 @@ final class NodeLoop: ReactorHandler {
   private func begin(_ questions: [RangeTurns.Question]) {
     for question in questions {
       if question.isOverdue(at: reactor.now) {
-        refusals.append((question.token, .overloaded, "too many ranges of this connection are before it; try again later"))
+        refusals.append((question.token, .overloaded, "too many range reads are queued on this connection; try again later"))
       } else {
         events.append(.client(question.token, question.body, question.caller))
       }
@@ -483,7 +483,7 @@ final class NodeLoop: ReactorHandler {
       switch ranges.ask(RangeTurns.Question(token: token, body: body, asked: now, caller: caller)) {
       case .now: replicas.handle(.client(token, body, caller), at: now, into: &effects)
       case .later: break
-      case .never: refuse(token, .overloaded, "\(RangeTurns.waitingMax) ranges of this connection wait already; try again later")
+      case .never: refuse(token, .overloaded, "\(RangeTurns.waitingMax) range reads are already queued on this connection; try again later")
       }
     default: replicas.handle(.client(token, body, caller), at: now, into: &effects)
     }

@@ -78,7 +78,7 @@ public final class NodeServer: Sendable {
     var random = SystemRandomNumberGenerator()
     let (record, stores) = try storage.open(configuration) { log.warning($0) }
     if !record.damage.isEmpty { log.error("neither votes nor campaigns until caught up: \(record.damage)") }
-    if !record.restored.isEmpty { log.info("has restored states, and waits for 'quartet cluster init --restored'") }
+    if !record.restored.isEmpty { log.info("has restored data, and waits for 'quartet cluster init --restored'") }
     var configuration = configuration
     let clientsMax = OpenFiles.clientsMax()
     if clientsMax < configuration.service.maxConnections {
@@ -141,7 +141,7 @@ public final class NodeServer: Sendable {
         return try reactor.listen(
           on: address, options: options.loopbackOnly(if: tls == nil), tls: tls, report: states.report(port, at: address))
       } catch {
-        throw NodeStartError("cannot listen at \(text) for the \(port) address: \(error); is another node running there?")
+        throw NodeStartError("cannot listen at \(text) for the \(port) address: \(error); check that the port is free and that this user may bind the address")
       }
     }
 
@@ -306,7 +306,7 @@ public final class NodeServer: Sendable {
       do {
         return (server, client, try server.start(report: context.listenStates.report(.http, at: address)))
       } catch {
-        throw NodeStartError("cannot listen at \(text) for HTTP: \(error); is another node running there?")
+        throw NodeStartError("cannot listen at \(text) for HTTP: \(error); check that the port is free and that this user may bind the address")
       }
     }
   }

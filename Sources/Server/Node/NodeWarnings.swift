@@ -15,7 +15,7 @@ enum NodeWarnings {
   /// Warns of a plaintext HTTP listener that other machines can reach. Returns nil for a loopback address.
   static func plaintext(_ http: Address) -> String? {
     guard !http.isLoopback else { return nil }
-    return "HTTP has no TLS: on other addresses than loopback \(http) serves /livez, /readyz and /metrics alone"
+    return "HTTP has no TLS: except on loopback, \(http) serves only /livez, /readyz and /metrics"
   }
 
   /// Warns if settings without TLS list a node on another machine. Host names are skipped here, and checked when they
@@ -24,7 +24,7 @@ enum NodeWarnings {
     let addresses = configuration.listedNodes.flatMap { [$0.clientAddress, $0.peerAddress] }
     guard let remote = addresses.compactMap(HostAndPort.init).first(where: { !$0.isLoopback && !$0.isName })
     else { return nil }
-    return "the settings have no [tls] table, and list \(remote.host): without TLS a node talks on loopback alone"
+    return "the settings have no [tls] table, and list \(remote.host): without TLS a node uses only loopback"
   }
 
   static func undialled(_ node: NodeID, _ problem: AddressProblem) -> String {
@@ -51,8 +51,8 @@ enum NodeWarnings {
   }
 
   static func reserve(_ bytes: Int) -> String {
-    "the disk has no room for the reserve of \(bytes >> 20) MiB that a full disk is met with: free space, and it is taken "
-      + "by itself"
+    "the disk has no room for the reserve of \(bytes >> 20) MiB, which is kept for recovering from a full disk: "
+      + "free some space, and the node allocates it automatically"
   }
 
   static func snapshot(_ shortage: SnapshotShortage) -> String {
@@ -69,8 +69,8 @@ enum NodeWarnings {
   /// - Parameter lack: how far the node's clock is behind the others'.
   static func clock(_ lack: Interval) -> String {
     let seconds = (abs(lack.nanoseconds) + 500_000_000) / 1_000_000_000
-    return "its clock is \(seconds) s \(lack < .zero ? "fast" : "slow") against the other nodes': it goes by theirs "
-      + "and hands leadership over; set the clock, and see that it is kept right (NTP)"
+    return "its clock is \(seconds) s \(lack < .zero ? "fast" : "slow") against the other nodes': it uses their time "
+      + "and hands leadership over; correct the clock, and check NTP"
   }
 
   static func banned(in keyspaces: [String]) -> [String] {
@@ -95,7 +95,7 @@ enum NodeWarnings {
     let byName = Dictionary(grouping: uses.filter { !$0.met.isEmpty }, by: \.name)
     return byName.sorted { $0.key < $1.key }.prefix(8).map { name, uses in
       let met = uses.map { "\($0.met.map(\.title).joined(separator: ", ")) in '\($0.keyspace)'" }
-      return "\(name) has met its share of \(met.joined(separator: ", and of ")) in the last five minutes: "
+      return "\(name) exceeded its quota of \(met.joined(separator: ", and of ")) in the last five minutes: "
         + "run 'quartet cluster callers', and see 'A caller exceeds its quota' in RECOVERY.md"
     }
   }
@@ -122,8 +122,8 @@ enum NodeWarnings {
     of keyspace: String, remembered: UInt64, max: UInt64 = UInt64(Limits.rememberedRequestsMax)
   ) -> String? {
     guard remembered >= max / 2 else { return nil }
-    return "the memory of requests of '\(keyspace)' is \(remembered * 100 / max) % full: once it is full, writes with "
-      + "a request id of their own (X-Request-ID) are refused until the oldest are forgotten; have callers ask for a "
+    return "the idempotency key table of '\(keyspace)' is \(remembered * 100 / max) % full: once it is full, writes "
+      + "with a request id (X-Request-ID) are refused until the oldest keys expire; have callers keep them for a "
       + "shorter time (X-Keep-For-Seconds)"
   }
 }

@@ -18,7 +18,7 @@ extension EtcdCalls {
   func grant(_ reader: inout MessageReader) async throws(GatewayError) -> JSONValue {
     let (seconds, chosen) = (try reader.int64("TTL") ?? 0, try reader.int64("ID") ?? 0)
     try reader.finish()
-    guard chosen == 0 else { throw .unimplemented("field 'ID': the store chooses the ids of leases") }
+    guard chosen == 0 else { throw .unimplemented("field 'ID': leave it out, because the cluster chooses lease ids") }
     let allowed = LeaseState.timesToLive
     guard seconds <= allowed.upperBound.milliseconds / 1_000 else {
       throw GatewayError(

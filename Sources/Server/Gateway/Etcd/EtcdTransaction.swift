@@ -72,7 +72,7 @@ extension Compare {
       throw .invalid("field '\(reader.name(of: other.field))' does not go with target \(target.name)")
     }
     guard rangeEnd.isEmpty else {
-      throw .unimplemented("field '\(reader.name(of: "range_end"))': a compare is of one key here")
+      throw .unimplemented("field '\(reader.name(of: "range_end"))' is not supported: a compare applies to a single key")
     }
     let ours: Target
     switch target {
@@ -81,10 +81,10 @@ extension Compare {
     case .mod: ours = .modRevision(Revision(mod ?? 0))
     case .value:
       guard result == .equal || result == .notEqual else {
-        throw .unimplemented("field '\(reader.name(of: "result"))': values are compared for EQUAL and NOT_EQUAL here")
+        throw .unimplemented("field '\(reader.name(of: "result"))': values can be compared only with EQUAL or NOT_EQUAL")
       }
       ours = .value(Digest(of: value ?? []))
-    case .lease: throw .unimplemented("field '\(reader.name(of: "target"))': leases are not compared here")
+    case .lease: throw .unimplemented("field '\(reader.name(of: "target"))': comparing leases is not supported")
     }
     self.init(key: Key(key), relation: result.relation, target: ours)
   }
@@ -102,14 +102,14 @@ extension Operation {
     let given = [range, put, delete, nested].compactMap(\.self)
     guard given.count <= 1 else { throw .invalid("\(reader.place) holds more than one request") }
     guard nested == nil else {
-      throw .unimplemented("field '\(reader.name(of: "request_txn"))': transactions do not nest here")
+      throw .unimplemented("field '\(reader.name(of: "request_txn"))': nested transactions are not supported")
     }
     if var range {
       self = try Self.range(&range)
     } else if var put {
       let request = try EtcdPut(from: &put)
       guard !request.mustExist else {
-        throw .unimplemented("field '\(put.name(of: "ignore_lease"))' is not served within a transaction")
+        throw .unimplemented("field '\(put.name(of: "ignore_lease"))' is not supported within a transaction")
       }
       if let other = leases.updateValue(request.lease, forKey: request.key), other != request.lease {
         throw .unimplemented("field '\(put.name(of: "lease"))': all puts of one key must have the same lease")
@@ -126,7 +126,7 @@ extension Operation {
   private static func range(_ reader: inout MessageReader) throws(GatewayError) -> Operation {
     let request = try EtcdRange(from: &reader)
     guard !request.filter.isSet else {
-      throw .unimplemented("\(reader.place): filters by revision are not served within a transaction")
+      throw .unimplemented("\(reader.place): filters by revision are not supported within a transaction")
     }
     guard !request.isFinishedHere else {
       throw .unimplemented("field '\(reader.name(of: "sort_target"))': within a transaction ranges sort by KEY only")

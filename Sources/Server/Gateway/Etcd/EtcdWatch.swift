@@ -17,10 +17,10 @@ struct EtcdWatch: Sendable {
 
   init(from reader: inout MessageReader) throws(GatewayError) {
     guard try reader.take("cancel_request") == nil else {
-      throw .unimplemented("field 'cancel_request' is not served: close the connection to end its watches")
+      throw .unimplemented("field 'cancel_request' is not supported: close the connection to end its watches")
     }
     guard try reader.take("progress_request") == nil else {
-      throw .unimplemented("field 'progress_request' is not served: set 'progress_notify' in 'create_request'")
+      throw .unimplemented("field 'progress_request' is not supported: set 'progress_notify' in 'create_request'")
     }
     let given = try reader.message("create_request")
     try reader.finish()

@@ -22,14 +22,14 @@ struct EtcdPut: Hashable, Sendable {
     self.key = Key(key)
     if ignoresValue, !value.isEmpty {
       throw .invalid(
-        "field '\(reader.name(of: "ignore_value"))' excludes a value", error: EtcdText.valueProvided)
+        "field '\(reader.name(of: "ignore_value"))' cannot be combined with a value", error: EtcdText.valueProvided)
     }
     if mustExist, lease != nil {
       throw .invalid(
-        "field '\(reader.name(of: "ignore_lease"))' excludes a lease", error: EtcdText.leaseProvided)
+        "field '\(reader.name(of: "ignore_lease"))' cannot be combined with a lease", error: EtcdText.leaseProvided)
     }
     guard !ignoresValue else {
-      throw .unimplemented("field '\(reader.name(of: "ignore_value"))' is not served: send the value")
+      throw .unimplemented("field '\(reader.name(of: "ignore_value"))' is not supported: send the value")
     }
   }
 

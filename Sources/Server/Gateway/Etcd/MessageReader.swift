@@ -47,7 +47,7 @@ struct MessageReader {
       return try JSONValue.sequence(parsing: body, limits: limits)
     } catch {
       guard !error.hasTooManyValues else { throw .invalid("the body is too large: \(error.problem)", error: tooMany) }
-      throw .invalid("the body is no JSON: \(error)")
+      throw .invalid("the body is not valid JSON: \(error)")
     }
   }
 

@@ -4,7 +4,7 @@ import QuartetWire
 
 /// What `/livez` and `/readyz` answer.
 enum Readiness {
-  static let silent = "the node's reactor does not answer"
+  static let silent = "the node's event loop does not respond"
 
   static func live(_ answer: StatusProbe.Answer?) -> HTTPResponse {
     answer == nil ? .text(.serviceUnavailable, silent + "\n") : .text(.ok, "ok\n")
@@ -47,7 +47,7 @@ enum Readiness {
       } else if group.leader.isEmpty {
         reasons.append("keyspace \(group.keyspace): no leader is known")
       } else if group.lag > 0 {
-        reasons.append("keyspace \(group.keyspace): \(group.lag) committed entries are to be applied")
+        reasons.append("keyspace \(group.keyspace): \(group.lag) committed entries are not applied yet")
       }
     }
     return reasons.isEmpty ? ["the node is not ready"] : reasons

@@ -35,7 +35,7 @@ struct SyncCheck: Sendable {
 
   /// Why the read was not answered by this node; nil if it was.
   private func read(_ keyspace: String, _ deadline: Deadline) async -> String? {
-    guard !deadline.isOver else { return "not read in time" }
+    guard !deadline.isOver else { return "the read timed out" }
     let query = RangeQuery(range: KeyRange(only: Key([0])), countOnly: true)
     let options = ReadOptions(timeout: deadline.remaining, node: node)
     do {

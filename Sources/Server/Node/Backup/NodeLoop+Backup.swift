@@ -74,7 +74,7 @@ extension NodeLoop {
 
   /// Proposes a compaction for the retention policy. A refusal is ignored, because the policy runs periodically.
   func compactByRule(_ keyspace: String, through revision: Revision) {
-    context.log.info("compacts '\(keyspace)' through revision \(revision), as [retention] history says")
+    context.log.info("compacts '\(keyspace)' through revision \(revision), to apply the setting [retention] history")
     let command = Command(envelope: Envelope(), body: .compact(revision))
     events.append(.client(Self.retentionToken, .propose(keyspace: keyspace, command: command.bytes), nil))
   }

@@ -73,7 +73,7 @@ extension NodeLoop {
     if !peer.isConnected {
       condition.problem = peer.refusal.isEmpty ? monitoring.closeReasons[peer.node] ?? "no connection" : peer.refusal
     } else if let heard = monitoring.lastHeard[peer.node], now - heard >= Self.silenceLimit {
-      condition.problem = "its connection is open but silent, so it may be frozen"
+      condition.problem = "it is connected but not responding, so it may be frozen"
       condition.silentSince = heard
     }
     return condition

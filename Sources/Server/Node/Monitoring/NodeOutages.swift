@@ -47,7 +47,8 @@ struct NodeOutages {
       .service, problem: status.notServing.isEmpty ? nil : "does not serve: \(status.notServing)",
       recovery: "serves again", at: now)
     tracker.observe(
-      .readiness, problem: isReady ? nil : "is not ready: /readyz says why", recovery: "is ready again", at: now)
+      .readiness, problem: isReady ? nil : "is not ready: get /readyz at its HTTP address for the reason",
+      recovery: "is ready again", at: now)
     return tracker.takeLines()
   }
 

@@ -34,7 +34,7 @@ extension NodeLoop {
       let objection =
         name.name == hello.node.name
         ? PeerCertificates.objection(to: name, member: replicas.placement(of: hello.node))
-        : "the certificate is of \(name), but it greets as \(hello.node)"
+        : "the certificate is of \(name), but the peer claims to be \(hello.node)"
       guard let objection else { return true }
       context.log.warning("a peer connection is closed: \(objection)")
       if let connection = peers.connection(link) { reactor.close(connection) }
@@ -89,7 +89,7 @@ extension NodeLoop {
     }
     let act: AccessRules.Act
     switch request {
-    case .genesis: act = .steer("found a cluster")
+    case .genesis: act = .steer("bootstrap a cluster")
     case .backup: act = .steer("ask for a backup")
     case .status: act = .seeStatus
     default: return nil
@@ -121,7 +121,7 @@ extension NodeLoop {
     if certificatesAsOf != replicas.controlRevision { expectCertificates() }
     if let revision = revocationWait?.revision, replicas.followsControl(through: revision) { endRevocationWait() }
     if revocationWait?.isOverdue(at: now) == true {
-      context.log.warning("cannot read the newest revocations from 'system'; it goes by those that it knows")
+      context.log.warning("cannot read the newest revocations from 'system'; it uses those that it already has")
       endRevocationWait()
     }
     if let question = revocationWait?.question(at: now) { events.append(.client(RevocationWait.token, question)) }

@@ -37,7 +37,7 @@ final class NodeTLS: Sendable {
     if let reason = credentials.name.mismatch(
       node: node.id.name, nation: "\(node.nation)", supplier: node.supplier.name)
     {
-      throw TLSError("'\(files.certificate)' does not fit the settings: \(reason)")
+      throw TLSError("'\(files.certificate)' does not match the settings: \(reason)")
     }
     principal = credentials.name.principal
     state = Mutex(State(chain: try Self.chain(of: credentials.context)))
