@@ -34,7 +34,7 @@ struct Call: Sendable {
 
   func requireNoQuery() throws(Problem) {
     if let item = try query().first(where: { !$0.value.isEmpty }), !request.isLenient {
-      throw .notServed("the parameter \(Problem.naming(item.name)) is not served here: leave it out")
+      throw .notServed("the parameter \(Problem.naming(item.name)) is not supported here: leave it out")
     }
   }
 
@@ -53,7 +53,7 @@ struct Call: Sendable {
         throw Problem.unavailable("'\(nation)' does not answer, and it was not found elsewhere: ask again")
       }
       if problem.status == .serviceUnavailable, !page.seeksSilent {
-        problem.message += ". If other nations answer, a new search with '_partial=true' leaves the silent one out"
+        problem.message += ". If other nations answer, search again with '_partial=true' to skip the unreachable one"
       }
       throw problem
     }
@@ -90,7 +90,7 @@ struct Call: Sendable {
       do { return try await fresh(within: timeout) } catch {
         var problem = Problem(error)
         guard problem.status == .serviceUnavailable else { throw error }
-        problem.diagnostics = "With the header 'X-Max-Age-Ms', a FHIR read takes the last known state."
+        problem.diagnostics = "With the header 'X-Max-Age-Ms', a FHIR read falls back to the last known state."
         throw problem
       }
     }
@@ -121,7 +121,7 @@ struct Call: Sendable {
     }
     let id = given ?? .random()
     guard let now = Instant(milliseconds: Clock.wall().milliseconds) else {
-      throw Problem.unavailable("the clock is not set")
+      throw Problem.unavailable("this server's clock is not set: use another server")
     }
     let correlation = request.headers["x-correlation-id"].flatMap { Identifier($0) } ?? id
     var order = Request(

@@ -20,16 +20,19 @@ extension Call {
   func answer(_ path: [String]) async throws -> HTTPResponse {
     let type = path.first ?? ""
     guard path.isEmpty || Capabilities.types.contains(type) else {
-      throw Problem.notFound("the name \(Problem.naming(type)) is no type of R4, and nothing else is served here")
+      throw Problem.notFound("the name \(Problem.naming(type)) is not a FHIR R4 resource type")
     }
     func id() throws(Problem) -> ResourceID {
       if let id = ResourceID(path[1]) { return id }
-      throw path[1] == "_history" ? .notServed("the history of a whole type is not served") : .notFound("this is no id")
+      throw path[1] == "_history"
+        ? .notServed("the history of a whole type is not supported")
+        : .notFound("the resource id in the path is not valid")
     }
     switch FHIRRoute(path) {
     case .base:
       guard request.method == .post else {
-        throw Problem.notAllowed("the base takes a transaction or a batch; see 'metadata'", allow: "POST")
+        throw Problem.notAllowed(
+          "the base URL takes only a POST of a transaction or a batch; see 'metadata'", allow: "POST")
       }
       try requireNoQuery()
       return try await answer(bundle: try body("Bundle"))
@@ -60,7 +63,7 @@ extension Call {
     case "batch": return try await Batch(call: self).answer(entries)
     default:
       throw Problem.notServed(
-        "only a Bundle of type transaction or batch is served. 'quartet fhir import' takes the others")
+        "only a Bundle of type transaction or batch is supported. Load other types with 'quartet fhir import'")
     }
   }
 
@@ -109,7 +112,7 @@ extension Call {
   private func page(at path: String) throws(Problem) -> Page {
     let page = try Page(try request.decodedQuery(), at: path)
     guard let item = page.criteria.first, !request.isLenient else { return page }
-    throw .notServed("the parameter \(Problem.naming(item.name)) is not served here; '_count' is")
+    throw .notServed("the parameter \(Problem.naming(item.name)) is not supported here: leave it out")
   }
 
   private func search(_ type: String, _ query: [QueryItem]) async throws -> HTTPResponse {
@@ -121,7 +124,7 @@ extension Call {
 
   private func searchByForm(_ type: String) async throws -> HTTPResponse {
     guard request.method == .post || isGet else {
-      throw Problem.notAllowed("'_search' takes a form", allow: "GET, POST")
+      throw Problem.notAllowed("'_search' takes GET, or a POST of a form", allow: "GET, POST")
     }
     let text = request.body.isEmpty ? [] : try text(ofTypes: ["application/x-www-form-urlencoded"])
     var form = request
@@ -134,7 +137,7 @@ extension Call {
 
   private func everything(of type: String, _ id: ResourceID) async throws -> HTTPResponse {
     guard isGet || request.method == .post else {
-      throw Problem.notAllowed("$everything is a read", allow: "GET, POST")
+      throw Problem.notAllowed("$everything takes only GET or POST", allow: "GET, POST")
     }
     if !request.body.isEmpty, try body("Parameters")["parameter"] != nil {
       throw Problem.notServed("$everything takes only '_count' and '_partial', in the query")
@@ -149,7 +152,7 @@ extension Call {
 
   private func safetySummary(of type: String, _ id: ResourceID) async throws -> HTTPResponse {
     guard isGet || request.method == .post else {
-      throw Problem.notAllowed("$\(SafetyRead.name) is a read", allow: "GET, POST")
+      throw Problem.notAllowed("$\(SafetyRead.name) takes only GET or POST", allow: "GET, POST")
     }
     try requireNoQuery()
     if !request.body.isEmpty, try body("Parameters")["parameter"] != nil {
@@ -160,7 +163,7 @@ extension Call {
 
   private func match() async throws -> HTTPResponse {
     guard request.method == .post else {
-      throw Problem.notAllowed("$match takes a patient in its body", allow: "POST")
+      throw Problem.notAllowed("$match takes only POST, with the patient in the body", allow: "POST")
     }
     let page = try page(at: "Patient/$match")
     let question = try MatchQuestion(try body("Parameters"))
@@ -170,11 +173,13 @@ extension Call {
   private func answer(operation name: String, _ type: String, _ id: ResourceID?) async throws -> HTTPResponse {
     let served = Operation.all.filter { $0.type == type }
     guard let operation = served.first(where: { "$\($0.name)" == name && $0.takesID == (id != nil) }) else {
-      let others = served.isEmpty ? "" : "; these are: \(served.map(\.route).joined(separator: ", "))"
+      let others = served.isEmpty ? "" : "; use one of: \(served.map(\.route).joined(separator: ", "))"
       throw Problem(
-        .notFound, "not-served", "the operation \(Problem.naming(name)) is not served at this path\(others)")
+        .notFound, "not-served", "the operation \(Problem.naming(name)) is not supported at this path\(others)")
     }
-    guard request.method == .post else { throw Problem.notAllowed("\(name) changes something", allow: "POST") }
+    guard request.method == .post else {
+      throw Problem.notAllowed("\(name) changes data, so it takes only POST", allow: "POST")
+    }
     try requireNoQuery()
     return try await writing(needsID: true) { try await operation.run(on: id, by: $0) }
   }

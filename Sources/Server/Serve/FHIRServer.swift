@@ -117,7 +117,7 @@ package final class FHIRServer: Sendable {
     periodic += Nation.allCases.map { nation in Task { await keepReconciling(nation) } }
     let recording = Task {
       await oversight.log.keepWriting { [log] in
-        log(LogLine(.warning, "reads in \($0) cannot be recorded now: \($1.message)"))
+        log(LogLine(.warning, "reads in \($0) cannot be recorded in the access log now: \($1.message)"))
       }
     }
     running.withLock { $0 = Running(server: server, recording: recording, periodic: periodic) }
@@ -135,7 +135,7 @@ package final class FHIRServer: Sendable {
   /// Flushes the buffered access log entries. Call this after ``stop()``.
   package func finishRecording() async {
     do { try await oversight.log.flush(timeout: .seconds(2)) } catch {
-      log(LogLine(.error, "\(oversight.log.waitingCount) reads may not be on record: \(error.message)"))
+      log(LogLine(.error, "\(oversight.log.waitingCount) reads may be missing from the access log: \(error.message)"))
     }
   }
 

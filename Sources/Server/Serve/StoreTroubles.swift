@@ -33,7 +33,7 @@ final class StoreTroubles: Sendable {
       guard let cause = mismatch?.error.message ?? lackOfRoom.withLock({ $0[nation.description] }) else { continue }
       report.troubles.append((nation, "operations fail in '\(nation)': \(cause)"))
     }
-    if survey.doubtful.count >= Nation.allCases.count { report.problem = "no nation works" }
+    if survey.doubtful.count >= Nation.allCases.count { report.problem = "no nation is available" }
     return report
   }
 }

@@ -25,7 +25,7 @@ struct AuditEvents {
     var search = Search(
       type, optional("patient", "reference", "Patient/ID or SYSTEM|NUMBER"),
       optional("agent", "special", "USER, PRINCIPAL or SUPPLIER"),
-      optional("date", "date", "DATE, also behind ge, gt, le or lt", most: 2), optional("purpose", "token", "BTG"),
+      optional("date", "date", "DATE, optionally after ge, gt, le or lt", most: 2), optional("purpose", "token", "BTG"),
       optional("action", "token", "R or E"), optional("outcome", "token", "0 or 4"),
       optional("_cursor", "special", "what the link 'next' gives")
     ) { _ in [] }
@@ -86,7 +86,9 @@ struct AuditEvents {
     let found = try await read(page.offset + page.count, after: cursor)
     await reader.warn(of: found.warnings)
     let whole = page.isCounted ? try await read(Page.rowsMax, after: nil) : cursor == nil ? found : nil
-    if page.count == 0, whole?.next != nil { throw Problem.tooMuch("there are too many to count: follow the pages") }
+    if page.count == 0, whole?.next != nil {
+      throw Problem.tooMuch("too many entries to count: page through them instead")
+    }
     let entries = found.accesses.dropFirst(page.offset).map { access -> JSONValue in
       ["fullUrl": .string("urn:uuid:\(access.request)"), "resource": access.auditEvent, "search": ["mode": "match"]]
     }

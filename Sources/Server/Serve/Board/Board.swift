@@ -124,7 +124,7 @@ final class Board: Sendable {
   /// - Parameter admit: authenticates the caller again before each event.
   func events(_ call: Call, admit: @escaping @Sendable () throws -> Pass?) throws -> HTTPResponse {
     guard let service = try call.query().first(where: { $0.name == "service" }).flatMap({ Notation.service($0.value) })
-    else { throw Problem.badRequest("'service' takes NATION/ODS, as england/RX6") }
+    else { throw Problem.badRequest("'service' takes NATION/ODS, such as england/RX6") }
     let access = try call.access(to: .everybody(service.nation), shown: "the board of \(service)")
     return try stream(of: service, for: call.pass?.caller.principal) { [self] views, stream in
       do {
@@ -168,7 +168,7 @@ final class Board: Sendable {
       let service = viewer.service
       guard state.viewers.count < Self.viewersMax,
         state.readers[service] != nil || state.readers.count < Self.servicesMax
-      else { throw .overloaded("this server shows too many boards: use another") }
+      else { throw .overloaded("this server has too many boards open: use another server") }
       if let caller = viewer.caller,
         state.viewers.values.count(where: { $0.caller == caller }) >= Self.viewersOfCallerMax
       {

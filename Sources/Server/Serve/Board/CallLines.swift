@@ -11,7 +11,7 @@ extension CallOverview {
       unreadTypes.subtracting([R4.MedicationDispense.type]).sorted().map {
         "It has \(kinds[$0] ?? "a \($0)") that you cannot read here."
       }
-      + silent.map { "What '\($0)' keeps of it could not be read." }
+      + silent.map { "The parts of this call that are stored in '\($0)' could not be read." }
     return [
       "lines": .array(known.map { .string($0.shortened(to: AmendEncounter.textBytesMax)) }),
       "gaps": .array(gaps.map { .string($0) }),

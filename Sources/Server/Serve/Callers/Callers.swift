@@ -37,7 +37,8 @@ final class Callers: Sendable {
   private let system: any KeyValueStore
   private let server: Principal
   private let seen: SeenCertificates = SeenCertificates()
-  private let known = Mutex<Result<Known, Problem>>(.failure(.unavailable("this server has not yet read who may call")))
+  private let known = Mutex<Result<Known, Problem>>(
+    .failure(.unavailable("this server has not yet read the access rules: retry shortly")))
 
   init(system: any KeyValueStore, server: Principal) {
     self.system = system
@@ -78,15 +79,15 @@ final class Callers: Sendable {
     } catch {
       guard before == nil || error.code == .unauthorised else { return }
       let lacksRole = error.code == .unauthorised && !error.isOfCertificates
-      let advice = lacksRole ? ". An administrator runs 'quartet grant \(server) serve'" : ""
+      let advice = lacksRole ? ". Ask an administrator to run 'quartet grant \(server) serve'" : ""
       return known.withLock {
-        $0 = .failure(.unavailable("this server cannot read who may call: \(error.message)\(advice)"))
+        $0 = .failure(.unavailable("this server cannot read the access rules: \(error.message)\(advice)"))
       }
     }
     guard answer.revision != before?.revision else { return }
     guard case .range(let found) = answer.value, !found.more, let rows = try? ControlRows(found.items) else {
       return known.withLock {
-        $0 = .failure(.unavailable("this server does not understand the control rows: upgrade it"))
+        $0 = .failure(.unavailable("this server does not understand the cluster metadata: upgrade it"))
       }
     }
     let isolated = rows.suppliers.filter { $0.value.state == .isolated }.keys.sorted()
@@ -146,13 +147,13 @@ final class Callers: Sendable {
     }
     guard let header = request.headers["authorization"] else {
       guard let identity = request.identity else {
-        throw refusal("show a certificate of the cluster, or a token as 'Authorization: Bearer TOKEN'")
+        throw refusal("present a client certificate of this cluster, or send a token as 'Authorization: Bearer TOKEN'")
       }
       return Pass(caller: Caller(identity.name.principal, via: server), rules: known.rules)
     }
     let words = header.split(separator: " ")
     guard words.count < 2 || words[0].lowercased() == "bearer" else {
-      throw refusal("only tokens are taken: send 'Authorization: Bearer TOKEN'")
+      throw refusal("only bearer tokens are accepted: send 'Authorization: Bearer TOKEN'")
     }
     func badToken(_ message: String) -> Problem {
       var problem = refusal(message)

@@ -167,8 +167,8 @@ struct GuardedKeyspace: ChangeSource {
 
   private static func problem(_ error: QuartetError) -> Problem {
     switch error.code {
-    case .compacted: Problem(.gone, "compacted", "the moment of these pages is compacted: begin the search again")
-    case .futureRevision: .badRequest("'_page' names a moment that the cluster has not reached: use the link 'next'")
+    case .compacted: Problem(.gone, "compacted", "this search's revision has been compacted: begin the search again")
+    case .futureRevision: .badRequest("'_page' names a revision that the cluster has not reached: use the link 'next'")
     case .unauthorised: Problem(EncounterError(.unauthorised, error.message))
     case .invalidArgument, .tooLarge: .badRequest("a value of the request is too long or malformed: \(error.message)")
     default: .unavailable(error.message)

@@ -123,7 +123,10 @@ enum OpenAPI {
           "transaction", "General", "Runs a transaction for one patient, or a batch.", [], access: .batch,
           takes: bundle, gives: bundle)
       ),
-      ("/metadata", "get", route("metadata", "General", "Says what is served.", [], access: .metadata, gives: any)),
+      (
+        "/metadata", "get",
+        route("metadata", "General", "Lists the server's capabilities.", [], access: .metadata, gives: any)
+      ),
       ("/{type}", "post", create("create", "General", [writtenType], takes: any, gives: any)),
       ("/{type}", "put", update("updateByIdentifier", "General", [writtenType, identifier], any)),
       ("/{type}/{id}", "get", read("read", "General", instance, any)),
@@ -178,7 +181,7 @@ enum OpenAPI {
   private static let notModified = JSONMember("304", response("Your copy is current.", .none, headers: [.entityTag]))
   private static let paging: [JSONValue] = [
     parameter("_count", in: "query", "", schema: ["type": "integer", "minimum": 0]),
-    parameter("_partial", in: "query", "Answers without the nations that are silent.", schema: ["type": "boolean"]),
+    parameter("_partial", in: "query", "Leaves out the nations that are unreachable.", schema: ["type": "boolean"]),
   ]
   private static let bundle = content(resource("Bundle"))
   private static let outcome = content(resource("OperationOutcome"))

@@ -76,7 +76,7 @@ final class ServerHealth: Sendable {
   func write(to text: inout PrometheusText) {
     guard let report = latest.withLock({ $0 }) else { return }
     text.single("serve_ready", .gauge, "Whether the last readiness check succeeded.", report.problem == nil ? 1 : 0)
-    text.begin("serve_nation_available", .gauge, "Whether that check found nothing against operations in the nation.")
+    text.begin("serve_nation_available", .gauge, "Whether the nation passed the last readiness check.")
     for nation in Nation.allCases { text.sample(["nation": "\(nation)"], report.works(in: nation) ? 1 : 0) }
   }
 }

@@ -38,7 +38,8 @@ struct Includes: Sendable {
         let name = value.split(separator: ":").prefix(2).joined(separator: ":")
         guard let found = ["*", "\(type):*"].contains(name) ? Array(known.values) : known[name].map({ [$0] }) else {
           let served = Self.values(of: type).joined(separator: ", ")
-          throw .notServed(served.isEmpty ? "'_include' is not served for \(type)" : "'_include' takes \(served) or *")
+          throw .notServed(
+            served.isEmpty ? "'_include' is not supported for \(type)" : "'_include' takes \(served) or *")
         }
         targets.formUnion(found)
       }

@@ -32,7 +32,7 @@ extension EncounterStore {
     let names = people.map { (R4.Patient.type, $0.id) }
     if let person = people.first, let nation = person.id.home, found.silent.contains(nation) {
       guard let old = try await store.without([], lastKnown: [nation]).current(names, timeout: timeout).first else {
-        throw Problem.unavailable("'\(nation)' does not answer, and knows the patient")
+        throw Problem.unavailable("'\(nation)' does not answer, and holds the patient's record: retry later")
       }
       return (old, person.identity, true)
     }

@@ -86,7 +86,7 @@ struct Page: Sendable {
     let parts: [Substring] = text.split(separator: ".")
     let numbers: [UInt64] = parts.compactMap { UInt64($0) }
     guard numbers.count == parts.count, numbers.count == 1 + Nation.allCases.count, numbers[0] <= Int32.max
-    else { throw .badRequest("'_page' is not as the link 'next' gave it") }
+    else { throw .badRequest("'_page' is malformed: follow the link 'next' unchanged") }
     offset = Int(numbers[0])
     for (nation, number) in zip(Nation.allCases, numbers.dropFirst()) where number != 0 {
       pins["\(nation)"] = Revision(number)

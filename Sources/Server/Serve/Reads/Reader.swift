@@ -40,7 +40,7 @@ struct Reader: Sendable {
     }
     let found = try await store.newest(type, id, timeout: timeout)
     guard !found.isHidden else {
-      throw Problem(.gone, "entered-in-error", "it was entered in error; its '_history' stays")
+      throw Problem(.gone, "entered-in-error", "the resource was entered in error; only its '_history' can be read")
     }
     let (corrected, warnings) = await correctingOrders(in: [found])
     var answer = Answer(json: show(corrected[0]), headers: found.headers)
@@ -121,7 +121,7 @@ struct Reader: Sendable {
     let included = try await includes?.entries(for: found, by: self) ?? []
     let ignored = page.ignored.map {
       JSONValue.warning(
-        "not-supported", code: "ignored", "the parameter \(Problem.naming($0)) is not served, and was ignored")
+        "not-supported", code: "ignored", "the parameter \(Problem.naming($0)) is not supported, and was ignored")
     }
     ledger.facts.withLock { $0.warnings += relinked }
     let isPharmacyList: Bool = ledger.facts.withLock { $0.disclosure.list?.type == R4.MedicationRequest.type }
@@ -160,7 +160,7 @@ struct Reader: Sendable {
     }
     for nation in silent {
       var issue = JSONValue.warning(
-        "incomplete", code: "silent", "'\(nation)' does not answer, so what it keeps is missing")
+        "incomplete", code: "silent", "'\(nation)' does not answer, so its data is missing")
       issue.setMember("diagnostics", to: .string("\(nation)"))
       issues.append(issue)
     }

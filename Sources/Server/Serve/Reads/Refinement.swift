@@ -12,8 +12,8 @@ struct Refinement: Sendable {
 
       var form: String {
         switch self {
-        case .token: "CODE or SYSTEM|CODE, also several with commas"
-        case .date: "DATE, also behind ge, gt, le, lt, sa or eb"
+        case .token: "CODE or SYSTEM|CODE, or a comma-separated list of them"
+        case .date: "DATE, optionally after ge, gt, le, lt, sa or eb"
         case .reference: "Encounter/ID"
         }
       }
@@ -50,7 +50,7 @@ struct Refinement: Sendable {
       } else {
         let dates = filters.filter { $0.kind == .date }
         guard order == nil, let filter = dates.first(where: { $0.name == value.trimmingPrefix("-") }) else {
-          throw .notServed("'_sort' takes one of \(dates.map(\.name).joined(separator: ", ")), also behind a '-'")
+          throw .notServed("'_sort' takes one of \(dates.map(\.name).joined(separator: ", ")), with '-' to reverse it")
         }
         order = (filter, value.hasPrefix("-"))
       }

@@ -143,13 +143,13 @@ struct Search: Sendable {
         && search.parameters.allSatisfy { own in own.times.contains(criteria.count { $0.name == own.name }) }
     }
     guard let fitting else {
-      var served = "These searches of \(type) are: \(searches.map(\.text).joined(separator: "; "))"
+      var served = "The supported searches of \(type) are: \(searches.map(\.text).joined(separator: "; "))"
       if !narrowing.isEmpty { served += ". Each of them also takes \(narrowing.joined(separator: ", "))" }
       guard let unknown = criteria.first(where: { !known.contains($0.name) }) else {
-        throw .notServed("this search is not served. \(served)")
+        throw .notServed("this search is not supported. \(served)")
       }
       throw .notServed(
-        "the parameter \(Problem.naming(unknown.name)) is not served. \(served). With 'Prefer: handling=lenient' "
+        "the parameter \(Problem.naming(unknown.name)) is not supported. \(served). With 'Prefer: handling=lenient' "
           + "other parameters are ignored")
     }
     self = fitting

@@ -13,9 +13,9 @@ extension Call {
 
   /// Returns the entries of a batch or transaction. They bypass the HTTP layer, so their limits are checked here.
   static func entries(of bundle: JSONValue) throws(Problem) -> [JSONValue] {
-    guard let entries = (bundle["entry"] ?? []).array else { throw .invalid("Bundle.entry", "it must be a list") }
+    guard let entries = (bundle["entry"] ?? []).array else { throw .invalid("Bundle.entry", "'entry' must be a list") }
     guard entries.count <= entriesMax else {
-      throw .tooMuch("a bundle has \(entriesMax) entries at most: divide it, or use 'quartet fhir import'")
+      throw .tooMuch("a bundle may have \(entriesMax) entries at most: divide it, or use 'quartet fhir import'")
     }
     for (index, entry) in entries.enumerated() {
       for (path, bytesMax) in entryLimits {

@@ -45,7 +45,7 @@ struct Presentation: Sendable {
     }
     guard types.isEmpty || types.contains(where: { $0.contains("json") || $0.contains("*") }) else {
       throw Problem(
-        .notAcceptable, "not-served", "only JSON is served: accept application/fhir+json, or add _format=json")
+        .notAcceptable, "not-served", "only JSON is supported: accept application/fhir+json, or add _format=json")
     }
     isPlainJSON = types.contains { $0.hasPrefix("application/json") } && !types.contains { $0.contains("fhir") }
   }

@@ -24,7 +24,7 @@ extension Call {
     guard types.contains(String(parts.first ?? "")) else {
       throw refusal("send the body with 'Content-Type: \(types[0])'")
     }
-    if let version = parameter("fhirversion"), !version.hasPrefix("4.0") { throw refusal("only FHIR 4.0 is served") }
+    if let version = parameter("fhirversion"), !version.hasPrefix("4.0") { throw refusal("only FHIR 4.0 is supported") }
     guard request.headers.tokens(of: "content-encoding").allSatisfy(["gzip", "x-gzip", "identity"].contains) else {
       throw refusal("send the body uncompressed, or with 'Content-Encoding: gzip'")
     }
@@ -48,7 +48,7 @@ extension Call {
     let bytes = try text(ofTypes: Self.jsonTypes)
     let json: JSONValue
     do { json = try JSONValue(parsing: bytes, limits: Self.bodyLimits) } catch {
-      throw .badRequest("line \(error.line) of the body is no JSON: \(error.problem)")
+      throw .badRequest("line \(error.line) of the body is not valid JSON: \(error.problem)")
     }
     guard json["resourceType"]?.string == type else { throw .badRequest("the body must be a resource of type \(type)") }
     return json
@@ -72,7 +72,7 @@ extension Call {
     let references: [String] = resource.references
     // Limit the references and identifiers, because resolving each one costs a read.
     guard references.count <= referencesMax, resource["identifier"]?.array?.count ?? 0 <= identifiersMax else {
-      throw .tooMuch("a resource has \(referencesMax) references and \(identifiersMax) identifiers at most")
+      throw .tooMuch("a resource may have \(referencesMax) references and \(identifiersMax) identifiers at most")
     }
     guard references.allSatisfy({ $0.utf8.count <= urlBytesMax }) else {
       throw .tooMuch("a reference takes \(urlBytesMax) bytes at most")

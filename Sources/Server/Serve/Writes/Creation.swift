@@ -72,7 +72,7 @@ extension Writer {
     let isAlone = text.prefix { $0 != "?" }.contains("=")
     let query = isAlone ? text : String(text.drop { $0 != "?" }.dropFirst())
     let items = try HTTPRequest(method: .get, path: "/", query: query).decodedQuery()
-    guard !items.isEmpty else { throw .badRequest("a condition takes a query, as identifier=SYSTEM|VALUE") }
+    guard !items.isEmpty else { throw .badRequest("a condition takes a query, such as identifier=SYSTEM|VALUE") }
     return items.filter { !Presentation.parameters.contains($0.name) }
   }
 
@@ -91,7 +91,7 @@ extension Writer {
 
   func transaction(_ given: [JSONValue]) async throws -> HTTPResponse {
     guard call.request.headers["if-match"] == nil else {
-      throw Problem.badRequest("'If-Match' does not go with a transaction: use 'request.ifMatch' in its entries")
+      throw Problem.badRequest("'If-Match' is not allowed on a transaction: use 'request.ifMatch' in its entries")
     }
     let writes = try Problem.forEach(of: given) { try PlainWrite(entry: $0, at: $1) }
     let placeholders = writes.compactMap(\.fullURL)

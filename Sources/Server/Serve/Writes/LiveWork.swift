@@ -24,7 +24,7 @@ enum LiveWork {
     switch type {
     case R4.Task.type where isOpen:
       return advice("an open task", RequestAmbulance.name, RequestCallback.name)
-        + ", and one of another kind can be stored once it has ended"
+        + "; any other kind of task can be stored once it has ended"
     case R4.ServiceRequest.type where isOpen && isForAmbulance(resource):
       return advice("an ambulance request", RequestAmbulance.name)
     case R4.MedicationRequest.type where isOpen: return advice("a live prescription", IssuePrescription.name)

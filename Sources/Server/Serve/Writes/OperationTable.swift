@@ -74,21 +74,21 @@ extension Operation {
         $0.id, $0.given.resource("response"), replacing: $0.optionalReference("replacing", to: "QuestionnaireResponse"))
     },
     Operation(
-      on: "Encounter", "Sets what the triage led to, and raises the open tasks that are less urgent.",
+      on: "Encounter", "Records the triage result, and raises less urgent open tasks to its priority.",
       [Parameter("disposition", "Coding"), priority, Parameter("plan", "CarePlan").optional]
     ) {
       try SetDisposition(
         $0.id, $0.given.coding("disposition"), priority: $0.given.priority(in: $0.id.home),
         advice: $0.given.optionalResource("plan"))
     },
-    Operation(on: "Encounter", "Takes a step of the life cycle.", [.choice("step", MoveEncounter.Step.self)]) {
+    Operation(on: "Encounter", "Moves an encounter to another status.", [.choice("step", MoveEncounter.Step.self)]) {
       try MoveEncounter($0.id, $0.given.choice("step"))
     },
     Operation(on: "Encounter", "Lets another service take over.", [.service("service"), reason]) {
       try TransferCare($0.id, to: $0.given.service("service"), reason: $0.given.reason)
     },
     Operation(
-      on: "Encounter", "Ends an encounter. The practice is told, or a reason says why not.",
+      on: "Encounter", "Ends an encounter. Name the GP practices to notify, or give a reason for sending no message.",
       [
         Parameter("outcome", "Coding"), Parameter("sendTo", "string", "An ODS code.").times(0, 16),
         Parameter("suppressed", "string", "Why no message is sent.").optional,
@@ -118,7 +118,8 @@ extension Operation {
       try ReopenEncounter($0.id, status: $0.given.choice("status", or: .arrived))
     },
     Operation(
-      on: "Encounter", "Names the patient of a call. A reason is needed if it has an identified one, or has ended.",
+      on: "Encounter",
+      "Links a call to a patient. A reason is needed if it already has an identified patient, or has ended.",
       [.reference("patient", to: "Patient"), reason.optional]
     ) {
       order -> LinkPatient in
@@ -129,7 +130,9 @@ extension Operation {
         from: .encounter(order.id, near: .england), to: .patient(patient, near: .england), reason: reason)
       return try LinkPatient(encounter: order.id, patient: patient, reason: reason)
     },
-    Operation(on: "Encounter", "Gives the resources of a linked call its patient.", []) { try FinishLink(of: $0.id) },
+    Operation(on: "Encounter", "Updates a linked call's remaining resources to refer to its patient.", []) {
+      try FinishLink(of: $0.id)
+    },
   ]
 
   private static let patients: [Operation] = [
@@ -187,7 +190,7 @@ extension Operation {
         .service("service"), priority, Parameter("location", "Location", "The default is the call's.").optional,
         Parameter(
           "need", "string",
-          "Give another, such as backup, for a second task. It is stored unencrypted, so put nothing about the patient in it."
+          "Use a new name, such as backup, for a second task. It is stored unencrypted, so put nothing about the patient in it."
         ).optional,
         Parameter("clockStart", "instant").optional,
       ]
@@ -199,7 +202,7 @@ extension Operation {
       request.need = try $0.given.optionalText("need") ?? request.need
       return request
     },
-    Operation(on: "Task", "Takes a task from the dispatch queue for some time.", claim) {
+    Operation(on: "Task", "Claims a task in the dispatch queue for a limited time.", claim) {
       var claim = try ClaimTask($0.id, holder: $0.given.text("holder"))
       claim.seconds = try $0.given.seconds ?? claim.seconds
       let request = $0.writer.request
@@ -214,7 +217,7 @@ extension Operation {
     ) {
       try AllocateUnit($0.given.unit, to: $0.id, as: $0.given.choice("part", or: .lead), lease: $0.given.optionalLease)
     },
-    Operation(on: "Task", "Records where a unit is in its work.", [unit, .choice("status", UnitStatus.self)]) {
+    Operation(on: "Task", "Updates a unit's status.", [unit, .choice("status", UnitStatus.self)]) {
       try UpdateUnitStatus($0.given.unit, on: $0.id, $0.given.choice("status"))
     },
     Operation(on: "Task", "Makes a task more urgent.", [priority, reason]) {
@@ -245,7 +248,7 @@ extension Operation {
       return try RequestCallback(
         for: $0.id, by: provider, $0.given.priority(in: provider.nation), due: $0.given.instant("due"))
     },
-    Operation(on: "Task", "Takes a callback for some time.", claim) {
+    Operation(on: "Task", "Claims a callback for a limited time.", claim) {
       var claim = try ClaimCallback($0.id, holder: $0.given.text("holder"))
       claim.seconds = try $0.given.seconds ?? claim.seconds
       return claim
@@ -347,7 +350,7 @@ extension Operation {
     Operation(on: "MedicationDispense", "Marks a dispense as entered in error. An ended item stays ended.", [reason]) {
       try RecordDispense.Voiding($0.id, reason: $0.given.reason)
     },
-    Operation(on: "MedicationRequest", "Takes the whole prescription back.", [reason]) {
+    Operation(on: "MedicationRequest", "Cancels the whole prescription.", [reason]) {
       try CancelPrescription($0.id, reason: $0.given.reason)
     },
     Operation(on: "MedicationRequest", "Stops this item, or what is left of it. The other items stay.", [reason]) {

@@ -85,7 +85,8 @@ extension Arranged: OperationOutput {
   static var outputs: [Parameter] {
     VersionedID.outputs(called: "encounter") + [
       Parameter("task", "Reference").optional, Parameter("made", "Reference").times(0, .max),
-      Parameter("wasMerged", "boolean", "An open request was raised in the place of a second one."),
+      Parameter(
+        "wasMerged", "boolean", "True if the request was merged into an open one instead of creating a second."),
     ]
   }
 

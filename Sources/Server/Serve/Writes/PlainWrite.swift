@@ -39,7 +39,7 @@ struct PlainWrite: Sendable {
       if !isPut, let text = request.headers["if-none-exist"] { condition += try Writer.condition(text) }
     }
     if let refusal = LiveWork.refusal(of: resource) { throw .notAllowed(refusal, allow: "GET") }
-    guard isPut || ifMatch == nil else { throw .badRequest("'If-Match' does not go with a new resource") }
+    guard isPut || ifMatch == nil else { throw .badRequest("'If-Match' is not allowed when creating a resource") }
     guard !isPut || id != nil || !condition.isEmpty else {
       throw .notAllowed("a PUT needs an id, or the condition 'identifier=SYSTEM|VALUE'", allow: "GET, POST")
     }
@@ -49,14 +49,14 @@ struct PlainWrite: Sendable {
     let given: JSONValue = entry["request"] ?? [:]
     guard let resource = entry["resource"], let type = resource["resourceType"]?.string,
       Capabilities.types.contains(type), let method = given["method"]?.string, ["POST", "PUT"].contains(method)
-    else { throw .notServed("a transaction has only POSTs and PUTs of resources: send other requests in a batch") }
+    else { throw .notServed("a transaction takes only POSTs and PUTs of resources: send other requests in a batch") }
     let url: [Substring] = (given["url"]?.string ?? "").split(
       separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
     let path: [Substring] = url[0].split(separator: "/")
     let id: ResourceID? = method == "PUT" && url.count == 1 ? ResourceID(String(path.last ?? "")) : nil
     guard path.dropLast(id == nil ? 0 : 1).last == type[...] else {
       let form: String = method == "PUT" ? "\(type)/ID or \(type)?identifier=SYSTEM|VALUE" : type
-      throw .invalid("Bundle.entry[\(place)].request.url", "it must have the 'url' \(form)")
+      throw .invalid("Bundle.entry[\(place)].request.url", "the entry's 'request.url' must be \(form)")
     }
     let refused: [String] = ["ifModifiedSince"] + (method == "PUT" ? ["ifNoneExist"] : ["ifMatch", "ifNoneMatch"])
     if let member = refused.first(where: { given[$0] != nil }) { throw .notServed("a \(method) takes no '\(member)'") }

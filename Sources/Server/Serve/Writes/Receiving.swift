@@ -163,7 +163,7 @@ extension Writer {
     let parsed: SaveResources.Condition? =
       SaveResources.Condition(write.condition, for: write.type) ?? SaveResources.Condition(write.condition)
     switch parsed {
-    case nil, .identifier(nil, _): throw .notServed("the only condition served is 'identifier=SYSTEM|VALUE'")
+    case nil, .identifier(nil, _): throw .notServed("the only supported condition is 'identifier=SYSTEM|VALUE'")
     case let condition? where !condition.isMet(by: write.resource):
       throw .invalid("\(write.type).identifier", "the resource does not have the identifier of the condition")
     case .identifier(let system?, let value): return call.sender.name(write.type, system: system, value: value)

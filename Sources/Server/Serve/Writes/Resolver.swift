@@ -150,7 +150,7 @@ struct Resolver: Sendable {
     }
     guard matches.count <= 1 else {
       throw Problem(
-        .preconditionFailed, "duplicate", "the patient has several of the type \(type) with this identifier")
+        .preconditionFailed, "duplicate", "the patient has several \(type) resources with this identifier")
     }
     return matches.first?.id
   }

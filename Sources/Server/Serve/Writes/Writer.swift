@@ -87,8 +87,8 @@ struct Writer: Sendable {
       var problem = Problem(error)
       problem.status = .unprocessableContent
       problem.message =
-        "a reference leads nowhere: \(problem.message). Store that first. Name a resource of another system by its "
-        + "identifier instead"
+        "a reference cannot be resolved: \(problem.message). Store its target first or, if another system holds it, "
+        + "refer to it by identifier"
       throw problem
     }
   }

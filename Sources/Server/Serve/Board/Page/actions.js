@@ -126,7 +126,7 @@ function tellDone(done, warnings) {
 // or a function that builds it from the outcome.
 export function report(outcome, what, done) {
   if (outcome.isUnknown) tell(`✕ ${what}: no answer came, so it may or may not be done. Look at the list before you do it again.`, "refused");
-  else if (outcome.refusal !== undefined) tell(`✕ Refused: ${outcome.refusal}. Not done: ${what}.${outcome.codes?.includes("unauthorised") ? " Ask a desk with that role." : ""}`, "refused");
+  else if (outcome.refusal !== undefined) tell(`✕ Refused: ${outcome.refusal}. Not done: ${what}.${outcome.codes?.includes("unauthorised") ? " Ask a colleague with that role." : ""}`, "refused");
   else tellDone(typeof done === "function" ? done(outcome) : done, outcome.warnings);
   return outcome.results !== undefined;
 }

@@ -82,7 +82,7 @@ export function askForBackup(task, { call: { id, needs = [] } }, cause = "") {
   const done = (outcome) => `The backup is call ${reference(resultID(outcome, "task"))}.`;
   const next = (outcome) => (result(outcome, "wasMerged").valueBoolean ? [{ text: "Nothing new was queued, because that backup had been requested already" }] : []);
   question({
-    task, title: "Queue backup", effect: `${cause} Backup waits in the queue until a desk sends a unit.`, fields, confirm: "Put it in the queue",
+    task, title: "Queue backup", effect: `${cause} Backup waits in the queue until a dispatcher sends a unit.`, fields, confirm: "Put it in the queue",
     run: ({ priority }) => act(task, "requestAmbulance", { service: text(service()), priority: { valueCode: priority }, need: text(need) },
       { on: `Encounter/${id}`, what: `queue backup for ${describe(task)}`, done, next }),
   });

@@ -192,7 +192,7 @@ byID("sign-in").onsubmit = async (event) => {
   event.preventDefault();
   const token = byID("token").value.trim();
   byID("token").value = "";
-  if (!/^[!-~]+$/.test(token)) return setText(byID("sign-in-reason"), "That is no token. Paste it again.");
+  if (!/^[!-~]+$/.test(token)) return setText(byID("sign-in-reason"), "That is not a valid token. Paste it again.");
   await survey();
   sessionStorage.setItem("token", token);
   byID("sign-in").hidden = true;

@@ -80,7 +80,7 @@ export function sendUnit(task, callsign) {
 }
 
 export function release(task) {
-  return act(task, "releaseTask", {}, { what: `release ${describe(task)}`, done: `Any desk may take ${describe(task)}.`, needsClaim: true });
+  return act(task, "releaseTask", {}, { what: `release ${describe(task)}`, done: `Any dispatcher may take ${describe(task)}.`, needsClaim: true });
 }
 
 export function askToSend(task) {
@@ -119,7 +119,7 @@ export function askForMutualAid(task) {
       const name = `${nation.toLowerCase()}/${code.toUpperCase()}`;
       if (known.some(({ value }) => value === name)) return handOver(task, name, reason);
       question({
-        task, title: `Is ${name} right?`, effect: "No call waits there now. If the code is mistyped, no desk will see this call.",
+        task, title: `Is ${name} right?`, effect: "No call waits there now. If the code is mistyped, no dispatcher will see this call.",
         confirm: "Yes, hand it over", applies: (call) => call.waiting, run: () => handOver(task, name, reason),
       });
     },
@@ -128,7 +128,7 @@ export function askForMutualAid(task) {
 
 export function askToBreakGlass(run) {
   question({
-    title: "Open a restricted record", effect: "Your name and your reason go on the patient's record of reads.",
+    title: "Open a restricted record", effect: "Your name and your reason are recorded in the patient's access log.",
     fields: [reasonField()], confirm: "Open", run,
   });
 }

@@ -57,7 +57,7 @@ async function endCall(task, { outcome, reason }) {
 // Returns an empty list of warnings.
 async function offerBackup(task, callsign, { codes }) {
   const details = codes.includes("not-requeued") ? await readDetails(task) : {};
-  if (details.call && state.view && !byID("question").open) askForBackup(task, details, `Nothing waits in place of ${callsign}.`);
+  if (details.call && state.view && !byID("question").open) askForBackup(task, details, `No replacement is queued for ${callsign}.`);
   return [];
 }
 

@@ -156,7 +156,7 @@ function unlistedStanding({ task, kept }) {
 }
 
 function standing({ task, waiting }) {
-  const holder = isMine(task) ? "You have it." : runningClaim(task) ? `It is with ${waiting.claim.holder}.` : "No desk has it.";
+  const holder = isMine(task) ? "You have it." : runningClaim(task) ? `It is with ${waiting.claim.holder}.` : "Nobody has claimed it.";
   return `${waiting.start === undefined ? "It waits." : `It has waited ${span(clusterNow() - waiting.start)}.`} ${holder}`;
 }
 

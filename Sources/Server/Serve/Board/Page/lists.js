@@ -149,7 +149,7 @@ function openCell({ task }) {
 
 // Returns a cell that says why the user cannot work on the item, or undefined if they can.
 function obstacleCell(item) {
-  if (item.damaged) return { state: `⚠ Damaged record ${item.task}`, className: "bad" };
+  if (item.damaged) return { state: `⚠ Corrupt record ${item.task}`, className: "bad" };
   if (item.handed_over) return { state: "Being handed over" };
   return runningClaim(item.task) && !isMine(item.task) ? textCell("holder", `With ${item.claim.holder}`) : undefined;
 }
@@ -231,5 +231,5 @@ export function drawLists() {
   note("callbacks", callbacks, state.view?.more_callbacks, isUnknown ? "" : none("This queue is empty."));
   setText(byID("callbacks-title"), callbacks.length ? `Callbacks (${callbacks.length})` : "Callbacks");
   setText(byID("units-title"), units.length ? `Units (${units.length})` : "Units");
-  setText(byID("damage"), damaged ? `⚠ Tell an administrator that these rows are damaged: ${damaged.join("; ")}` : "");
+  setText(byID("damage"), damaged ? `⚠ Tell an administrator that these rows are corrupt: ${damaged.join("; ")}` : "");
 }

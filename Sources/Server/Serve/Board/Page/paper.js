@@ -29,7 +29,7 @@ function sheets() {
   const name = (task) => `${reference(task).replace("-", "\u2011")} ${words(state.calls.get(task).need ?? "")}`;
   return [
     element("p", {}, `${stamp} A text that ends with … is cut short: the open call has all of it.`),
-    ...(view.damaged ? [element("p", {}, "Some records are damaged, so calls may be missing or incomplete.")] : []),
+    ...(view.damaged ? [element("p", {}, "Some records are corrupt, so calls may be missing or incomplete.")] : []),
     ...list("Waiting for an ambulance", stamp, ["Call", "Category", "Called", "Due", "Place", "Complaint", "Ring", "Unit, times and notes"],
       view.tasks.map(({ task, priority, start, deadline }) => [name(task), priority, moment(start), moment(deadline), place(task), complaint(task), telephone(task), holder(task)]), view.more_tasks),
     ...list("Units on a task", stamp, ["Unit", "Status", "Call", "Category", "Place", "Complaint", "Ring", "Times and notes"],

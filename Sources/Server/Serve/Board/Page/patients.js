@@ -84,7 +84,7 @@ async function offer(task, details, typed, before) {
   tell("… The records are being searched.", "waiting");
   const { call } = details;
   const { matches, doubts } = await search(patientResource(typed));
-  if (byID("question").open || !state.view) return tell("⚠ The search for the patient was left, because you have gone on.", "warned");
+  if (byID("question").open || !state.view) return tell("⚠ The patient search was cancelled, because you started something else.", "warned");
   tell("");
   const found = matches.filter(({ resource }) => resource.id !== call.patient);
   const present = call.is_callers_record ? [] : matches.filter(({ resource }) => resource.id === call.patient);

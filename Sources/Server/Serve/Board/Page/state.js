@@ -110,7 +110,7 @@ export const awaitsRetry = (item) => item.deadline !== deadlineOf(item) && !item
 
 export function placeOf(task) {
   const call = state.calls.get(task);
-  return call?.place ?? (call?.isPlaceWithheld ? "Your role may not read this place: tell another desk" : "Place not known: open the call");
+  return call?.place ?? (call?.isPlaceWithheld ? "Your role may not read this location: tell another dispatcher" : "Place not known: open the call");
 }
 
 export function complaintOf(task) {
