@@ -53,7 +53,7 @@ struct Catalogue {
     var record: ResourceID?
     /// True if this patient was matched to an existing record, such as another source's, and does not replace it.
     var isLinked = false
-    /// The node of another patient or electronic prescription (EPS) item in this import, whose record this one shares.
+    /// The node of another patient or prescription item in this import, whose record this one shares.
     @CompactPlace var holder: Int? = nil
     /// The patient record that this resource's id maps to, if that record has since been merged into ``record``.
     var mergedRecord: ResourceID?

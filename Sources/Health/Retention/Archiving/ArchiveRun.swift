@@ -71,7 +71,7 @@ extension Cluster {
 
 /// One run of the archive job over all nations.
 ///
-/// Rows are deleted from the cluster only after their file has been written to both directories and read back. The run
+/// A row is deleted from the cluster only after its file has been written to both directories and read back. The run
 /// holds the rows of one file in memory at a time.
 final class ArchiveRun<Store: ChangeSource> {
   static var fileBytes: Int { 24 << 20 }
