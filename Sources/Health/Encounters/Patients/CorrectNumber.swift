@@ -23,7 +23,7 @@ public struct CorrectNumber: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     guard let number = try? PatientNumber(number) else {
-      throw .refused(.invalid("number", "it is no patient's number"))
+      throw .refused(.invalid("number", "the number is not a valid NHS, CHI or H&C number"))
     }
     var changed = try view.require(R4.Patient.self, patient).resource
     let others = (changed.json["identifier"]?.array ?? []).filter {

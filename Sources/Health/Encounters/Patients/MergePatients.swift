@@ -16,7 +16,7 @@ public struct MergePatients: EncounterOperation {
   public var home: Nation? { duplicate.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    try view.require(duplicate != survivor, "survivor", "a record is not merged into itself")
+    try view.require(duplicate != survivor, "survivor", "a record cannot be merged into itself")
     let loaded = try view.subject(R4.Patient.self, duplicate)
     view.note(encounter: nil, patient: duplicate)
     try view.requireMergeable(loaded.resource, duplicate)
@@ -45,20 +45,22 @@ public struct MergePatients: EncounterOperation {
   ) throws(DecisionStop) {
     guard staying.replaces(duplicate) else {
       throw .refused(
-        .invalid("survivor", "the records are of two nations: merge them in two steps, the record that stays first"))
+        .invalid(
+          "survivor", "the records are in different nations: use EncounterStore.merge or 'quartet patient merge'"))
     }
     // The previous step copied the duplicate's alerts to the survivor. Refuse if an alert is missing there, because
     // this transaction cannot write to the survivor's nation.
     if let alert = loaded.resource.alerts(missingIn: staying).first {
       throw .refused(
         EncounterError(
-          .conflict, "the record has come to say '\(alert)' during the merge, and the other does not: merge them anew",
+          .conflict, "the duplicate was marked '\(alert)' during the merge, but the survivor was not: merge them again",
           about: [loaded.reference]))
     }
     guard !loaded.resource.replaces(survivor) || survivor < duplicate else {
       throw .refused(
         EncounterError(
-          .conflict, "somebody else merges the other record into this one: leave it at that, or ask for the same",
+          .conflict,
+          "another request is merging these records in the opposite direction: let it finish, or swap the two ids",
           about: ["\(R4.Patient.type)/\(survivor)"]))
     }
   }
@@ -174,7 +176,7 @@ extension EncounterStore {
       return [EncounterWarning(.contradiction, "the records are not merged: \(reason)", about: about)]
     }
     guard let old = try await reader.patient(duplicate), let new = try await reader.patient(survivor) else {
-      return left("one of them is not on record")
+      return left("one of them was not found")
     }
     let (from, to) = (try await reader.person(of: old), try await reader.person(of: new))
     let doubt = EncounterWarning(ifTwoPeople: old.resource, new.resource, about: [duplicate, survivor])
@@ -192,7 +194,7 @@ extension EncounterStore {
         + (doubt.map { [$0] } ?? [])
     }
     if let text = old.identity.contradictions(with: new.identity).text {
-      return left("they differ in \(text). If they are one person's, use 'quartet patient merge'")
+      return left("they differ in \(text). If they are the same person, use 'quartet patient merge'")
     }
     return try await merge(MergePatients(old.id, into: to.id), as: request).warnings
   }

@@ -51,7 +51,7 @@ extension DecisionView {
         if let record = (try? JSONValue(parsing: body)).flatMap({ R4.Patient(json: $0) }), record.isActive,
           record.numbers.contains(where: { $0.number == number })
         {
-          return EncounterError(.duplicate, "another request has created it", about: [row.owner])
+          return EncounterError(.duplicate, "another request has created this patient", about: [row.owner])
         }
       } else if now.seconds(since: row.at) < Self.reservationSeconds {
         return EncounterError(.unavailable, "another request is registering this patient: retry")

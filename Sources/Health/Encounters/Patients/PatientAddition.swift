@@ -35,8 +35,8 @@ package struct PatientAddition: Hashable, Sendable, Encodable {
     guard !left.isEmpty else { return }
     let warning = EncounterWarning(
       .factsLeftOut,
-      "the patient is on record, and what this says of \(left.map(\.name).joined(separator: ", ")) was not stored: "
-        + "use 'quartet patient amend' to take it over", about: [loaded.reference])
+      "the patient already exists, so the submitted \(left.map(\.name).joined(separator: ", ")) was not stored: "
+        + "use 'quartet patient amend' to update the record", about: [loaded.reference])
     if !view.warnings.contains(warning) { view.warnings.append(warning) }
   }
 }
@@ -53,7 +53,7 @@ extension DecisionView {
     if earlier.alerts(missingIn: next).contains(.restricted) { liftsRestriction = true }
     if [earlier, next].allSatisfy({ $0.alerts.contains(.restricted) }), next.mayLiftRestriction(of: earlier) {
       let text =
-        "the restriction stops covering records that fit only the earlier details: merge those, or keep the earlier "
+        "the restriction stops covering records that match only the old details: merge those, or keep the old "
         + "name and address with 'use: old'"
       warnings.append(EncounterWarning(.restricted, text, about: ["\(R4.Patient.type)/\(id)"]))
     }
@@ -63,7 +63,7 @@ extension DecisionView {
       let message =
         kept.contains(alert)
         ? "the record still says '\(alert)', though this version does not: if that is wrong, amend it with \(denial)"
-        : "the record said '\(alert)', and this version takes that back"
+        : "this version removes the alert '\(alert)' from the record"
       warnings.append(EncounterWarning(.alertChanged, message, about: ["\(R4.Patient.type)/\(id)"]))
     }
     // Fields that were carried over may be in a different order. Return the stored version if nothing else differs.

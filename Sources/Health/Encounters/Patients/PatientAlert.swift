@@ -54,7 +54,7 @@ extension R4.Patient {
   package func warnings(ofAlertsNotIn record: R4.Patient, _ name: VersionedID) -> [EncounterWarning] {
     alerts(missingIn: record).map { alert in
       EncounterWarning(
-        .factsLeftOut, "the patient is on record, and '\(alert)' was not stored: amend the record",
+        .factsLeftOut, "the patient already exists, and the alert '\(alert)' was not stored: amend the record",
         about: [name.reference])
     }
   }
@@ -86,7 +86,7 @@ extension EncounterWarning {
     guard let text = PersonIdentity(patient: one.json).contradictions(with: PersonIdentity(patient: other.json)).text
     else { return nil }
     self.init(
-      .contradiction, "the two records differ in \(text): check that they are one person's",
+      .contradiction, "the two records differ in \(text): check that they are the same person",
       about: ids.map { "\(R4.Patient.type)/\($0)" })
   }
 
@@ -121,7 +121,8 @@ extension DecisionView {
         EncounterWarning(.deceased, "the record says that the patient is deceased: check who it is", about: about))
     }
     if patient.alerts.contains(.restricted) {
-      warnings.append(EncounterWarning(.restricted, "the record is restricted: read out no details", about: about))
+      warnings.append(
+        EncounterWarning(.restricted, "the record is restricted: do not read out any details", about: about))
     }
     if isStale(R4.Patient.type, id), !warnings.contains(.staleRecord(id)) { warnings.append(.staleRecord(id)) }
   }
@@ -140,7 +141,7 @@ extension DecisionView {
   /// Refuses a prescription or booking for a patient who is recorded as deceased, or only warns if `isOverridden`. If
   /// the patient's nation is unreachable, the operation continues with a warning.
   mutating func requireAlive(_ patient: ResourceID?, isOverridden: Bool) throws(DecisionStop) {
-    guard let patient else { return warnUnchecked(nil, because: "no patient's record is named") }
+    guard let patient else { return warnUnchecked(nil, because: "the resource has no reference to a patient record") }
     var (id, nation) = (patient, home)
     for _ in 0..<MergedRecords.countMax {
       guard let found = try lookUp(id, near: nation) else { return }
@@ -157,7 +158,7 @@ extension DecisionView {
       }
       return warn(ofAlertsIn: found.patient, id)
     }
-    warnUnchecked(patient, because: "the patient's merges do not end")
+    warnUnchecked(patient, because: "the patient's chain of merges is too long or circular")
   }
 
   /// Reads a patient that a resource in `nation` refers to. Adds a warning if the record is missing or corrupt, or if
@@ -174,7 +175,7 @@ extension DecisionView {
       case .row(nil): break
       case .row(let bytes?):
         if let json = try? JSONValue(parsing: bytes), let patient = R4.Patient(json: json) { return (patient, home) }
-        warnUnchecked(id, because: "the patient's record is damaged")
+        warnUnchecked(id, because: "the patient's record is corrupt")
         return nil
       }
     }

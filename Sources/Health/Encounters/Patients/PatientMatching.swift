@@ -85,7 +85,7 @@ extension EncounterStore {
 extension EncounterWarning {
   static func sharedNumber(of person: PersonIdentity, with others: [PatientsFound.Match]) -> EncounterWarning {
     let identities = others.compactMap(\.identity)
-    var advice = "merge the two if they are one person's, or correct a number"
+    var advice = "merge the two if they are the same person, or correct the wrong number"
     if let text = identities.lazy.compactMap({ person.contradictions(with: $0).text }).first {
       advice = "it seems to be another person's, as the two differ in \(text), so correct the number that is wrong"
     } else if identities.allSatisfy({ person.doubt(thatItIs: $0) == nil }) {

@@ -124,12 +124,12 @@ extension EncounterStore {
     _ demographics: Demographics, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> PatientsFound {
     if let date = demographics.birthDate, !date.isEmpty, BirthDateText.iso(date) == nil {
-      throw .invalid("demographics.birthDate", "it is no date: write it as 1961-04-12")
+      throw .invalid("demographics.birthDate", "the date of birth is not valid: write it as 1961-04-12")
     }
     try await chooseKeys(timeout: timeout)
     let search = PatientSearch(demographics.spelled, secrets)
     guard search.isPossible else {
-      throw .invalid("demographics", "give three at least of given name, family name, date of birth, gender and postcode")
+      throw .invalid("demographics", "give at least three of given name, family name, date of birth, gender and postcode")
     }
     let clock = Deadline(timeout)
     let seals = try await surveyForSearch(timeout: Self.patience(of: clock))
@@ -236,7 +236,7 @@ extension PatientsFound {
     guard patients.isEmpty, !silent.isEmpty else { return }
     if let mismatch = seals.mismatches.first {
       var error = mismatch.error
-      error.message = "nobody was found where the search works, so go on with a new or unknown patient. \(error.message)"
+      error.message = "nobody was found in the searchable nations, so go on with a new or unknown patient. \(error.message)"
       throw error
     }
     let names = silent.map { "'\($0)'" }.joined(separator: " and ")

@@ -106,9 +106,9 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
       switch self {
       case .number: "another number"
       case .nameAndBirthDate: "another name and date of birth"
-      case .name: "another name, and no date of birth to tell by"
-      case .birthDate: "another date of birth, and no name to tell by"
-      case .nothingInCommon: "no number, name or date of birth that this one has too"
+      case .name: "another name, and no date of birth to compare"
+      case .birthDate: "another date of birth, and no name to compare"
+      case .nothingInCommon: "no number, name or date of birth in common with this one"
       }
     }
   }
@@ -212,7 +212,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   package func doubt(thatItIs other: PersonIdentity) -> String? {
     if let text = contradictions(with: other).text { return "the two differ in \(text)" }
     guard agreesInBirthDate(with: other) == nil, verified.isDisjoint(with: other.verified) else { return nil }
-    return "no date of birth tells whether it is the same person"
+    return "there is no date of birth to confirm that it is the same person"
   }
 
   /// Returns true if both records have the same national number and no detail suggests different people. Family names

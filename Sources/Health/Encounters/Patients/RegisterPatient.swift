@@ -42,7 +42,7 @@ public struct AmendPatient: EncounterOperation {
     if let replacedBy = loaded.resource.replacedBy {
       throw .refused(
         EncounterError(
-          .invalidTransition, "the record was replaced: amend the one that took its place",
+          .invalidTransition, "the record was merged into another: amend the surviving record instead",
           about: ["\(R4.Patient.type)/\(replacedBy)"]))
     }
     if let stated = patient.json["id"], stated.string != id.text, patient.id.map(loaded.resource.replaces) != true {

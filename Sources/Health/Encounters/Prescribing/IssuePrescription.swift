@@ -83,16 +83,16 @@ public struct IssuePrescription: EncounterOperation {
 
   private func checkArguments(_ view: inout DecisionView) throws(DecisionStop) {
     try view.require(
-      (1...Self.itemsMax).contains(items.count), "items", "a prescription has 1 to \(Self.itemsMax) items")
-    try view.require((1...64).contains(number.utf8.count), "number", "it has 1 to 64 bytes")
+      (1...Self.itemsMax).contains(items.count), "items", "a prescription must have 1 to \(Self.itemsMax) items")
+    try view.require((1...64).contains(number.utf8.count), "number", "the prescription number must have 1 to 64 bytes")
     try view.require(
       pharmacy.map(Service.isCode) ?? (form == .paper), "pharmacy",
-      "an electronic prescription goes to one pharmacy, by its ODS code")
+      "give the pharmacy as a valid ODS code; an electronic prescription requires one")
     for (place, item) in items.enumerated() {
       try view.requireNew(item, "items[\(place)]")
       try view.require(
         item.json["medicationCodeableConcept"] != nil || item.json["medicationReference"] != nil,
-        "items[\(place)].medication[x]", "R4 asks for the medication")
+        "items[\(place)].medication[x]", "the item needs 'medicationCodeableConcept' or 'medicationReference'")
       try view.requireValidCodes(
         in: item.json["medicationCodeableConcept"], at: "items[\(place)].medicationCodeableConcept")
       if let member = item.forbiddingMember { throw .refused(.forbidding("items[\(place)].\(member)")) }

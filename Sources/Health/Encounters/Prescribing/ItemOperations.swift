@@ -15,7 +15,8 @@ public struct CancelPrescription: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     let loaded = try view.item(item)
     guard let form = loaded.resource.form, let group = loaded.resource.group else {
-      throw .refused(.invalid("item", "it is no item of a prescription with a number"))
+      throw .refused(
+        .invalid("item", "the item has no prescription number: cancel it with 'quartet prescription cancel-item'"))
     }
     let registry = IndexEntries.registry(of: form, home: view.home)
     let code = view.secrets.code(ofPrescription: group.value, system: group.system, registry: registry)
@@ -34,7 +35,10 @@ public struct CancelPrescription: EncounterOperation {
       let status = try view.next(LifeCycles.prescription, item.resource.status, .cancel, of: item.reference)
       guard !item.resource.isPartlyGiven else {
         throw .refused(
-          EncounterError(.invalidTransition, "a part of it was given out: it is too late", about: [item.reference]))
+          EncounterError(
+            .invalidTransition,
+            "an item was partly dispensed, so the whole prescription cannot be cancelled: cancel single items",
+            about: [item.reference]))
       }
       var changed = item.resource
       changed.setStatus(status, reason: reason)
@@ -91,7 +95,7 @@ public struct RecordDispense: EncounterOperation {
   public var home: Nation? { item.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
-    try view.require(Service.isCode(pharmacy), "pharmacy", "it is an ODS code")
+    try view.require(Service.isCode(pharmacy), "pharmacy", "the pharmacy must be a valid ODS code")
     var loaded = try view.item(item)
     if loaded.resource.status == .completed, loaded.resource.hasVoidedDispense {
       let text = "the item has ended, and voiding a dispense does not reopen it: ask for a new prescription"
@@ -99,7 +103,8 @@ public struct RecordDispense: EncounterOperation {
     }
     if loaded.resource.status == .completed, let other = keyPart(try lastPharmacy(&view)) {
       throw .refused(
-        EncounterError(.invalidTransition, "pharmacy \(other) has given all of it out", about: [loaded.reference]))
+        EncounterError(
+          .invalidTransition, "pharmacy \(other) has already dispensed this item in full", about: [loaded.reference]))
     }
     let event: PrescriptionEvent = isWhole ? .dispense : .dispensePart
     let status = try view.next(LifeCycles.prescription, loaded.resource.status, event, of: loaded.reference)
@@ -140,7 +145,9 @@ public struct RecordDispense: EncounterOperation {
   ) throws(DecisionStop) {
     guard loaded.resource.isPartlyGiven, let other = try lastPharmacy(&view), other != pharmacy else { return }
     throw .refused(
-      .broken(rule: 16, "pharmacy \(other) has begun to give it out: send the patient there", [loaded.reference]))
+      .broken(
+        rule: 16, "pharmacy \(other) has already dispensed part of this item: send the patient there",
+        [loaded.reference]))
   }
 
   /// Refuses to dispense an item whose encounter was entered in error. Such an item can still be open if an older
@@ -154,7 +161,8 @@ public struct RecordDispense: EncounterOperation {
     guard encounter.resource.status == .enteredInError else { return }
     throw .refused(
       .broken(
-        rule: 17, "its encounter was entered in error: do not give it out", [loaded.reference, encounter.reference]))
+        rule: 17, "the item's encounter was entered in error: do not dispense it",
+        [loaded.reference, encounter.reference]))
   }
 }
 

@@ -36,7 +36,9 @@ struct MedicineCheck {
     guard rest > 0 else { return all.map(\.warning) }
     // There are too many warnings. Drop those without a hint first, because released clients rely on the hints.
     let named = (all.indices.filter { all[$0].hasHint } + all.indices.filter { !all[$0].hasHint }).dropLast(rest)
-    return named.sorted().map { all[$0].warning } + [.allergiesUnchecked("\(rest) more are active than are named here")]
+    return named.sorted().map { all[$0].warning } + [
+      .allergiesUnchecked("\(rest) more active allergies are not listed here")
+    ]
   }
 
   func items(matching allergy: R4.AllergyIntolerance) -> [Item] {
@@ -51,8 +53,8 @@ struct MedicineCheck {
       let whose = same.contains(where: \.isCertain) ? "the patient" : "a record that may be this patient's"
       return EncounterWarning(
         .sameMedicine,
-        "\(whose) has the medicine of \(item.name) in another item, which is open or was given out lately: "
-          + "cancel one unless both are meant",
+        "\(whose) has the medicine of \(item.name) in another item, which is open or was recently dispensed: "
+          + "cancel one unless both are intended",
         about: same.filter { $0.resource.id != nil }.prefix(SafetySummary.namedMax).map(\.name))
     }
   }

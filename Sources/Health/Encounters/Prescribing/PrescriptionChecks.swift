@@ -83,7 +83,7 @@ extension EncounterStore {
     warnings += Self.warnings(ofItems: check.items.map(\.name).filter { !matching.contains($0) }, found)
     if found.warnings.contains(where: { $0.code == .unchecked }) {
       warnings.append(
-        EncounterWarning(.unchecked, "not all prescriptions could be checked against it: ask the patient"))
+        EncounterWarning(.unchecked, "not all prescriptions could be checked against this allergy: ask the patient"))
     }
     return Advice(warnings: warnings)
   }
@@ -105,7 +105,7 @@ extension EncounterStore {
       + open.compactMap { $0.resource.validityWarning(at: time, about: $0.name) }
   }
 
-  private static var currentItemsText: String { "these items are open or were given out lately" }
+  private static var currentItemsText: String { "these items are open or were recently dispensed" }
   private static var checkAdvice: String {
     "have a prescriber check them against the allergies, because Quartet cannot"
   }

@@ -96,7 +96,7 @@ extension EncounterStore {
     forPharmacy ods: String, issuedIn nation: Nation, limit: Int = 500, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [PrescriptionFound] {
     let ods = codeText(ods)
-    guard Service.isCode(ods) else { throw .invalid("pharmacy", "it is an ODS code") }
+    guard Service.isCode(ods) else { throw .invalid("pharmacy", "the pharmacy must be a valid ODS code") }
     return try await list(
       PrescriptionFound.self, Keys.items(forPharmacy: ods), of: nation, timeout, limit: limit
     ).map(\.item)

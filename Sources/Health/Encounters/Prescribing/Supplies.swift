@@ -27,8 +27,10 @@ extension RecordDispense {
     let prescribed: JSONValue? = item.resource.json["dispenseRequest"]?["quantity"]
     var stated: JSONValue? = quantity?.json
     if let stated {
-      try view.require(stated.amount ?? 0 > 0, "quantity", "it is a number above zero")
-      try view.require(stated.quantityText?.utf8.count ?? 0 <= TextLimit.code, "quantity", "it has 64 bytes at most")
+      try view.require(stated.amount ?? 0 > 0, "quantity", "the quantity must be a number above zero")
+      try view.require(
+        stated.quantityText?.utf8.count ?? 0 <= TextLimit.code, "quantity",
+        "the quantity and its unit must not exceed 64 bytes")
     }
     if let unit = prescribed?["unit"] { stated?.fillMember("unit", with: unit) }
     guard let whole = prescribed?.amount else { return stated }
@@ -53,7 +55,7 @@ extension RecordDispense {
     throw .refused(
       .invalid(
         "quantity",
-        "it is less than what is left: record it as a part supply, and cancel the item if the rest will not follow"))
+        "the quantity is less than what is left: record a part supply, and cancel the item if no more will follow"))
   }
 }
 

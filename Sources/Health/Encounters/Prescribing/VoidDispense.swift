@@ -45,7 +45,7 @@ extension RecordDispense {
       let isOpen: Bool = changed.json.isOpenOrder
       if !isOpen {
         let text =
-          "the item has ended, and stays so: ask for a new prescription if the patient still needs the medicine"
+          "the item has ended and is not reopened: ask for a new prescription if the patient still needs the medicine"
         view.warnings.append(EncounterWarning(.notReopened, text, about: [item.reference]))
       }
       if let latest = try view.dispenses(of: item.id, limit: 1).first {

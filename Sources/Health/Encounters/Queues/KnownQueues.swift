@@ -41,7 +41,8 @@ extension EncounterStore {
         }
         if tasks < 2 {
           performed.warnings.append(
-            EncounterWarning(.firstTask, "no earlier task of \(service) is known: check that a desk watches this queue")
+            EncounterWarning(
+              .firstTask, "no earlier task of \(service) is known: check that a dispatcher watches this queue")
           )
         }
         // Do not write the marker for a retried request, because a retry must not change any row.

@@ -28,7 +28,7 @@ extension DecisionView {
   /// Loads the task that the operation acts on, and refuses a task of another kind.
   mutating func task(_ id: ResourceID, _ kind: R4.Task.Kind) throws(DecisionStop) -> Loaded<R4.Task> {
     let loaded = try subject(R4.Task.self, id)
-    try require(loaded.resource.kind == kind, "task", "it is no task of \(kind.rawValue)")
+    try require(loaded.resource.kind == kind, "task", "the task is not a \(kind.rawValue) task")
     note(encounter: loaded.resource.encounter, patient: loaded.resource.patient)
     return loaded
   }
@@ -57,17 +57,20 @@ extension DecisionView {
   /// Returns the claim that follows `lease`, with the next claim number. Refuses while another holder's claim or a
   /// handover is active.
   func claim(after lease: Lease?, holder: String, seconds: Int64, of about: String) throws(DecisionStop) -> Lease {
-    try require(!holder.isEmpty && holder.utf8.count <= 255, "holder", "it has 1 to 255 bytes")
-    try require((1...86_400).contains(seconds), "seconds", "a claim lasts 1 s to a day")
+    try require(!holder.isEmpty && holder.utf8.count <= 255, "holder", "the holder's name must have 1 to 255 bytes")
+    try require((1...86_400).contains(seconds), "seconds", "a claim must last between 1 second and 1 day")
     if let lease, let intent = lease.intent, lease.isRunning(at: now) {
       throw .refused(
         EncounterError(
-          .conflict, "it is being handed over to '\(intent.nation)' until \(lease.until): claim it then", about: [about]
+          .conflict, "the task is being handed over to '\(intent.nation)' until \(lease.until): claim it then",
+          about: [about]
         ))
     }
     if let lease, lease.holder != holder, lease.isRunning(at: now) {
       throw .refused(
-        EncounterError(.conflict, "another has claimed it until \(lease.until): take the next", about: [about]))
+        EncounterError(
+          .conflict, "somebody else has claimed it until \(lease.until): take the next item in the queue",
+          about: [about]))
     }
     return Lease(number: Lease.number(after: lease), holder: holder, until: now.adding(seconds: seconds), isHeld: true)
   }
@@ -76,7 +79,7 @@ extension DecisionView {
   func requireLease(_ number: UInt64?, on lease: Lease?, of about: String) throws(DecisionStop) {
     guard let lease, lease.number == number, lease.isRunning(at: now), lease.intent == nil else {
       throw .refused(
-        EncounterError(.leaseLost, "the claim is over, or another's: claim it again", about: [about]))
+        EncounterError(.leaseLost, "the claim has ended or belongs to somebody else: claim it again", about: [about]))
     }
   }
 }

@@ -46,7 +46,7 @@ extension EncounterStore {
       do { synced = try await sync(task, as: request, Deadline(clock.rest / 2)) } catch { continue }
       guard let outcome = synced?.result else {
         warnings.removeAll { $0 == warning }
-        let text = "the other nation's task has ended, so no ambulance comes for this request: ask for one anew"
+        let text = "the other nation's task has ended, so no ambulance is coming: request a new one"
         if warnsIfEnded { warnings.append(EncounterWarning(.notPassedOn, text, about: warning.about)) }
         continue
       }
@@ -97,7 +97,8 @@ extension EncounterStore {
 extension EncounterWarning {
   static func notPassedOn(to task: ResourceID) -> EncounterWarning {
     EncounterWarning(
-      .notPassedOn, "another nation's service has the task, and may not have this priority or place yet: ring it",
+      .notPassedOn,
+      "another nation's service has the task, and may not have this priority or location yet: ring that service",
       about: ["\(R4.Task.type)/\(task)"])
   }
 }

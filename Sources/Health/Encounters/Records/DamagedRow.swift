@@ -33,8 +33,8 @@ public struct DamagedRow: Hashable, Sendable, CustomStringConvertible {
 
   /// A message that says what is wrong with the row and what to do.
   package var warning: String {
-    guard let fault, let node else { return "the row \(self) is damaged: run 'quartet encounters check'" }
-    return "the row \(self), as node \(node) has sent it, \(fault.text): run 'quartet encounters check'"
+    guard let fault, let node else { return "the row \(self) is corrupt: run 'quartet encounters check'" }
+    return "the row \(self), as sent by node \(node), \(fault.text): run 'quartet encounters check'"
   }
 }
 

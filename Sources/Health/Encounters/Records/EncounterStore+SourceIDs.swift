@@ -53,7 +53,7 @@ extension EncounterStore {
       + homes.map { "a file without a source in \($0)" }
     throw EncounterError(
       .conflict,
-      "\(names.joined(separator: " and ")) each mean another \(type) by this id: say whose is meant, as SOURCE/ID",
+      "\(names.joined(separator: " and ")) each use this id for a different \(type): give it as SOURCE/ID",
       about: ["\(type)/\(own)"])
   }
 

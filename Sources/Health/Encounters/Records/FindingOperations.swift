@@ -22,7 +22,9 @@ package struct ReviseFinding: EncounterOperation {
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let json = resolved
     let type = json.resourceType ?? ""
-    try view.require(SaveResources.findingTypes.contains(type), type, "this type is changed by operations")
+    try view.require(
+      SaveResources.findingTypes.contains(type), type, "this resource type cannot be updated directly: use an operation"
+    )
     guard let before = try view.stored(type, id) else { throw .refused(.notFound(type, id)) }
     if let expected = view.request.expectedVersion, expected != before.head.version {
       throw .refused(.wrongVersion(before.head.version, not: expected, of: "\(type)/\(id)"))
@@ -40,7 +42,7 @@ package struct ReviseFinding: EncounterOperation {
       let status = try view.evidence(R4.Encounter.self, encounter).status
       try view.require(
         status != .enteredInError, "\(type).encounter",
-        "the encounter was entered in error: record this anew without it")
+        "the encounter was entered in error: create a new resource without the encounter")
     }
     try view.requireReferred(by: AnyResource(json), before: AnyResource(before.body))
     view.note(encounter: json.encounterReferred, patient: json[json.patientMember]?.referenced(R4.Patient.type))
@@ -60,8 +62,8 @@ extension DecisionView {
     // and the finding is then indexed under its patient.
     if let text = body["encounter"]?["reference"]?.string, !text.hasPrefix("#"), !text.contains("://") {
       guard let encounter = body.encounterReferred else {
-        let advice = "write Encounter/ID for an encounter of this store, and an identifier or a full URL for another"
-        throw .refused(.invalid("\(type).encounter", "'\(type).encounter' leads nowhere: \(advice)"))
+        let advice = "write Encounter/ID for an encounter in Quartet, or an identifier or full URL for an external one"
+        throw .refused(.invalid("\(type).encounter", "'\(type).encounter' cannot be resolved: \(advice)"))
       }
       own = try self.subject(of: encounter, gaining: type) ?? [:]
       try requireExists(R4.Patient.type, subject)
@@ -72,7 +74,7 @@ extension DecisionView {
     }
     _ = try patient(stated: body[body.patientMember], in: body, is: own, at: "\(type).\(body.patientMember)")
     guard try fresh(Keys.head(type, id)) == nil else {
-      throw .refused(.damaged("a new resource is there before its request", ["\(type)/\(id)"]))
+      throw .refused(.damaged("the new resource already exists, but its request is not recorded", ["\(type)/\(id)"]))
     }
     try stageFinding(body, type, id, replacing: nil)
     return subject
@@ -90,7 +92,8 @@ extension DecisionView {
     try require(found.status != .enteredInError, "\(type).encounter", "the encounter was entered in error")
     if type == R4.AllergyIntolerance.type {
       let nation = try home(of: R4.Encounter.type, encounter)
-      try require(nation == home, "\(type).encounter", "an allergy is at home with its encounter, in '\(nation)'")
+      try require(
+        nation == home, "\(type).encounter", "an allergy must be stored in its encounter's nation, '\(nation)'")
     }
     return found.json["subject"]
   }
@@ -104,7 +107,7 @@ extension DecisionView {
     guard let patient = body[body.patientMember]?.referenced(R4.Patient.type) else {
       let path = "\(body.resourceType ?? "").\(body.patientMember)"
       let advice = "write Patient/ID, or give the NHS, CHI or H&C number as its identifier"
-      throw .refused(.invalid(path, "'\(path)' must name a patient of this store: \(advice)"))
+      throw .refused(.invalid(path, "'\(path)' must name a patient stored in Quartet: \(advice)"))
     }
     return patient
   }

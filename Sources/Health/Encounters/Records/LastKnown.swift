@@ -75,7 +75,7 @@ public struct LastKnownKeyspace<Store: KeyValueStore>: KeyValueStore {
   }
 
   public func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
-    throw QuartetError(code: .unsupported, outcome: .notApplied, message: "a last known state takes no writes")
+    throw QuartetError(code: .unsupported, outcome: .notApplied, message: "a view of the last known state is read-only")
   }
 }
 

@@ -60,7 +60,8 @@ struct ListReader: Sendable {
       let before = gathering.rows.count
       let reply = try await keyspace.read(gathering.question, options: clock.reading)
       guard case .range(let answer) = reply.value, gathering.take(answer, at: reply.revision) else {
-        throw QuartetError(code: .unavailable, outcome: .notApplied, message: "the node answered with other rows")
+        throw QuartetError(
+          code: .unavailable, outcome: .notApplied, message: "the node's answer does not match the requested keys")
       }
       for case let row? in gathering.rows[before...] { found[row.key] = longRows.shortened(row, of: nation) }
     }

@@ -22,11 +22,11 @@ public struct ListingGap: Hashable, Sendable {
   /// references are resolved and an import has added the healthcare service to each slot.
   package init?(ofStored resource: JSONValue) {
     if let slot = R4.Slot(json: resource), slot.status == .free, keyPart(slot.dosService) == nil {
-      let reason = "it is free and stands in no list without its healthcare service: import it again, with its schedule"
+      let reason = "the free slot cannot be listed without its healthcare service: import it again, with its schedule"
       self.init(reason, resource)
     } else if let schedule = R4.Schedule(json: resource), schedule.dosService == nil, schedule.healthcareService == nil
     {
-      self.init("its slots stand in no list: none of its actors is a healthcare service", resource)
+      self.init("the schedule's slots cannot be listed: none of its actors is a healthcare service", resource)
     } else {
       self.init(of: resource)
     }
@@ -38,22 +38,22 @@ public struct ListingGap: Hashable, Sendable {
       guard let task = R4.Task(json: resource), task.kind != nil, task.status?.isQueued == true,
         keyPart(task.service) == nil
       else { return nil }
-      return "it waits and stands in no queue without the service that has to answer it"
+      return "the waiting task is in no queue, because it does not name the service that must respond"
     case R4.MedicationRequest.type:
       guard let item = R4.MedicationRequest(json: resource), item.status == .active,
         resource["dispenseRequest"]?["performer"] != nil, keyPart(item.pharmacy) == nil
       else { return nil }
-      return "it is active and stands in no pharmacy's list without the pharmacy's ODS code (dispenseRequest.performer)"
+      return "the active item is in no pharmacy's list: it lacks the pharmacy's ODS code (dispenseRequest.performer)"
     case R4.Encounter.type:
       guard let encounter = R4.Encounter(json: resource), encounter.status?.isTerminal == false,
         keyPart(encounter.service) == nil
       else { return nil }
-      return "it is open and stands in no service's list without the service's ODS code (serviceProvider)"
+      return "the open encounter is in no service's list: it lacks the service's ODS code (serviceProvider)"
     case R4.Communication.type:
       guard let message = R4.Communication(json: resource), message.channel != nil, message.status?.isQueued == true,
         message.due == nil
       else { return nil }
-      return "it waits to be sent and stands in no list without the time at which it is due"
+      return "the unsent message is not listed in the outbox, because it has no due time"
     default: return nil
     }
   }

@@ -75,6 +75,7 @@ public struct AnsweringKeyspace<Store: KeyValueStore>: KeyValueStore {
   }
 
   public func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
-    throw QuartetError(code: .unsupported, outcome: .notApplied, message: "a partial view takes no writes")
+    throw QuartetError(
+      code: .unsupported, outcome: .notApplied, message: "a view that omits unreachable nations is read-only")
   }
 }

@@ -12,7 +12,8 @@ extension EncounterStore {
     if let home = answers.heard.first(where: \.value) { return home.nation }
     guard let away = answers.stale.first(where: \.value) else { return nil }
     var error = EncounterError(
-      .unavailable, "'\(away.nation)' has a record of this request, and does not answer: repeat it when that is back")
+      .unavailable,
+      "'\(away.nation)' has a record of this request, but does not answer: retry when that nation is reachable")
     error.outcome = .unknown
     throw error
   }

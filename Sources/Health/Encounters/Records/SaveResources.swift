@@ -10,7 +10,8 @@ package struct SaveResources: EncounterOperation {
   package static let findingTypes: [String] = ["Observation", "Condition", "Procedure", R4.AllergyIntolerance.type]
   package static let types: [String] = [R4.Patient.type, R4.Encounter.type] + findingTypes
   /// The error for a transaction about several patients, which must go through ``ReceiveResources`` instead.
-  package static let severalPatients: EncounterError = .invalid("Bundle.entry.subject", "it is about several patients")
+  package static let severalPatients: EncounterError = .invalid(
+    "Bundle.entry.subject", "the transaction is about several patients")
 
   /// The condition of a FHIR conditional create: the resource is created only if no existing one has this identifier.
   package enum Condition: Hashable, Sendable {
@@ -163,7 +164,7 @@ package struct SaveResources: EncounterOperation {
     let id = ResourceID(home: nation, digest: view.secrets.digest(of: Array("conditional \(type)\n\(text)".utf8)))
     guard let stored = try view.stored(type, id) else { return id }
     guard condition.isMet(by: stored.body), !stored.head.isHidden, stored.body["active"] != false else { return nil }
-    throw .refused(EncounterError(.duplicate, "another request has created it", about: ["\(type)/\(id)"]))
+    throw .refused(EncounterError(.duplicate, "another request has created this resource", about: ["\(type)/\(id)"]))
   }
 
   /// Creates one resource, and returns the id of its patient.
@@ -185,7 +186,7 @@ package struct SaveResources: EncounterOperation {
     }
     if body["serviceProvider"] != nil, encounter.service == nil, !status.isTerminal {
       let text =
-        "the encounter is in no service's list of open ones: give 'serviceProvider' an identifier of the system "
+        "the encounter is in no service's list of open calls: give 'serviceProvider' an identifier of the system "
         + Vocabulary.odsCode
       view.warnings.append(EncounterWarning(.notListed, text, about: ["\(R4.Encounter.type)/\(id)"]))
     }
@@ -221,7 +222,8 @@ extension DecisionView {
     warn(ofAlertsIn: patient, subject)
     var body = try counting(encounter, id, of: subject, patient).json
     guard try fresh(Keys.head(R4.Encounter.type, id)) == nil else {
-      throw .refused(.damaged("a new resource is there before its request", ["\(R4.Encounter.type)/\(id)"]))
+      throw .refused(
+        .damaged("the new resource already exists, but its request is not recorded", ["\(R4.Encounter.type)/\(id)"]))
     }
     body.setMember("id", to: .string(id.text))
     stage(Staged(type: R4.Encounter.type, id: id, before: nil, body: body, isHidden: false, isImported: true))
@@ -237,7 +239,7 @@ extension DecisionView {
     if encounter.status != .planned, encounter.status?.isTerminal == false, let start = encounter.toldStart.earliest {
       try require(
         start <= now.adding(seconds: 3_600), "Encounter.period",
-        "the encounter starts later: give it the status planned")
+        "the encounter starts in the future: give it the status planned")
     }
   }
 

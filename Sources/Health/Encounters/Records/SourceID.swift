@@ -60,7 +60,9 @@ struct SourceRow: Hashable {
   var isDisputed = false
 
   var bytes: [UInt8] {
-    guard var json = try? JSONValue(parsing: claim.bytes) else { preconditionFailure("a claim that is no JSON") }
+    guard var json = try? JSONValue(parsing: claim.bytes) else {
+      preconditionFailure("the claim row is not valid JSON")
+    }
     json.setMember("source", to: .string(source))
     if isDisputed { json.setMember("disputed", to: true) }
     return json.serialized()

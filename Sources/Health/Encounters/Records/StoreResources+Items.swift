@@ -28,7 +28,7 @@ extension StoreResources {
     let old: ItemStage = ItemStage(of: stored)
     if stored.isResponse, !sent.isResponse { return new < old ? sent.withStatus(of: stored) : sent }
     if new < old {
-      let reason: String = "it is skipped: the stored item is \(stored["status"]?.string ?? ""), and stays so"
+      let reason: String = "this version is skipped: the stored item is already \(stored["status"]?.string ?? "")"
       view.warnings.append(EncounterWarning(.olderVersion, reason, about: about))
       return nil
     }

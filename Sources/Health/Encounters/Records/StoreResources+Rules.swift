@@ -22,7 +22,8 @@ extension StoreResources {
       {
         throw .refused(
           .broken(
-            rule: 2, "its slot was published here: book it with 'quartet encounter book'", [about, slot.reference]))
+            rule: 2, "the appointment's slot was published in Quartet: book it with 'quartet encounter book'",
+            [about, slot.reference]))
       }
       if let item = R4.MedicationRequest(json: staged.body) { try requireUnissued(item, about, &view) }
       if let patient = R4.Patient(json: staged.body) { try requireNoCircle(patient, staged.id, &view) }
@@ -35,7 +36,7 @@ extension StoreResources {
     guard let item = try madeByOperation(R4.MedicationRequest.self, id, &view) else { return }
     throw .refused(
       .broken(
-        rule: 16, "its item was issued here: record this with 'quartet prescription dispense'",
+        rule: 16, "the item was issued in Quartet: record the dispense with 'quartet prescription dispense'",
         [about, item.reference]))
   }
 
@@ -46,7 +47,9 @@ extension StoreResources {
       guard let other = next else { return }
       guard other != id else {
         throw .refused(
-          .broken(rule: 10, "the record that replaces it was merged into it", ["\(R4.Patient.type)/\(id)"]))
+          .broken(
+            rule: 10, "this merge link would form a cycle: the replacing record was already merged into this one",
+            ["\(R4.Patient.type)/\(id)"]))
       }
       var json = view.staged.first { $0.type == R4.Patient.type && $0.id == other }?.body
       if json == nil,
@@ -69,7 +72,7 @@ extension StoreResources {
         false
       }
     guard goesBack else { return }
-    throw .refused(.broken(rule: 6, "the stored one has ended, and a status does not go back", [about]))
+    throw .refused(.broken(rule: 6, "the stored resource has ended, and cannot return to an open status", [about]))
   }
 
   /// Refuses an item whose `identifier` has the number of a prescription that Quartet issued. Other systems put the

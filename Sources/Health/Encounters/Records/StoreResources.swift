@@ -37,16 +37,20 @@ public struct StoreResources: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     let links = links ?? []
     try view.require(
-      !resources.isEmpty || !links.isEmpty || additions != nil || dispensed != nil, "resources", "there is none")
+      !resources.isEmpty || !links.isEmpty || additions != nil || dispensed != nil, "resources",
+      "give at least one resource")
     var items: [(type: String, id: ResourceID, json: JSONValue)] = []
     for (place, json) in resources.enumerated() {
       guard let type = json.resourceType, keyPart(type) != nil, let id = json["id"]?.string.flatMap({ ResourceID($0) })
-      else { throw .refused(.invalid("resources[\(place)].id", "it has a resourceType and an id by R4")) }
+      else {
+        throw .refused(.invalid("resources[\(place)].id", "the resource needs a resourceType and a valid FHIR R4 id"))
+      }
       guard !items.contains(where: { $0.type == type && $0.id == id }) else {
-        throw .refused(.invalid("resources[\(place)].id", "it is given twice"))
+        throw .refused(.invalid("resources[\(place)].id", "the same resource id is given twice"))
       }
       try view.require(
-        id.home == nil || id.home == view.home, "resources[\(place)].id", "its id says that it is at home elsewhere")
+        id.home == nil || id.home == view.home, "resources[\(place)].id",
+        "the id belongs to another nation: store the resource there")
       items.append((type, id, json))
     }
     let isOfStored =
@@ -87,12 +91,14 @@ public struct StoreResources: EncounterOperation {
     let (key, type) = (view.secrets.key(of: link.id), link.id.type)
     let reference = "\(type)/\(link.record)"
     if let bytes = try view.row(key) {
-      guard let row = SourceRow(bytes) else { throw .refused(.damaged("a row of a source's ids cannot be read")) }
+      guard let row = SourceRow(bytes) else {
+        throw .refused(.damaged("the row that maps a source's id to its resource is corrupt"))
+      }
       let isNews = link.isDisputed == true && !row.isDisputed
       guard row.claim.owner == reference || link.isDisputed == true else {
         throw .refused(
           EncounterError(
-            .conflict, "the source's id means another record already", about: [row.claim.owner, reference]))
+            .conflict, "the source's id is already mapped to another resource", about: [row.claim.owner, reference]))
       }
       guard isNews else { return }
       view.put(key, SourceRow(claim: row.claim, source: row.source, isDisputed: true).bytes)
@@ -127,7 +133,7 @@ public struct StoreResources: EncounterOperation {
     throw .refused(
       EncounterError(
         .anothersRecord,
-        "the one that is stored under this id has \(difference): it is no version of the same"
+        "the resource that is stored under this id has \(difference), so this one cannot replace it"
           + (isOfNumber ? ". If the stored number is wrong, use 'quartet patient correct-number' first" : ""),
         about: ["\(type)/\(id)"]))
   }
@@ -233,7 +239,8 @@ public struct StoreResources: EncounterOperation {
     if replaces, let old = before.body.lastUpdated, let new = json.lastUpdated, new < old {
       view.warnings.append(
         EncounterWarning(
-          .olderVersion, "it is skipped: the stored version has a later meta.lastUpdated", about: ["\(type)/\(id)"]))
+          .olderVersion, "this version is skipped: the stored version has a later meta.lastUpdated",
+          about: ["\(type)/\(id)"]))
       return VersionedID(type: type, id: id, version: before.head.version)
     }
     if let patient = R4.Patient(json: json), let earlier = R4.Patient(json: before.body) {
@@ -258,7 +265,8 @@ public struct StoreResources: EncounterOperation {
           EncounterError(
             .duplicate,
             (replaces
-              ? "it was made or changed by an operation, and only operations change it" : "another is stored there")
+              ? "the resource was created or changed by an operation, so an import cannot replace it"
+              : "a different resource is already stored under this id")
               + adviceOnStopping(before.body, by: json),
             about: ["\(type)/\(id)"]))
       }

@@ -199,7 +199,7 @@ struct SafetySearch<Store: KeyValueStore> {
         about: Array(allergies.doubtful.prefix(SafetySummary.namedMax)))
     }
     for extra in extras { await read(extra, from: &records, clock) }
-    if let row = damage.rows.first { noteGap("the row \(row) is damaged") }
+    if let row = damage.rows.first { noteGap("the row \(row) is corrupt") }
   }
 
   private mutating func read(_ extra: Extra, from records: inout Records, _ clock: Deadline) async {

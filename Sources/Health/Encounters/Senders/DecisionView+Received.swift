@@ -33,7 +33,8 @@ extension DecisionView {
     try require(
       entry.type != "Medication"
         || ["code", "ingredient", "form"].allSatisfy { json[$0]?.withSortedMembers == before[$0]?.withSortedMembers },
-      "Medication.code", "prescriptions may refer to this medicine, so it cannot become another: use a new id")
+      "Medication.code",
+      "prescriptions may refer to this medicine, so its code, ingredients and form cannot change: use a new id")
     return json.withSortedMembers == before.withSortedMembers ? before : json
   }
 
@@ -59,7 +60,7 @@ extension DecisionView {
           || old?.json["identifier"] != nil
             && old?.json["identifier"] == new?.json["identifier"],
         "Encounter.subject",
-        "an encounter gets its patient with $linkPatient, which also moves its parts")
+        "use $linkPatient to set an encounter's patient, which also updates the encounter's resources")
     }
     guard let old else { return }
     if let new, try isSamePatient(new, in: entry.json, as: old) { return }
@@ -119,7 +120,8 @@ extension DecisionView {
       type != "Binary" || subject?.record != nil, "Binary.securityContext",
       "name the patient in 'securityContext', or send the Binary in one transaction with its DocumentReference")
     try require(
-      subject != nil || body.contextEncounters.isEmpty, "\(type).subject", "name the patient of its encounter too")
+      subject != nil || body.contextEncounters.isEmpty, "\(type).subject",
+      "a resource that refers to an encounter must also name its patient")
     if let encounter = body.encounterReferred ?? body.contextEncounters.first, !body.isEnteredInError {
       own = try self.subject(of: encounter, gaining: type, isRevision: staged.before != nil) ?? own
     }
@@ -139,7 +141,7 @@ extension DecisionView {
   private mutating func check(received encounter: R4.Encounter, _ staged: Staged) throws(DecisionStop) {
     try require(
       encounter.status != .enteredInError, "Encounter.status",
-      "an encounter is marked as entered in error with DELETE, which also withdraws its parts")
+      "use DELETE to mark an encounter as entered in error, which also withdraws the encounter's resources")
     try requirePossiblePeriod(of: encounter)
     if staged.before != nil, encounter.status?.isTerminal == true { try requireNoOpenWork(staged.id) }
     guard encounter.repeatCaller == nil, let subject = encounter.patient else { return }

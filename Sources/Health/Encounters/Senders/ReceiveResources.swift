@@ -104,7 +104,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
       let target: SenderRow.Target = SenderRow.Target(record: entry.record, isOwn: entry.action != .keep)
       if let (name, seen) = entry.newName {
         guard try view.senderRow(of: name).targets.allSatisfy({ seen.contains($0.record) }) else {
-          throw .refused(EncounterError(.duplicate, "another request has created it"))
+          throw .refused(EncounterError(.duplicate, "another request has created this resource"))
         }
         names.append((name, target))
       }
@@ -164,7 +164,8 @@ package struct ReceiveResources: EncounterOperation, Reducible {
       view.warnings.append(.patientKept(entry.record))
       return Optional.none
     case .changed(let sent?) where entry.expectedVersion == nil && sent.hasSameContent(as: entry.json):
-      let text: String = "it is skipped: it was sent before, and an operation or another caller has changed it since"
+      let text: String =
+        "this version is skipped: it was sent before, and an operation or another caller has changed it since"
       view.warnings.append(EncounterWarning(.olderVersion, text, about: [entry.reference]))
       return Optional.none
     case .changed: cause = "an operation or another caller has changed it: \(advice)"

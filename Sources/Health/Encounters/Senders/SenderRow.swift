@@ -29,7 +29,7 @@ struct SenderRow: Hashable {
       return Target(record: record, isOwn: target[2] == true)
     }
     guard targets.count == listed?.count else {
-      throw .damaged("a row of a sender's ids cannot be read")
+      throw .damaged("the row that maps a sender's id to its resources is corrupt")
     }
   }
 }
@@ -102,7 +102,8 @@ extension DecisionView {
     }
     guard request.isMinimal else { return try link(names) }
     guard names.contains(where: { !isKnown(secrets.key(of: $0.name)) }) else { return }
-    let text: String = "conditions may miss these identifiers, as there was no room or no permission to index them"
+    let text: String =
+      "conditional requests may miss these identifiers: the transaction lacked room or permission to index them"
     warnings.append(EncounterWarning(.notListed, text))
   }
 }

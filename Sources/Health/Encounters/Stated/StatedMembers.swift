@@ -171,6 +171,6 @@ extension EncounterError {
 
   /// The error for a prescription item or booking with a field which says that it must not be carried out.
   static func forbidding(_ path: String) -> EncounterError {
-    .invalid(path, "'\(path)' says that this must not be carried out: leave it out if the order is meant")
+    .invalid(path, "'\(path)' says that this must not be carried out: remove that field if the order is intended")
   }
 }

@@ -54,7 +54,7 @@ extension EncounterStore {
     async throws(EncounterError) -> PatientRecord
   {
     guard keyPart(type) != nil, ![R4.Patient.type, R4.Encounter.type, R4.Location.type].contains(type) else {
-      throw .invalid("type", "it is a type of resource that names its patient or its encounter")
+      throw .invalid("type", "the type must be a FHIR resource type other than Patient, Encounter or Location")
     }
     var found = try await record(of: patient, only: type, withRelated: true, timeout: timeout)
     let possible = found.entries.filter { !$0.isCertain && !$0.resource.json.isEnteredInError }

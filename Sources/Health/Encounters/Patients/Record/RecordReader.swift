@@ -138,7 +138,8 @@ struct RecordReader<Store: KeyValueStore> {
     if let known = holders[number] { return known }
     let found = try await store.findPatients(number, timeout: timeout())
     if let nation = found.silent.first {
-      throw EncounterError(.unavailable, "'\(nation)' does not answer, where the patient may be: ask again")
+      throw EncounterError(
+        .unavailable, "'\(nation)' does not answer, and the patient's record may be there: try again")
     }
     let people = try await people(found)
     holders[number] = people
