@@ -16,7 +16,7 @@ extension NodeLog {
     case .leftService(let group, let reason): error("\(name(group)) left service: \(reason)")
     case .inDoubt(let group):
       error(
-        "\(name(group)) is unavailable: replicas differ, and too few have reported their state to decide which is right. Start the nodes that "
+        "\(name(group)) is unavailable: replicas differ, and too few have reported a digest to decide which is right. Start the nodes that "
           + "are down; if that does not help, see 'Replicas that differ' in RECOVERY.md")
     case .rebuilding(let group, let peer):
       warning("\(name(group)) is rebuilt on \(peer.map { "\($0)" } ?? "a node that is gone") from the state of this node")

@@ -141,7 +141,7 @@ public final class NodeServer: Sendable {
         return try reactor.listen(
           on: address, options: options.loopbackOnly(if: tls == nil), tls: tls, report: states.report(port, at: address))
       } catch {
-        throw NodeStartError("cannot listen at \(text) for the \(port) address: \(error); check that the port is free and that this user may bind the address")
+        throw NodeStartError("cannot listen at \(text) for the \(port) address: \(error); check that the port is free and that this user may bind it")
       }
     }
 
@@ -306,7 +306,7 @@ public final class NodeServer: Sendable {
       do {
         return (server, client, try server.start(report: context.listenStates.report(.http, at: address)))
       } catch {
-        throw NodeStartError("cannot listen at \(text) for HTTP: \(error); check that the port is free and that this user may bind the address")
+        throw NodeStartError("cannot listen at \(text) for HTTP: \(error); check that the port is free and that this user may bind it")
       }
     }
   }

@@ -190,7 +190,7 @@ extension Operation {
         .service("service"), priority, Parameter("location", "Location", "The default is the call's.").optional,
         Parameter(
           "need", "string",
-          "Use a new name, such as backup, for a second task. It is stored unencrypted, so put nothing about the patient in it."
+          "Use a new name, such as backup, for a second task. It is stored unencrypted, so put no patient data in it."
         ).optional,
         Parameter("clockStart", "instant").optional,
       ]
