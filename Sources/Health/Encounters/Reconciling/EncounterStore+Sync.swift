@@ -27,9 +27,9 @@ extension EncounterStore {
   /// For each warning with this code, synchronises the task that it refers to, and removes the warning on success.
   ///
   /// - Parameters:
-  /// - priority: the requested priority. The warning is kept if the task is still less urgent. This happens after an
-  ///   interrupted request of an earlier release, which stored no ``RequestedChange``.
-  /// - hasChanged: whether the request changed something that the crew must be told about.
+  ///   - priority: the requested priority. The warning is kept if the task is still less urgent. This happens after an
+  ///     interrupted request of an earlier release, which stored no ``RequestedChange``.
+  ///   - hasChanged: whether the request changed something that the crew must be told about.
   ///   - warnsIfEnded: whether the caller relies on the task still being open.
   @discardableResult
   func syncTasks(

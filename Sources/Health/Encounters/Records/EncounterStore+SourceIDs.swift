@@ -8,7 +8,7 @@ extension EncounterStore {
   /// Finds a resource by its Quartet id, or by the id that it has in a source system from which it was imported.
   ///
   /// - Parameters:
-  /// - source: the source system that assigned the id, or nil for any.
+  ///   - source: the source system that assigned the id, or nil for any.
   ///   - nation: the home of the resource; nil for any.
   /// - Throws: `conflict` if the id matches several resources. The message names their sources.
   public func find(

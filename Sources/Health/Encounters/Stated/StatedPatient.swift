@@ -68,8 +68,8 @@ struct StatedPatient {
 
   /// Compares the reference with one person's patient records.
   /// - Parameters:
-  /// - ids: the ids of the person's records.
-  /// - records: the contents of those records, as far as they have been read.
+  ///   - ids: the ids of the person's records.
+  ///   - records: the contents of those records, as far as they have been read.
   func agreement(with ids: Set<ResourceID>, _ records: [R4.Patient]) -> Agreement {
     if let type = json["type"]?.string, !type.hasSuffix(R4.Patient.type) { return .other }
     let facts = agreementOfFacts(with: records)

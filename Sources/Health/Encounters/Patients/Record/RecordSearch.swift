@@ -37,10 +37,10 @@ struct RecordSearch<Store: KeyValueStore> {
   private var index: IndexEntries { IndexEntries(home: .england, secrets: store.secrets) }
 
   /// - Parameters:
-  /// - limit: the maximum number of candidates of `type` to list.
+  ///   - limit: the maximum number of candidates of `type` to list.
   ///   - withRelated: whether the search also covers ``related``.
-  /// - suspected: further records to treat as candidates for ``related``.
-  /// - alert: if set, ``related`` holds only records that have this alert.
+  ///   - suspected: further records to treat as candidates for ``related``.
+  ///   - alert: if set, ``related`` holds only records that have this alert.
   init(
     _ store: EncounterStore<Store>, _ patient: ResourceID, only type: String? = nil, limit: Int? = nil,
     withRelated: Bool = false, suspected: [ResourceID] = [], having alert: PatientAlert? = nil,

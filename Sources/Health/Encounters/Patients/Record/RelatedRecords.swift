@@ -35,9 +35,9 @@ extension RecordReader {
   /// - Parameters:
   ///   - merged: the records that were merged into the patient's.
   ///   - own: all the person's records.
-  /// - callers: the records that were created together with the person's calls.
-  /// - suspected: records to treat as possible matches even if their demographics differ.
-  /// - alert: if set, returns only records with this alert, and examines all candidates without a limit.
+  ///   - callers: the records that were created together with the person's calls.
+  ///   - suspected: records to treat as possible matches even if their demographics differ.
+  ///   - alert: if set, returns only records with this alert, and examines all candidates without a limit.
   /// - Returns: the related records, and the candidates beyond `relatedMax`, which were not examined.
   mutating func related(
     to patient: R4.Patient, merged: [Record] = [], besides own: Set<Person> = [], callers: [ResourceID] = [],
