@@ -47,7 +47,8 @@ extension EncounterStore {
     guard let number = resource.numberOfUnnamedPatient else { return [] }
     let found = try await findPatients(number, timeout: clock.rest)
     if found.patients.isEmpty, let nation = found.silent.first {
-      throw EncounterError(.unavailable, "'\(nation)' does not answer, and may know the patient")
+      throw EncounterError(
+        .unavailable, "'\(nation)' does not answer, so the patient's number could not be looked up there")
     }
     return found.patients.map(\.patient)
   }
@@ -57,7 +58,7 @@ extension EncounterStore {
     guard let home = id.home, let request = try await firstRequest(of: R4.Location.type, id, clock) else { return [] }
     let row = try await RecordReader(self) { clock.rest }.rows([Keys.request(request)], of: home)[0]
     guard let record = RequestRecord(row?.value?.bytes ?? [], request: request, home: home) else {
-      throw EncounterError(.damaged, "the record of the request that stored a place cannot be read")
+      throw EncounterError(.damaged, "the record of the request that stored a location cannot be read")
     }
     if record.operation != StoreResources.name, let call = record.encounter { return [.encounter(call, near: home)] }
     let others = record.writes.filter { [R4.ServiceRequest.type, R4.Encounter.type].contains($0.type) }

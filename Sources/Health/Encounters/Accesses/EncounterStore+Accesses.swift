@@ -6,7 +6,7 @@ import QuartetWire
 extension EncounterStore {
   private static var accessesAtOnce: Int { 500 }
   private static var badCursor: EncounterError {
-    EncounterError(.invalid, "the cursor is not one that this search has given")
+    EncounterError(.invalid, "the cursor does not come from this search: start again without it")
   }
 
   /// Lists who has read or written a person's data in all four nations, the latest first.

@@ -22,7 +22,7 @@ extension EncounterWarning {
     return [
       EncounterWarning(
         .archived,
-        "this lacks the details, parts and access log of \(subject): 'quartet archive recall' brings them back",
+        "the result omits the details, resources and access log of \(subject): 'quartet archive recall' brings them back",
         about: calls.sorted().prefix(archivedNamesMax).map { "\(R4.Encounter.type)/\($0)" })
     ]
   }
@@ -53,7 +53,7 @@ extension EncounterStore {
       return []
     }
     return [
-      EncounterWarning(.archived, "what was last changed before \(horizon) may be archived, and is then left out")
+      EncounterWarning(.archived, "entries last changed before \(horizon) may be archived, and are then left out")
     ]
   }
 
@@ -143,7 +143,7 @@ extension StoreResources: CheckedFirst {
     let reserved: [KeyValue?] = try await RecordReader(store) { clock.rest }.rows(ids, of: nation)
     if let name = reserved.compactMap({ $0?.key.resource(at: nation) }).first {
       throw EncounterError(
-        .archived, "an archived resource has this id: leave it out, or give another resource another id",
+        .archived, "an archived resource has this id: leave it out, or use a new id if it is a different resource",
         about: ["\(name)"])
     }
     let stubs: [ResourceID] = try await store.stubs(among: calls, in: nation, clock.rest)

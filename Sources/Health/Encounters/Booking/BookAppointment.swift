@@ -35,7 +35,7 @@ public struct BookAppointment: EncounterOperation {
       guard let status = found.status, status != .cancelled, status != .enteredInError else {
         throw .refused(
           EncounterError(
-            .invalidTransition, "nothing is booked for an encounter that was cancelled or entered in error",
+            .invalidTransition, "cannot book for an encounter that was cancelled or entered in error",
             about: ["\(R4.Encounter.type)/\(encounter)"]))
       }
       if view.isStale(R4.Encounter.type, encounter) {
@@ -49,7 +49,7 @@ public struct BookAppointment: EncounterOperation {
       }
       try draft.setEncounter(encounter)
     }
-    guard let subject else { throw .refused(.invalid("patient", "say for whom it is, or for which encounter")) }
+    guard let subject else { throw .refused(.invalid("patient", "a booking needs a patient or an encounter")) }
     try view.requireExists(R4.Patient.type, subject)
     try setPatient(subject, in: &draft, &view)
     try view.requireAlive(subject, isOverridden: despiteDeath == true)

@@ -16,7 +16,7 @@ public struct RebookAppointment: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     try view.require(
-      (slot.home ?? view.home) == view.home, "slot", "the slot is of another nation: rebook in two steps")
+      (slot.home ?? view.home) == view.home, "slot", "the slot is in another nation: use 'EncounterStore.rebook'")
     let (old, status) = try view.appointment(appointment, .cancel)
     let new = try view.require(R4.Slot.self, slot)
     try view.require(old.resource.slot != slot, "slot", "the appointment is in this slot already")
@@ -106,7 +106,8 @@ package struct GiveBackBooking: EncounterOperation {
     guard try view.evidence(R4.Appointment.self, successor).status?.holdsSlot == true else {
       throw .refused(
         EncounterError(
-          .conflict, "the new booking was cancelled: ask anew", about: ["\(R4.Appointment.type)/\(successor)"]))
+          .conflict, "the new booking was cancelled: send a new request", about: ["\(R4.Appointment.type)/\(successor)"]
+        ))
     }
     var free = old
     free.resource.dropIntent(at: view.at)

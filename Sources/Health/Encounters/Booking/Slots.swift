@@ -28,11 +28,11 @@ public struct PublishSlots: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     try view.require(
-      (1...Self.slotsMax).contains(times.count), "times", "one request opens 1 to \(Self.slotsMax) slots")
-    for slot in times { try view.require(slot.start < slot.end, "times", "a slot ends after it begins") }
+      (1...Self.slotsMax).contains(times.count), "times", "one request can publish 1 to \(Self.slotsMax) slots")
+    for slot in times { try view.require(slot.start < slot.end, "times", "a slot must end after it begins") }
     let ordered = times.sorted { $0.start < $1.start }
     try view.require(
-      zip(ordered, ordered.dropFirst()).allSatisfy { $0.end <= $1.start }, "times", "slots do not overlap")
+      zip(ordered, ordered.dropFirst()).allSatisfy { $0.end <= $1.start }, "times", "slots must not overlap")
     if ordered.first?.end ?? view.at < view.at {
       view.warnings.append(EncounterWarning(.slotOver, "a slot is over already: check its date"))
     }
@@ -52,7 +52,7 @@ public struct PublishSlots: EncounterOperation {
     }
     guard let service = keyPart(plan.dosService) else {
       throw .refused(
-        .invalid("Schedule.actor", "it names its healthcare service by the id in the directory of services"))
+        .invalid("Schedule.actor", "the schedule must name its healthcare service by its Directory of Services id"))
     }
     for (place, times) in times.enumerated() {
       let slot = try view.create(R4.Slot(of: id, dosService: service, times), role: "slot-\(place)")
@@ -171,7 +171,7 @@ extension EncounterStore {
     ofService dosService: String, at nation: Nation, from: Instant, before: Instant, status: SlotStatus? = .free,
     limit: Int = 500, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [SlotFound] {
-    guard let dosService = keyPart(dosService) else { throw .invalid("service", "it is an id of the directory") }
+    guard let dosService = keyPart(dosService) else { throw .invalid("service", "expected a Directory of Services id") }
     let slots = try await list(SlotFound.self, Keys.slots(dosService, from: from, before: before), of: nation, timeout)
     return Array(slots.lazy.map(\.item).filter { status == nil || $0.status == status }.prefix(max(limit, 0)))
   }

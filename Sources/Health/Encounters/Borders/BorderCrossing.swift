@@ -130,7 +130,7 @@ struct BorderCrossing: Sendable {
       phase = .preparing
       demand = .perform(plan.prepare(request.id), as: request.step(plan.labels.prepare))
     case .takingBack:
-      let reason = EncounterError(.conflict, "it was taken back, and nothing was changed: ask anew")
+      let reason = EncounterError(.conflict, "the request was rolled back, and nothing was changed: send a new request")
       phase = .givingUp(reason)
       var whole = Self.whole(request)
       whole.replacesUndone = true
@@ -233,12 +233,13 @@ struct BorderCrossing: Sendable {
     }
     var halfWay = error
     halfWay.outcome = .unknown
-    halfWay.message = "it is half done (\(error.message)): send the same request again"
+    halfWay.message = "the request is half done (\(error.message)): send the same request again"
     demand = .done(.failure(halfWay))
   }
 
   private static func givenUp(_ refusal: EncounterError) -> EncounterError {
-    EncounterError(.conflict, "this request was given up, and nothing was changed: ask anew", about: refusal.about)
+    EncounterError(
+      .conflict, "this request was given up, and nothing was changed: send a new request", about: refusal.about)
   }
 }
 

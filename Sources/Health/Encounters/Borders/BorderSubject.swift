@@ -31,7 +31,9 @@ struct MarkIntent<Subject: BorderSubject>: EncounterOperation {
   var home: Nation? { subject.home }
 
   func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    guard let whole = Identifier(request) else { throw .refused(.invalid("request.id", "a request has a name")) }
+    guard let whole = Identifier(request) else {
+      throw .refused(.invalid("request.id", "the request id is missing or invalid"))
+    }
     if try isDecided(&view, whole) {
       let loaded = try view.require(Subject.self, subject)
       return VersionedID(type: Subject.type, id: subject, version: loaded.version)
@@ -40,7 +42,8 @@ struct MarkIntent<Subject: BorderSubject>: EncounterOperation {
     if let other = loaded.resource.intent, !(Subject.isIntentKeptElsewhere && other.isDue(at: view.now)) {
       throw .refused(
         EncounterError(
-          .conflict, "another request takes it to '\(other.nation)': ask again in a minute", about: [loaded.reference]))
+          .conflict, "another request is moving it to '\(other.nation)': ask again in a minute",
+          about: [loaded.reference]))
     }
     var marked = loaded.resource
     marked.begin(

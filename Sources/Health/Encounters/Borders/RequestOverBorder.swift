@@ -60,7 +60,9 @@ package struct RequestOverBorder: RequestOnItsWay {
 
   package var demand: RequestDemand {
     if let step { return step.demand }
-    guard case .done(let result) = crossing.demand else { preconditionFailure("a request waits for no step") }
+    guard case .done(let result) = crossing.demand else {
+      preconditionFailure("an unfinished request has no current step")
+    }
     return .done(result.map { Array("\($0.made.id)".utf8) })
   }
 
@@ -86,7 +88,7 @@ package struct RequestOverBorder: RequestOnItsWay {
 
   private var home: Nation {
     guard case .perform(let operation, _) = crossing.demand, let home = operation.home else {
-      preconditionFailure("a step is at home where its resource is")
+      preconditionFailure("the current step has no home nation")
     }
     return home
   }

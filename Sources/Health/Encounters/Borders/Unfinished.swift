@@ -92,7 +92,7 @@ extension EncounterStore {
     _ left: Unfinished, from beginning: BorderCrossing.Beginning, by agent: Agent, at: Instant, within clock: Deadline
   ) async throws(EncounterError) -> Settlement {
     guard let plan = BorderPlan(left.type, left.intent) else {
-      throw .damaged("what a request is to do cannot be read", ["\(left.type)/\(left.id)"])
+      throw .damaged("the stored plan of a cross-nation request cannot be read", ["\(left.type)/\(left.id)"])
     }
     if let origin = left.intent.origin.home, origin != left.id.home, await isAway(origin, before: clock.rest) {
       throw EncounterError(.unavailable, "'\(origin)' does not answer: ask again when it is back")

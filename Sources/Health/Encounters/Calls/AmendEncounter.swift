@@ -38,7 +38,8 @@ public struct AmendEncounter: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
     for (path, text) in [("complaint", complaint), ("telephone", telephone), ("note", note)] {
-      try view.require(text?.utf8.count ?? 0 <= Self.textBytesMax, path, "it has \(Self.textBytesMax) bytes at most")
+      try view.require(
+        text?.utf8.count ?? 0 <= Self.textBytesMax, path, "the text may have \(Self.textBytesMax) bytes at most")
     }
     try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)])
     let loaded = try view.subject(R4.Encounter.self, encounter)
@@ -63,7 +64,7 @@ public struct AmendEncounter: EncounterOperation {
     }
     try replaceFacts(in: &call, of: loaded, &view)
     if let note = note?.unlessBlank {
-      try view.require(call.notes.count < Self.notesMax, "note", "a call has \(Self.notesMax) notes at most")
+      try view.require(call.notes.count < Self.notesMax, "note", "a call may have \(Self.notesMax) notes at most")
       call.addNote(note, by: view.request.agent.user, at: view.at)
     }
     guard call != loaded.resource else {
@@ -98,7 +99,7 @@ public struct AmendEncounter: EncounterOperation {
     if let scene, mayReplace("scene", isKnown: scene.isSafe) { call.report(scene) }
     try view.require(
       call.scene?.text?.utf8.count ?? 0 <= Self.textBytesMax, "scene",
-      "all dangers together have \(Self.textBytesMax) bytes at most")
+      "all dangers together may have \(Self.textBytesMax) bytes at most")
   }
 }
 

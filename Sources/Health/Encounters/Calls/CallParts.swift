@@ -92,7 +92,8 @@ extension EncounterStore {
     ]
     return groups.filter { !$0.0.isEmpty }.map { about, state in
       EncounterWarning(
-        .orderStands, "\(cause), and an order of it \(state): have it cancelled unless it is still meant", about: about)
+        .orderStands, "\(cause), and one of its orders \(state): have that cancelled unless it is still needed",
+        about: about)
     } + parts.warnings(ofSilence: .orderStands, "an order may still stand there")
   }
 }

@@ -24,7 +24,7 @@ extension EncounterStore {
       guard let patient = call.resource.patient else { return [] }
       let parts: [String] = try await contextParts(of: encounter, filedUnder: patient, clock)
       let text: String =
-        "these documents or medication records are not marked: have their senders mark those of this call"
+        "these documents or medication records are not marked: ask their senders to mark this call's as errors"
       return parts.isEmpty ? [] : [EncounterWarning(.notMarked, text, about: parts)]
     } catch {
       return [EncounterWarning(.notMarked, "the call's documents could not be looked up: repeat the request")]

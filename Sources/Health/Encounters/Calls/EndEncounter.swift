@@ -39,14 +39,14 @@ public struct CloseEncounter: EncounterOperation {
     var recipients: [String] = []
     if case .send(let to) = message {
       try view.require(
-        !to.isEmpty && to.allSatisfy(Service.isCode), "message", "recipients are ODS codes, one at least")
+        !to.isEmpty && to.allSatisfy(Service.isCode), "message", "give at least one recipient, each as an ODS code")
       recipients = to
     }
     var communication = R4.Communication(
       .postEvent, about: about, encounter: encounter, patient: loaded.resource.json["subject"], recipients: recipients,
       at: view.at)
     if case .suppressed(let reason) = message {
-      try view.require(!reason.isEmpty, "message", "say why nobody is told")
+      try view.require(!reason.isEmpty, "message", "give a reason for sending no message")
       communication.setStatus(.notDone, reason: reason)
     }
     return Arranged(encounter: version, made: ["message": try view.createInMinute(communication, role: "message")])
@@ -151,20 +151,20 @@ public struct CancelEncounter: EncounterOperation {
     throws(DecisionStop)
   {
     let about: [String] = ["\(R4.Encounter.type)/\(id)"]
-    try view.require(id != encounter, "duplicateOf", "an encounter is no duplicate of itself")
+    try view.require(id != encounter, "duplicateOf", "an encounter cannot be a duplicate of itself")
     // Two users could each cancel their call as a duplicate of the other's, and then no help would be sent. A
     // transaction cannot check another nation's encounter, so across nations only the call with the lower id may be
     // kept.
     guard try view.home(of: R4.Encounter.type, id) == view.home || id < encounter else {
       let text =
-        "of two nations' encounters the other can only be cancelled as the duplicate of this one: do so, or cancel this one"
+        "across nations the call with the lower id must be kept: cancel the other as the duplicate, or cancel this one"
         + " without naming the other"
       throw .refused(EncounterError(.conflict, text, about: about))
     }
     let kept = try view.evidence(R4.Encounter.self, id)
     guard kept.status != .cancelled, kept.status != .enteredInError else {
       let text =
-        "the encounter that would be kept was cancelled itself: go on with this one, or with one that follows it"
+        "the encounter that would be kept was cancelled itself: keep this one, or name one that reopened it"
       throw .refused(EncounterError(.conflict, text, about: about))
     }
     if let rank = own.resource.rank, rank < kept.rank ?? .max {

@@ -167,10 +167,10 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
       let later = try await store.resources(R4.Encounter.self, of: encounter, in: home, clock)
       let ids: [ResourceID] = later.map(\.id) + [call.resource.partOf].compactMap(\.self)
       let standing = try await store.bodies(type, ids, near: home, clock).filter { !$0.value.isEnteredInError }
-      let text = "another part of the same call stands, with its orders: mark it too if it is wrong"
+      let text = "another encounter of this reopened call is unmarked, with its orders: mark it too if it is wrong"
       return standing.keys.sorted().map { EncounterWarning(.notMarked, text, about: ["\(type)/\($0)"]) }
     } catch {
-      return [EncounterWarning(.notMarked, "other parts of the call could not be read, and may stand")]
+      return [EncounterWarning(.notMarked, "the call's other encounters could not be read, and may be unmarked")]
     }
   }
 
@@ -223,7 +223,8 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
       for (id, _) in givenOut {
         warnings.append(
           EncounterWarning(
-            .notWithdrawn, "it was given out: tell the patient", about: ["\(R4.MedicationRequest.type)/\(id)"]))
+            .notWithdrawn, "the item was already dispensed: tell the patient",
+            about: ["\(R4.MedicationRequest.type)/\(id)"]))
       }
       // The pharmacy gets one message if the whole prescription can be cancelled.
       if givenOut.isEmpty, let first = open.first, first.item.form != nil {
@@ -270,7 +271,7 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
     -> [EncounterWarning]
   {
     guard let error = await failure(of: operation, type, id) else { return [] }
-    return [EncounterWarning(.notWithdrawn, "it is not cancelled: \(error.message)", about: ["\(type)/\(id)"])]
+    return [EncounterWarning(.notWithdrawn, "the order is not cancelled: \(error.message)", about: ["\(type)/\(id)"])]
   }
 
   private static func warning(ofOrdersIn nation: Nation, after error: EncounterError) -> EncounterWarning {
@@ -294,7 +295,8 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
         let error = await failure(of: GiveUpMessage(id, reason: Self.reason), R4.Communication.type, id)
         if let error { warnings.append(Self.notMarked(about, after: error)) }
       } else if message.channel == .postEvent, message.status == .inProgress || message.status == .completed {
-        warnings.append(EncounterWarning(.notMarked, "the practice was told of it: tell it of the error", about: about))
+        warnings.append(
+          EncounterWarning(.notMarked, "the practice was told of this call: notify it of the error", about: about))
       }
     }
     return warnings
@@ -320,7 +322,7 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
     if type == R4.AllergyIntolerance.type, !marked.isEmpty {
       warnings.append(
         EncounterWarning(
-          .alertChanged, "its allergies count as entered in error too: record those that are true again",
+          .alertChanged, "the call's allergies are marked as entered in error too: record any real ones again",
           about: marked.map { "\(type)/\($0)" }))
     }
     return warnings
@@ -329,7 +331,8 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
   private static func notMarked(_ about: [String], after error: EncounterError) -> EncounterWarning {
     let advice = error.code == .unauthorised ? "with `call-handling` or `records`" : "to try again"
     return EncounterWarning(
-      .notMarked, "this may still stand, though its encounter was entered in error: repeat the request \(advice)",
+      .notMarked,
+      "this resource may be unmarked, though its encounter was entered in error: repeat the request \(advice)",
       about: about)
   }
 

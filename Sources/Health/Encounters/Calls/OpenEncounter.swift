@@ -50,8 +50,8 @@ public struct OpenEncounter: EncounterOperation {
     var status = status
     if !isStatusGiven, let stated = encounter.status, Self.openings.contains(stated) { status = stated }
     try view.require(
-      Self.openings.contains(status), "Encounter.status", "an encounter begins planned, arrived or in-progress")
-    try view.require(encounter.json["class"] != nil, "Encounter.class", "R4 asks for a class")
+      Self.openings.contains(status), "Encounter.status", "an encounter must begin as planned, arrived or in-progress")
+    try view.require(encounter.json["class"] != nil, "Encounter.class", "FHIR R4 requires a class")
     let (patientID, patient) = try subject(&view)
     return try view.open(encounter, of: patientID, patient, at: service.code, status: status)
   }
@@ -88,12 +88,12 @@ public struct ReopenEncounter: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
     try view.require(
       [.planned, .arrived, .inProgress].contains(status), "Encounter.status",
-      "an encounter begins planned, arrived or in-progress")
+      "an encounter must begin as planned, arrived or in-progress")
     let old = try view.subject(R4.Encounter.self, encounter)
     guard old.resource.status == .finished || old.resource.status == .cancelled else {
       throw .refused(
         EncounterError(
-          .invalidTransition, "only a finished or cancelled encounter is followed by another", about: [old.reference]))
+          .invalidTransition, "only a finished or cancelled encounter can be reopened", about: [old.reference]))
     }
     guard let patientID = old.resource.patient else {
       throw .refused(.damaged("an encounter has no patient", [old.reference]))

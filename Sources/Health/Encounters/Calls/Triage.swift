@@ -26,7 +26,7 @@ public struct RecordTriage: EncounterOperation {
     if let replacing {
       let before = try view.subject(R4.QuestionnaireResponse.self, replacing)
       guard before.resource.encounter == encounter else {
-        throw .refused(.invalid("replacing", "the response is of another encounter"))
+        throw .refused(.invalid("replacing", "the response belongs to another encounter"))
       }
       try view.requireReferred(by: response, before: before.resource)
       saved = try view.update(before, response)

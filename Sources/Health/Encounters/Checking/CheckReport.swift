@@ -40,7 +40,7 @@ public struct CheckFault: Hashable, Sendable, CustomStringConvertible {
     (9, "every version was written by a request that has a record, and records tell what was written"),
     (10, "a verified number has one active patient"),
     (11, "references lead to resources, or outside the store"),
-    (12, "what is owed to the outside has a message"),
+    (12, "every organisation that must be informed has a message"),
     (15, "every row of an index is what the resources say"),
   ]
 }

@@ -24,7 +24,7 @@ extension EncounterStore {
     let row = try await reading { () async throws(QuartetError) in try await registry.get(key, options: options) }
     guard let found = row.value else { return false }
     guard let claim = found.value.flatMap({ ClaimRow($0.bytes) }), let owner = LocalReference(claim.owner) else {
-      throw .damaged("a registry's row cannot be read")
+      throw .damaged("the registration of a number cannot be read")
     }
     try await fence(key, claim, owner, timeout)
     let freed = try await reading { () async throws(QuartetError) in

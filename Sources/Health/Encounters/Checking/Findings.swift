@@ -67,7 +67,8 @@ struct RowFault: Hashable {
   func faults(in nation: Nation) -> [CheckFault] {
     guard holders.count > 1 else { return [CheckFault(rule: rule, nation: nation, message, about: about.sorted())] }
     let names = holders.sorted()
-    let fault = CheckFault(rule: rule, nation: nation, "\(names.count) resources hold what only one can", about: names)
+    let fault = CheckFault(
+      rule: rule, nation: nation, "\(names.count) resources hold the same unit, slot or need", about: names)
     guard let slot = Keys.slot(ofHolder: key) else { return [fault] }
     let booked = CheckFault(
       rule: 2, nation: nation, "booked \(names.count) times", about: ["\(R4.Slot.type)/\(slot)"] + names)

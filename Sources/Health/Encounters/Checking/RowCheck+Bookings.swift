@@ -25,7 +25,7 @@ extension RowCheck {
     for other in holders(target) where other.name != name && other.from < own.until && own.from < other.until {
       let (earlier, later) = (other.from, other.name) < (own.from, name) ? (other, own) : (own, other)
       report(
-        2, "two appointments had it at once from revision \(later.from) on",
+        2, "two appointments held the slot at once from revision \(later.from) on",
         ["\(target)", "\(earlier.name)", "\(later.name)"])
     }
   }

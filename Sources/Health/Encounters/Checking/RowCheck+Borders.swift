@@ -7,7 +7,7 @@ extension RowCheck {
   mutating func checkBorders(_ name: ResourceName, _ head: ResourceHead, _ facts: Facts) {
     if let intent = facts.intent {
       found.unfinished.append(Unfinished(type: name.type, id: name.id, intent: intent))
-      return note(name, "a request over a border is half done")
+      return note(name, "a request across nations is half done")
     }
     // Skip a resource that changed in the last minute, because its request may still be in progress.
     guard !head.isImported, now.seconds(since: head.at) >= BorderIntent.patience else { return }
@@ -35,7 +35,7 @@ extension RowCheck {
       let origin = self.facts(name.type, id), origin.successor != name.id, isAnswered(origin)
     else { return }
     report(
-      4, "taken over, and the other nation's service has its task still: stand down the one that is not needed", name,
+      4, "the task was taken over, but the original was not cancelled: stand down the one that is not needed", name,
       ["\(name.type)/\(id)"])
   }
 
@@ -54,7 +54,7 @@ extension RowCheck {
           let other = rows.body(ResourceName(type: name.type, id: id), of: nation)?.facts, other.intent == nil,
           other.status == AppointmentStatus.booked.rawValue
         else { continue }
-        note(name, "it took the place of a booking that still holds its slot: cancel one", ["\(name.type)/\(id)"])
+        note(name, "this booking replaced one that still holds its slot: cancel one", ["\(name.type)/\(id)"])
       }
     }
   }
@@ -66,7 +66,7 @@ extension RowCheck {
       guard let home = id.home, home != nation, let other = self.facts(name.type, id), other.successor == nil,
         other.intent == nil
       else { continue }
-      note(name, "a merge of another record into it was begun and not done: merge them", ["\(name.type)/\(id)"])
+      note(name, "a merge of another record into this one is unfinished: merge them", ["\(name.type)/\(id)"])
     }
   }
 }

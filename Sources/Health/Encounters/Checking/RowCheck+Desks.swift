@@ -24,7 +24,7 @@ extension RowCheck {
     let encounter = ResourceName(type: R4.Encounter.type, id: id)
     guard rows.head(encounter, of: id.home ?? nation)?.head?.isHidden == true else { return }
     report(
-      17, "it is not marked, though its encounter was entered in error: mark the encounter again", name,
+      17, "the resource is not marked, though its encounter was entered in error: mark the encounter again", name,
       ["\(encounter)"], isNote: true)
   }
 
@@ -40,7 +40,8 @@ extension RowCheck {
           let id = key.lastPart.flatMap({ ResourceID($0, at: nation) }), (offer.start, name.id) < (start, id),
           self.facts(name.type, id)?.offer?.schedule == offer.schedule
         else { continue }
-        report(2, "it overlaps another slot of its schedule: withdraw one", name, ["\(name.type)/\(id)"], isNote: true)
+        report(
+          2, "the slot overlaps another slot of its schedule: withdraw one", name, ["\(name.type)/\(id)"], isNote: true)
       }
     }
   }
@@ -78,7 +79,7 @@ extension RowCheck {
       let dispense = ResourceID(home: nation, request: request, role: "dispense")
       if let pharmacy = facts(R4.MedicationDispense.type, dispense)?.pharmacy { pharmacies.insert(pharmacy) }
     }
-    if pharmacies.count > 1 { report(16, "more than one pharmacy has given it out", name, isNote: true) }
+    if pharmacies.count > 1 { report(16, "more than one pharmacy has dispensed the item", name, isNote: true) }
   }
 
   private mutating func checkEncounterStands(_ name: ResourceName, _ facts: Facts) {
@@ -87,6 +88,8 @@ extension RowCheck {
     guard rows.body(encounter, of: id.home ?? nation)?.facts.status == EncounterStatus.enteredInError.rawValue else {
       return
     }
-    report(17, "it stands, though its encounter was entered in error: cancel it", name, ["\(encounter)"], isNote: true)
+    report(
+      17, "the order is still open, though its encounter was entered in error: cancel it", name, ["\(encounter)"],
+      isNote: true)
   }
 }

@@ -18,7 +18,7 @@ extension RowCheck {
           if row.hasRoom(for: item) { found.forgetful.insert(entry.key) }
           continue
         }
-        report(entry.key, "a row does not hold what the resources say", [owner])
+        report(entry.key, "an index row does not match the resources that it lists", [owner])
       case .exclusive(let rule): checkHolder(entry.key, rule, owner)
       case .claim(let registry, let rule, let owner): checkRegistered(entry.key, at: registry, rule: rule, owner: owner)
       }
@@ -28,13 +28,14 @@ extension RowCheck {
   mutating func checkOwn(_ key: Key, _ bytes: [UInt8], about: Set<String>) {
     let row = rows.bytes(key, of: nation)
     guard row != bytes else { return }
-    report(key, row == nil ? "a row is missing" : "a row says something else than the resource", about)
+    report(key, row == nil ? "an index row is missing" : "an index row does not match its resource", about)
   }
 
   private mutating func checkHolder(_ key: Key, _ rule: Int, _ owner: String) {
     let named = rows.bytes(key, of: nation).map { String(decoding: $0, as: UTF8.self) }
     guard named != owner else { return }
-    var fault = RowFault(key: key, rule: rule, message: "a row does not name its holder", about: [owner])
+    var fault = RowFault(
+      key: key, rule: rule, message: "an index row does not name the resource that holds it", about: [owner])
     fault.holders = [owner]
     if let named, let other = LocalReference(named), holds(ResourceName(type: other.type, id: other.id), key) {
       fault.holders.insert(named)
@@ -86,7 +87,7 @@ extension RowCheck {
     }
     guard !isRight else { return }
     if owners.isEmpty { return reportUnwanted(key) }
-    report(key, "a row does not hold what the resources say", owners)
+    report(key, "an index row does not match the resources that it lists", owners)
   }
 
   private mutating func reportUnwanted(_ key: Key) {
@@ -95,7 +96,7 @@ extension RowCheck {
     // instead, which would not help the reader.
     if let last = key.lastPart, let id = ResourceID(last), id.isMadeHere { about = [last] }
     var fault = RowFault(
-      key: key, rule: Self.rule(of: key), message: "a row of a resource that has none, or is not there", about: about)
+      key: key, rule: Self.rule(of: key), message: "an index row belongs to no stored resource", about: about)
     fault.isUnwanted = true
     add(fault)
   }

@@ -10,13 +10,14 @@ extension RowCheck {
     let about: [String] = ["\(R4.Encounter.type)/\(encounter)"]
     let advice = "run 'quartet encounters finish-links'"
     if standing.isMisleading {
-      return report(18, "it names a patient from whom its call was linked away: \(advice)", name, about, isNote: true)
+      return report(18, "the resource still names its call's previous patient: \(advice)", name, about, isNote: true)
     }
     let home: Nation = encounter.home ?? nation
     guard facts.isOpenOrder, standing.subject != nil, let link = rows.links(of: encounter, in: home)?.last,
       !rows.isThere(Keys.head(R4.Communication.type, link.message(about: name, in: home)), of: home)
     else { return }
-    report(18, "no message tells its pharmacy or clinic who the patient is: \(advice)", name, about, isNote: true)
+    report(
+      18, "the order's pharmacy or clinic was not notified of its new patient: \(advice)", name, about, isNote: true)
   }
 }
 

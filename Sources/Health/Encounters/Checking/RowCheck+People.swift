@@ -9,7 +9,7 @@ extension RowCheck {
       let people = reference.fitting(reference.number.map { self.people(with: $0) } ?? [], \.identity)
       guard people.count != 1 else { return }
       let reason = people.isEmpty ? "no patient on record fits it" : "several patients fit it"
-      report(18, "it is in nobody's record: \(reason)", name, people.map { "\($0.name)" }, isNote: true)
+      report(18, "the resource is in nobody's record: \(reason)", name, people.map { "\($0.name)" }, isNote: true)
     }
     checkAlertsWereCarried(name, facts)
     guard let identity = facts.identity, identity.isActive else { return }
@@ -17,7 +17,7 @@ extension RowCheck {
     for number in identity.numbers where !identity.verified.contains(number) {
       let people = people(with: number).filter(\.identity.isActive).map { "\($0.name)" }.sorted()
       guard people.count > 1 else { continue }
-      report(18, "they have the same number: merge them, or correct a number", people, isNote: true)
+      report(18, "these patients have the same number: merge them, or correct a number", people, isNote: true)
     }
     for id in facts.replaced {
       guard let other = patient(id, near: nation), other.facts.successor == nil, other.facts.intent == nil,
@@ -25,7 +25,7 @@ extension RowCheck {
         rows.head(name, of: nation)?.head?.isImported == true
       else { continue }
       report(
-        18, "it says that it replaces a record which was not merged into it", name, ["\(other.name)"], isNote: true)
+        18, "the record claims to replace another, which was not merged into it", name, ["\(other.name)"], isNote: true)
     }
   }
 
@@ -37,7 +37,8 @@ extension RowCheck {
       guard let other = patient(id, near: nation), !(other.facts.alerts + other.facts.deniedAlerts).contains(alert)
       else { continue }
       report(
-        18, "it says '\(alert)', and the record that took its place does not: amend that one", name, ["\(other.name)"],
+        18, "a merged record says '\(alert)', but the surviving record does not: amend that one", name,
+        ["\(other.name)"],
         isNote: true)
     }
   }

@@ -12,7 +12,8 @@ extension RowCheck {
     let danger: SceneSafety? = call.scene?.isSafe == false ? call.scene : nil
     guard isElsewhere || danger != task.scene else { return }
     report(
-      19, "its \(isElsewhere ? "address" : "danger") differs from its call's: ring its service, and amend the call",
+      19,
+      "the task's \(isElsewhere ? "address" : "danger") differs from its call's: ring its service, and amend the call",
       name,
       ["\(R4.Encounter.type)/\(id)"], isNote: true)
   }
@@ -29,7 +30,8 @@ extension RowCheck {
         guard task.isOpenTask, change.priority?.rank ?? -1 < task.rank ?? .max else { continue }
         let kind: String = change.priority == nil ? "an amendment" : "an upgrade"
         report(
-          19, "\(kind) of its call has not reached it: ring its service", ["\(R4.Task.type)/\(id)", "\(holder)"],
+          19, "\(kind) of the call has not reached this task: ring its service",
+          ["\(R4.Task.type)/\(id)", "\(holder)"],
           isNote: true)
       }
     }

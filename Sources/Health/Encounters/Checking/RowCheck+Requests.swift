@@ -13,9 +13,9 @@ extension RowCheck {
     found.requests += 1
     found.at = record.at
     if record.clusterTime == nil, let error = timeline.error(of: record.at, at: revision) {
-      let clock = error > 0 ? "fast" : "slow, or typed in what had happened before"
+      let clock = error > 0 ? "fast" : "slow, unless the request was backdated"
       report(
-        9, "a client of an earlier version wrote it by its own clock, which was a minute or more \(clock)",
+        9, "a client of an earlier version timed this request by its own clock, which was a minute or more \(clock)",
         [label] + record.writes.map(\.reference), isNote: true)
     }
     for write in record.writes {
@@ -24,11 +24,12 @@ extension RowCheck {
       if head?.version != write.version { head = rows.oldHead(name, write.version, of: nation)?.head }
       guard head?.version != write.version || head?.request != request else { continue }
       report(
-        9, "a record tells of version \(write.version), which another request wrote or none", [label, write.reference])
+        9, "a request's record lists version \(write.version), which that request did not write",
+        [label, write.reference])
     }
     if !record.writes.isEmpty, owesMessage(record), !record.writes.contains(where: { $0.type == R4.Communication.type })
     {
-      report(12, "a message is owed and there is none", [label])
+      report(12, "the request should have queued an outbox message, but did not", [label])
     }
     checkJoin(record)
     if let patient = record.patient {
@@ -64,7 +65,7 @@ extension RowCheck {
   /// the resource. Retrying the request completes it, or an operator can release the number.
   mutating func checkClaim(_ row: KeyValue, rule: Int) {
     guard let claim = ClaimRow(row.value?.bytes ?? []) else {
-      return report(rule, "a registry's row cannot be read", [])
+      return report(rule, "the registration of a number cannot be read", [])
     }
     guard let owner = LocalReference(claim.owner), !rows.isThere(Keys.head(owner.type, owner.id), of: claim.home)
     else { return }
@@ -73,7 +74,7 @@ extension RowCheck {
     if row.key.isOfSourceID, rows.isComplete, departure(of: owner, from: [claim.home]) != nil { return }
     let fault = CheckFault(
       rule: owner.type == R4.Patient.type ? 10 : 3, nation: nation,
-      "a number is registered for a resource that never came to be", about: [claim.owner], isNote: true)
+      "a number is registered for a resource that was never stored", about: [claim.owner], isNote: true)
     found.unclaimed.append((claim.at, fault))
   }
 
@@ -83,7 +84,8 @@ extension RowCheck {
     guard claim?.isOf(owner, at: nation) != true else { return }
     found.claims.append(Findings.Claim(registry: registry, key: key, owner: owner, isFree: claim == nil))
     let message =
-      claim == nil ? "a number that it has is registered for nobody" : "a number that it has is registered for another"
+      claim == nil
+      ? "the resource's number is not registered" : "the resource's number is registered for another resource"
     report(rule, message, [owner] + (claim.map { [$0.owner] } ?? []))
   }
 }

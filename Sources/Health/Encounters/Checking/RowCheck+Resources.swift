@@ -6,12 +6,12 @@ extension RowCheck {
     found.resources += 1
     found.versions += 1
     guard let body = rows.body(name, of: nation) else {
-      return report(5, "a body is not JSON of the type and id of its key", name)
+      return report(5, "the resource is not JSON with the type and id of its key", name)
     }
     let row = rows.head(name, of: nation)
     let head = row?.head
     // Report only a missing head row here. `checkHead` reports one that cannot be parsed.
-    if row == nil { report(5, "the head is missing", name) }
+    if row == nil { report(5, "the resource's version row is missing", name) }
     if let head {
       checkVersion(name, head, body.facts)
       if !head.isImported { checkConditions(name, body.facts) }
@@ -21,7 +21,7 @@ extension RowCheck {
     checkEntries(body.entries.filter { needsFiling || !$0.key.isPatientFiling }, owner: "\(name)")
     if found.plainRows.contains(where: \.key.isFiling) {
       report(
-        15, "an earlier version has left out rows of patients' records: run 'quartet encounters rebuild'",
+        15, "an earlier version has left out index rows of patients' records: run 'quartet encounters rebuild'",
         ["index/\(nation)"], isNote: true)
     }
     checkOwner(name, body.facts)
@@ -61,13 +61,15 @@ extension RowCheck {
 
   private mutating func checkTask(_ name: ResourceName, _ facts: Facts) {
     guard let kind = facts.kind, let status = facts.status.flatMap({ TaskStatus(rawValue: $0) }) else { return }
-    if status == .received, facts.lease?.isHeld != true { report(7, "claimed by nobody", name) }
+    if status == .received, facts.lease?.isHeld != true {
+      report(7, "the task is marked as claimed, but has no claim", name)
+    }
     guard status.isOpen, let id = facts.encounter else { return }
     let encounter = ResourceName(type: R4.Encounter.type, id: id)
     // `checkWorkElsewhere` handles tasks whose encounter is in another nation.
     guard (id.home ?? nation) == nation, let owner = rows.body(encounter, of: nation)?.facts else { return }
     if owner.status.flatMap({ EncounterStatus(rawValue: $0) })?.isTerminal == true {
-      report(6, "open, while its encounter has ended", name, ["\(encounter)"])
+      report(6, "the task is open, while its encounter has ended", name, ["\(encounter)"])
     }
     if kind == .callback, owner.isRepeatCaller, let rank = facts.rank, rank > Priority.clinicianCallbackRank {
       report(8, "a repeat caller's callback ranks too low", name)
@@ -91,7 +93,7 @@ extension RowCheck {
       let target = "\(reference.type)/\(reference.id)"
       let departure = rows.isComplete ? departure(of: reference, from: homes) : nil
       report(
-        11, "it refers to a resource that \(departure ?? "is not there")", name, [target],
+        11, "a reference points to a resource that \(departure ?? "is not there")", name, [target],
         isNote: isImported || departure != nil)
     }
   }
@@ -104,9 +106,10 @@ extension RowCheck {
     let isHeld = holder.map { holds(ResourceName(type: $0.type, id: $0.id), key) } ?? false
     let isBusy = facts.status == SlotStatus.busy.rawValue
     if isBusy, !isHeld {
-      found.idle[key] = CheckFault(rule: 2, nation: nation, "busy without an appointment", about: ["\(name)"])
+      found.idle[key] = CheckFault(
+        rule: 2, nation: nation, "the slot is busy without an appointment", about: ["\(name)"])
     } else if !isBusy, isHeld, let holder {
-      report(2, "not busy, with an appointment", name, ["\(holder.type)/\(holder.id)"])
+      report(2, "the slot has an appointment, but is not busy", name, ["\(holder.type)/\(holder.id)"])
     }
   }
 
@@ -121,7 +124,7 @@ extension RowCheck {
     let owner = ResourceName(type: R4.Encounter.type, id: encounter)
     let status = rows.body(owner, of: home)?.facts.status.flatMap { EncounterStatus(rawValue: $0) }
     if status?.isTerminal == true {
-      report(6, "open, while its encounter has ended", name, ["\(owner)"], isNote: !isHandedOver(name.id))
+      report(6, "the task is open, while its encounter has ended", name, ["\(owner)"], isNote: !isHandedOver(name.id))
     }
     guard let need = keyPart(facts.need) else { return }
     let key = Keys.task(ofNeed: need, encounter: encounter)
@@ -132,7 +135,8 @@ extension RowCheck {
     // If the other task also has an origin, it comes from a handover back to the home nation, which may be unfinished.
     let isAskedAnew = task.facts.origin == nil
     report(
-      4, "open, while another nation's service has a task for the same need", name, ["\(other.type)/\(other.id)"],
+      4, "the task is open, while another nation's service has a task for the same need", name,
+      ["\(other.type)/\(other.id)"],
       isNote: !isAskedAnew || !isHandedOver(name.id))
   }
 

@@ -24,7 +24,7 @@ extension RowCheck {
         found.idle = found.idle.filter { names.isDisjoint(with: $0.value.about) }
         guard found.faults.count + found.idle.count < count else { continue }
         report(
-          5, "it is half archived or half recalled: the next 'quartet archive run' completes it",
+          5, "the call is half archived or half recalled: the next 'quartet archive run' completes it",
           ["\(R4.Encounter.type)/\(keyPart(key.lastPart) ?? "")"], isNote: true)
       }
     }

@@ -15,11 +15,11 @@ extension RowCheck {
   // MARK: By row
 
   mutating func checkHead(_ name: ResourceName, _ bytes: [UInt8]) {
-    if ResourceHead(bytes) == nil { report(5, "a head cannot be read", name) }
+    if ResourceHead(bytes) == nil { report(5, "the resource's version row cannot be read", name) }
     guard !rows.isThere(Keys.body(name.type, name.id), of: nation) else { return }
     found.resources += 1
     found.versions += 1
-    report(5, "the body is missing", name)
+    report(5, "the resource's content is missing", name)
   }
 
   mutating func checkOldBody(_ name: ResourceName, _ version: UInt64, _ bytes: [UInt8]) {
@@ -31,7 +31,7 @@ extension RowCheck {
   mutating func checkOldHead(_ name: ResourceName, _ version: UInt64, _ bytes: [UInt8]) {
     let head = ResourceHead(bytes)
     if head?.version != version {
-      report(5, "the head of version \(version) is another's, or cannot be read", name)
+      report(5, "the metadata of version \(version) has the wrong number, or cannot be read", name)
     }
     guard rows.isThere(Keys.oldBody(name.type, name.id, version), of: nation) else {
       found.versions += 1
@@ -47,7 +47,9 @@ extension RowCheck {
   private mutating func checkPlace(_ name: ResourceName, _ version: UInt64) {
     guard let row = rows.head(name, of: nation) else {
       // If the resource's body exists, `checkResource` reports the missing head.
-      if !rows.isThere(Keys.body(name.type, name.id), of: nation) { report(5, "the head is missing", name) }
+      if !rows.isThere(Keys.body(name.type, name.id), of: nation) {
+        report(5, "the resource's version row is missing", name)
+      }
       return
     }
     guard let head = row.head, version >= head.version else { return }
@@ -89,15 +91,17 @@ extension RowCheck {
       report(7, "version \(number) has a claim with a lower number than the one before", name)
     }
     if before.lease != nil, now.lease == nil {
-      report(7, "version \(number) has lost the number of its claims", name)
+      report(7, "version \(number) has lost its claim number", name)
     }
     guard before.kind != nil else { return }
-    if before.clockStart != now.clockStart { report(8, "version \(number) has another start of its clock", name) }
+    if before.clockStart != now.clockStart {
+      report(8, "version \(number) changes the start of the task's waiting time", name)
+    }
     // Only `DowngradePriority` may make a task less urgent, which means a higher rank.
     if (before.rank ?? 9) < (now.rank ?? 9),
       rows.record(version.head.request, of: nation)?.operation != DowngradePriority.name
     {
-      report(8, "version \(number) stands lower than the one before, and nobody asked for that", name)
+      report(8, "version \(number) is less urgent than the one before, without a downgrade", name)
     }
   }
 
@@ -141,6 +145,6 @@ extension RowCheck {
     let isNamed = record.writes.contains { $0.type == name.type && $0.id == name.id && $0.version == head.version }
     guard !isNamed else { return }
     report(
-      9, "the record of its request does not tell of version \(head.version)", name, ["request/\(head.request.hex)"])
+      9, "the record of its request does not list version \(head.version)", name, ["request/\(head.request.hex)"])
   }
 }

@@ -55,7 +55,7 @@ struct RowCheck {
     case "un" where parts.count > 2: checkUnique(parts[1], row)
     case "meta" where row.key == Keys.indexKeys: break
     case "ix", "q", "u", "ob", "quartet": checkIndexRow(row)
-    default: report(15, "a row that no operation writes", [])
+    default: report(15, "a row has a key that no operation writes", [])
     }
     if rows.isComplete { excuseUnfinishedMoves() }
     // Discard index faults if a resource could not be decrypted. Its correct index rows are unknown, and a rebuild
@@ -71,14 +71,14 @@ struct RowCheck {
     if let type = keyPart(parts[1]), let id = ResourceID(parts[2], at: nation) {
       return ResourceName(type: type, id: id)
     }
-    report(5, "a row of a resource whose id is none", [])
+    report(5, "a resource's key has an invalid type or id", [])
     return nil
   }
 
   private mutating func version(_ parts: [String]) -> (ResourceName, UInt64)? {
     guard let name = name(parts) else { return nil }
     if let version = UInt64(parts[3]), ResourceHead.versions.contains(version) { return (name, version) }
-    report(5, "a row of its history has no version", name)
+    report(5, "a key in the resource's history has an invalid version number", name)
     return nil
   }
 
@@ -89,7 +89,7 @@ struct RowCheck {
     case "pid" where row.key.isOfPlainSpelling: checkIndexRow(row)
     case "pid": checkClaim(row, rule: 10)
     case "rx": checkClaim(row, rule: 3)
-    default: report(15, "a row that no operation writes", [])
+    default: report(15, "a row has a key that no operation writes", [])
     }
   }
 

@@ -47,8 +47,8 @@ extension DecisionView {
     try require(
       priority.isAmbulance(of: home), "priority",
       """
-      '\(priority.code)' is no ambulance priority of \(home): who needs no ambulance is given a disposition instead, and \
-      what was sent is stood down
+      '\(priority.code)' is not an ambulance priority of \(home): if no ambulance is needed, set a disposition and \
+      stand down any open task
       """)
   }
 

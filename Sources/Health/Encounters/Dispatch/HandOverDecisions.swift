@@ -27,7 +27,7 @@ struct TakeOverTask: EncounterOperation {
 
   func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let other = try view.evidence(R4.Task.self, origin)
-    try view.require(other.kind == .dispatch, "task", "it is no task of dispatch")
+    try view.require(other.kind == .dispatch, "task", "the task is not an ambulance task")
     _ = try view.next(LifeCycles.dispatch, other.status, .handOver, of: "\(R4.Task.type)/\(origin)")
     guard let encounter = other.encounter else {
       throw .refused(.damaged("a task has no encounter", ["\(R4.Task.type)/\(origin)"]))
@@ -77,7 +77,7 @@ struct HandOverTask: EncounterOperation {
     guard item.loaded.resource.intent?.request == view.request.id else {
       throw .refused(
         EncounterError(
-          .conflict, "a desk has claimed it since, or another request hands it over: ask anew",
+          .conflict, "the task has since been claimed, or another request is handing it over: send a new request",
           about: [item.loaded.reference]))
     }
     // Accept a successor that has already been completed. Refusing would lead to a new request and a second ambulance.
@@ -85,7 +85,7 @@ struct HandOverTask: EncounterOperation {
     guard status?.isOpen == true || status == .completed else {
       throw .refused(
         EncounterError(
-          .conflict, "the other service's task has ended: ask anew", about: ["\(R4.Task.type)/\(successor)"]))
+          .conflict, "the other service's task has ended: send a new request", about: ["\(R4.Task.type)/\(successor)"]))
     }
     return try view.advance(item, because: reason) {
       $0.endLease()
@@ -116,7 +116,7 @@ extension EncounterWarning {
   static func notConfirmed(_ task: ResourceID, by nation: Nation) -> EncounterWarning {
     EncounterWarning(
       .notConfirmed,
-      "the task has left, but '\(nation)' has not confirmed that. Its desks may have sent a unit, or be unable to: ring "
+      "the task has left, but '\(nation)' has not confirmed that. Its staff may have sent a unit, or be unable to: ring "
         + "them now. If you agree to send one from here, open a new call, and have them stand this task down",
       about: ["\(R4.Task.type)/\(task)"])
   }

@@ -54,8 +54,9 @@ struct ReassignTask: EncounterOperation {
 
   func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let item = try view.dispatch(task, .reassign)
-    try view.require(service.nation == view.home, "service", "it is of another nation")
-    try view.require(service.code != item.loaded.resource.service, "service", "the task stands in this queue already")
+    try view.require(service.nation == view.home, "service", "the service is in another nation")
+    try view.require(
+      service.code != item.loaded.resource.service, "service", "the task is already in this service's queue")
     return try view.advance(item, because: reason) {
       $0.endLease()
       $0.setService(service.code)

@@ -46,7 +46,7 @@ public struct RequestAmbulance: EncounterOperation {
     try view.need(R4.Encounter.type, encounter, likelyAbsent: needs + [Keys.openWork(encounter)])
     let (loaded, _) = try view.encounter(encounter, .arrange)
     if !priority.isAmbulance(of: service.nation) { try view.requireAmbulance(priority) }
-    try view.require(keyPart(need) != nil, "need", "it has 1 to 64 of A-Z, a-z, 0-9, - and .")
+    try view.require(keyPart(need) != nil, "need", "use 1 to 64 characters from A-Z, a-z, 0-9, - and .")
     try view.requireNew(location, R4.Location.type)
     var reconciled = self
     let (location, isKnown) = try view.reconcile(location, with: loaded, isCorrection: false)
@@ -299,8 +299,8 @@ extension RequestAmbulance: FollowedUp, Reducible {
       }
       let queue = waiting?.service.flatMap { Service(performed.nation, $0) }?.description ?? "\(performed.nation)"
       let cause = error.mayPass ? "did not answer" : "has not got the task, because its hand-over was given up"
-      let place = waiting?.status?.isOpen == false ? "The task has ended at home" : "The task is with \(queue)"
-      var advice = error.mayPass ? ": ring \(service), or move the task to a service that can send" : ""
+      let place = waiting?.status?.isOpen == false ? "The original task has ended" : "The task is with \(queue)"
+      var advice = error.mayPass ? ": ring \(service), or move the task to a service that can send a unit" : ""
       if error.mayPass, waiting == nil || waiting?.intent != nil {
         advice += ". Unless it is moved or claimed, it may still be handed over later"
       }

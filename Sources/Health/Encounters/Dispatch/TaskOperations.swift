@@ -31,7 +31,7 @@ public struct UpgradePriority: EncounterOperation {
     guard priority.rank <= (loaded.resource.rank ?? 9) else {
       throw .refused(
         .broken(
-          rule: 8, "an upgrade must not lower the place in the queue: this would be a downgrade", [loaded.reference]))
+          rule: 8, "an upgrade must not lower the priority: this would be a downgrade", [loaded.reference]))
     }
     return try view.reprioritise(loaded, to: priority, reason: reason)
   }
@@ -48,7 +48,7 @@ extension UpgradePriority: FollowedUp, Reducible {
     guard let news = told.first else { return }
     performed.result = news.task
     if !news.wasRaised {
-      let text = "another nation's service has the task, where it is as urgent or more already"
+      let text = "another nation's service has the task, where it is already at least this urgent"
       performed.warnings.append(EncounterWarning(.handedOver, text, about: [news.task.reference]))
     }
   }
@@ -76,7 +76,8 @@ public struct DowngradePriority: EncounterOperation {
     // clinician's callback.
     try view.requireAmbulance(priority)
     try view.require(
-      priority.rank > (loaded.resource.rank ?? 0), "priority", "it is not less urgent than what the task has")
+      priority.rank > (loaded.resource.rank ?? 0), "priority",
+      "a downgrade needs a less urgent priority than the task has")
     return try view.reprioritise(loaded, to: priority, reason: reason)
   }
 }

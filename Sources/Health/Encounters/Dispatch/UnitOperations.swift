@@ -24,7 +24,7 @@ public struct AllocateUnit: EncounterOperation {
     let (loaded, status) = try view.dispatch(task, part == .lead ? .allocate : .support)
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
-      "the unit is of another service than the task: send the task there by mutual aid")
+      "the unit and the task belong to different services: send the task there by mutual aid")
     if loaded.resource.origin != nil { view.takenOverTask = task }
     var changed = loaded.resource
     switch part {
@@ -69,7 +69,7 @@ public struct UpdateUnitStatus: EncounterOperation {
     var loaded = try view.task(task, .dispatch)
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
-      "the unit is of another service than the task")
+      "the unit and the task belong to different services")
     // An exact match with a supporting unit wins, because older clients may have allocated two spellings of one
     // callsign as separate units.
     let leads = unit.answers(to: loaded.resource.lead) && !loaded.resource.support.contains(unit.callsign)
@@ -173,7 +173,7 @@ public struct RejectTask: EncounterOperation {
     let (present, about) = (item.loaded.resource, [item.loaded.reference])
     if let lease, lease != present.lease?.number {
       throw .refused(
-        EncounterError(.leaseLost, "another claim has followed this one: leave the task to it", about: about))
+        EncounterError(.leaseLost, "a later claim has replaced yours: leave the task to its holder", about: about))
     }
     if let unit, !unit.answers(to: present.lead), unit.service == present.service.flatMap({ Service(view.home, $0) }),
       let own = present.supporters.first(where: { unit.answers(to: $0.callsign) })

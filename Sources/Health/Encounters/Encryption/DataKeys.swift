@@ -30,7 +30,7 @@ public struct DataKeys: Sendable {
     guard SIVCipher.isPrepared else { throw KeyFileError("OpenSSL cannot be initialised") }
     var forms: [Form] = acceptsClear ? [.clear] : []
     for secret in keys {
-      guard secret.count >= 32 else { throw KeyFileError("a data key has 32 bytes at least") }
+      guard secret.count >= 32 else { throw KeyFileError("a data key must have at least 32 bytes") }
       let key = SIVCipher.derive(SIVCipher.keyBytes, from: secret, label: "quartet data key: AES-256-SIV")
       guard let cipher = SIVCipher(key: key) else {
         throw KeyFileError("this machine's OpenSSL does not offer AES-256-SIV: is it in FIPS mode?")
@@ -39,11 +39,11 @@ public struct DataKeys: Sendable {
         $0 << 8 | UInt32($1)
       }
       guard id != 0, !forms.contains(where: { $0.keyID == id }) else {
-        throw KeyFileError("a data key has the id of another form: make a new key")
+        throw KeyFileError("a data key's id is already in use: make a new key")
       }
       forms.append(.encrypted(id: id, cipher))
     }
-    guard !forms.isEmpty else { throw KeyFileError("'data' lists \"clear\" or a key at least") }
+    guard !forms.isEmpty else { throw KeyFileError("'data' must list \"clear\" or at least one key") }
     self.forms = forms
   }
 

@@ -71,7 +71,7 @@ extension EncounterStore {
       throw failure
     }
     throw .invalid(
-      "data", "'\(nation)' has already left the last key of the list: the oldest key comes first, and a new one last")
+      "data", "'\(nation)' has already retired the last key of the list: put the oldest key first, and a new one last")
   }
 
   private func switchSeal(of nation: Nation, to form: DataKeys.Form, _ timeout: Interval) async throws(EncounterError) {

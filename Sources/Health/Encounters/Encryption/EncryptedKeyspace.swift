@@ -126,7 +126,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
       if cipher.hasUnopenedSeal { try await readSeal(reading) }
       let seal = cipher.sealCompare
       guard !cipher.hasUnopenedSeal else {
-        let message = "the seal of '\(nation)' does not open with these keys: give the present key file"
+        let message = "these keys cannot decrypt the key fingerprint of '\(nation)': use the current key file"
         throw QuartetError(code: .wrongDataKeys, outcome: .notApplied, message: message)
       }
       let reply = try await send(transaction, guardedBy: [seal], options)

@@ -79,7 +79,7 @@ extension DecisionView {
       let resource = StoredResource(head: head, bytes: bytes, body: body)
       resources[bodyKey] = ReadResource(head: headBytes, resource: resource)
       return resource
-    default: throw .refused(.damaged("a resource has a head without a body, or a body without a head", ["\(type)/\(id)"]))
+    default: throw .refused(.damaged("a resource lacks its content or its version row", ["\(type)/\(id)"]))
     }
   }
 
@@ -109,7 +109,7 @@ extension DecisionView {
     guard homes.count <= 1 else { throw .refused(.ambiguous(type, id, homes)) }
     guard homes.isEmpty, let first = silent.first else { return homes.first ?? home }
     throw .refused(
-      EncounterError(.unavailable, "'\(first)' does not answer, where it may be: ask again", about: ["\(type)/\(id)"]))
+      EncounterError(.unavailable, "'\(first)' does not answer, and may hold the resource: try again", about: ["\(type)/\(id)"]))
   }
 
   /// The patient whom a resource of `nation` refers to: that nation's own where it has one of this id.
@@ -162,7 +162,7 @@ extension DecisionView {
   ) throws(DecisionStop) -> VersionedID {
     guard try fresh(Keys.head(Resource.type, id)) == nil else {
       if try load(Resource.self, id)?.resource.json.archiveTags.isEmpty == false { throw .refused(.archivedRequest) }
-      throw .refused(.damaged("a new resource is there before its request", ["\(Resource.type)/\(id)"]))
+      throw .refused(.damaged("the new resource already exists, but its request has no record", ["\(Resource.type)/\(id)"]))
     }
     var body = resource.json
     body.setMember("id", to: .string(id.text))
@@ -247,7 +247,7 @@ extension DecisionView {
     }
     let version = (staged.before?.head.version ?? 0) + 1
     guard ResourceHead.versions.contains(version) else {
-      throw .refused(.damaged("a resource has the highest version that there is", ["\(staged.type)/\(staged.id)"]))
+      throw .refused(.damaged("a resource has reached the maximum version number", ["\(staged.type)/\(staged.id)"]))
     }
     if let before = staged.before {
       try R4.Encounter(json: before.body)?.requireNotArchived()
@@ -339,7 +339,7 @@ extension DecisionView {
     }
     guard nation == home else { return claim(Claim(nation: nation, key: key, owner: owner, rule: rule)) }
     if let bytes = try row(key) {
-      guard let claim = ClaimRow(bytes) else { throw .refused(.damaged("a registry's row cannot be read")) }
+      guard let claim = ClaimRow(bytes) else { throw .refused(.damaged("the registration of a number cannot be read")) }
       guard claim.isOf(owner, at: home) else { throw .refused(.taken(rule, by: claim.owner, in: claim.home)) }
     } else {
       put(key, ClaimRow(owner: owner, home: home, request: request.id, at: at).bytes)

@@ -67,7 +67,7 @@ extension DecisionView {
       guard let next = task.successor else { return nil }
       id = next
     }
-    throw .refused(.damaged("a task was handed over without end", ["\(R4.Task.type)/\(first)"]))
+    throw .refused(.damaged("a task's chain of handovers is too long or circular", ["\(R4.Task.type)/\(first)"]))
   }
 
   /// Refuses while something is still to be done.
@@ -77,7 +77,7 @@ extension DecisionView {
     guard open.isEmpty else {
       throw .refused(
         .broken(
-          rule: 6, "something is still to be done for the encounter: complete, stand down or cancel it first",
+          rule: 6, "the encounter still has an open task: complete, stand down or cancel it first",
           open.map { "\(R4.Task.type)/\($0)" }))
     }
   }
@@ -113,7 +113,7 @@ extension DecisionView {
   /// Refuses a resource that brings an id of its own, as ids are made here, or refers to what does not exist.
   mutating func requireNew(_ resource: some R4Resource, _ path: String) throws(DecisionStop) {
     guard resource.json["id"] == nil else {
-      throw .refused(.invalid("\(path).id", "a new resource is given its id here: leave it out"))
+      throw .refused(.invalid("\(path).id", "Quartet assigns the id of a new resource: leave it out"))
     }
     try requireReferred(by: resource)
   }

@@ -102,7 +102,8 @@ package struct OperationAccount: Sendable {
     let task = after.flatMap { R4.Task(json: $0) }
     guard task?.status?.isOpen != true, task?.successor == nil else { return nil }
     switch open.kind {
-    case .dispatch?: return "No ambulance goes for this task. 'quartet encounter dispatch \(encounter)' asks for one."
+    case .dispatch?:
+      return "No ambulance will be sent for this task. 'quartet encounter dispatch \(encounter)' asks for one."
     case .callback?: return "Nobody calls back for this task. 'quartet callback request \(encounter)' asks for that."
     case nil: return nil
     }

@@ -273,13 +273,13 @@ struct Performance<Work: EncounterOperation>: Sendable {
       throw .refused(
         EncounterError(
           .tooMuch,
-          "it takes \(max(transaction.compares.count, transaction.success.count)) rows; one transaction takes \(limit):"
+          "the request needs \(max(transaction.compares.count, transaction.success.count)) rows; one transaction allows \(limit):"
             + " divide it"))
     }
     var bytes = 0
     for case .put(let key, let value, _) in transaction.success { bytes += key.bytes.count + value.bytes.count + 64 }
     guard bytes <= Limits.transactionBytesMax - 65_536 else {
-      throw .refused(EncounterError(.tooMuch, "it takes \(bytes) bytes: divide it"))
+      throw .refused(EncounterError(.tooMuch, "the request is too large at \(bytes) bytes: divide it"))
     }
   }
 
@@ -364,7 +364,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
         continue
       }
       guard let found = ClaimRow(row.value?.bytes ?? []) else {
-        return .done(.failure(.damaged("a registry's row cannot be read")))
+        return .done(.failure(.damaged("the registration of a number cannot be read")))
       }
       guard found.isOf(claim.owner, at: view.home) else {
         return .done(.failure(.taken(claim.rule, by: found.owner, in: found.home)))

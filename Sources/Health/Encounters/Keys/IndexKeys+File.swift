@@ -26,20 +26,23 @@ extension IndexKeys {
   /// Reads the JSON of a key file, which `quartet help index-keys` describes.
   public init(file bytes: [UInt8]) throws(KeyFileError) {
     let json: JSONValue
-    do { json = try JSONValue(parsing: bytes) } catch { throw KeyFileError("line \(error.line) is no JSON") }
+    do { json = try JSONValue(parsing: bytes) } catch { throw KeyFileError("line \(error.line) is not valid JSON") }
     let names = Nation.allCases.map(\.description) + [Self.demographicsMember]
     let given = (json.members ?? []).map(\.name)
     for name in names where given.count(where: { $0 == name }) != 1 {
-      let fault = given.contains(name) ? "has the member '\(name)' more than once" : "lacks the member '\(name)'"
+      let fault = given.contains(name) ? "has the field '\(name)' more than once" : "lacks the field '\(name)'"
       throw KeyFileError("it \(fault): it needs one key each for \(names.joined(separator: ", "))")
     }
     guard given.count == names.count + (given.contains(Self.dataMember) ? 1 : 0) else {
-      throw KeyFileError("it has more members than \(names.count): the only other is one 'data', in small letters")
+      throw KeyFileError(
+        "it has extra fields: besides the \(names.count) keys, only one 'data' (lower case) is allowed")
     }
     var keys: [[UInt8]] = []
     for name in names {
-      guard let key = Self.key(json[name]) else { throw KeyFileError("'\(name)' is \(Self.keyForm)") }
-      guard !keys.contains(key) else { throw KeyFileError("'\(name)' is the same key as another: each is its own") }
+      guard let key = Self.key(json[name]) else { throw KeyFileError("'\(name)' must be \(Self.keyForm)") }
+      guard !keys.contains(key) else {
+        throw KeyFileError("'\(name)' is the same key as another: all keys must differ")
+      }
       keys.append(key)
     }
     let data = try Self.dataKeys(json[Self.dataMember] ?? ["clear"], besides: keys)
@@ -48,15 +51,15 @@ extension IndexKeys {
 
   private static func dataKeys(_ json: JSONValue, besides others: [[UInt8]]) throws(KeyFileError) -> DataKeys {
     guard let list = json.array else {
-      throw KeyFileError("'data' is a list in square brackets, with the oldest key first")
+      throw KeyFileError("'data' must be a list in square brackets, with the oldest key first")
     }
     func isClear(_ entry: JSONValue?) -> Bool { entry?.string?.lowercased() == "clear" }
     var keys: [[UInt8]] = []
     for (place, entry) in list.enumerated().dropFirst(isClear(list.first) ? 1 : 0) {
-      guard !isClear(entry) else { throw KeyFileError("\"clear\" comes first in 'data', and a new key last") }
-      guard let key = key(entry) else { throw KeyFileError("entry \(place + 1) of 'data' is \(keyForm)") }
+      guard !isClear(entry) else { throw KeyFileError("\"clear\" must come first in 'data', and a new key last") }
+      guard let key = key(entry) else { throw KeyFileError("entry \(place + 1) of 'data' must be \(keyForm)") }
       guard !(others + keys).contains(key) else {
-        throw KeyFileError("entry \(place + 1) of 'data' is the same key as another: each is its own")
+        throw KeyFileError("entry \(place + 1) of 'data' is the same key as another: all keys must differ")
       }
       keys.append(key)
     }

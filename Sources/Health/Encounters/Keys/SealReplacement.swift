@@ -19,15 +19,15 @@ extension EncounterStore {
     if !isForced, try await hasPatientsOfOtherKeys(nation, clock) {
       throw EncounterError(
         .wrongIndexKeys,
-        "the seal stays, because the patients of '\(nation)' were indexed with other keys than these: give those. "
-          + "If they were stored under a false seal, add --force")
+        "the key fingerprint stays, because the patients of '\(nation)' were indexed with other keys: use those. "
+          + "If they were stored under a wrong fingerprint, add --force")
     }
 
     if !isForced, let present = row?.value?.bytes, let twin = await twin(of: nation, sealed: present, clock) {
       throw EncounterError(
         .wrongIndexKeys,
-        "the seal stays, because '\(twin)' has the same one and no nation has that of these keys: your file is probably "
-          + "the wrong one. If all those seals are false, add --force")
+        "the key fingerprint stays, because '\(twin)' has the same one and no nation matches these keys: "
+          + "your file is probably the wrong one. If all those fingerprints are wrong, add --force")
     }
 
     // Encrypt the new fingerprint with the newest data key that the other nations use. The wrong fingerprint is no
@@ -42,7 +42,7 @@ extension EncounterStore {
       success: [.put(key: Keys.indexKeys, value: Value(secrets.seal), wantsPrevious: false)])
     let reply = try await store(of: nation).transaction(replacement, options: WriteOptions(timeout: clock.rest))
     guard reply.value.succeeded else {
-      throw EncounterError(.conflict, "the seal of '\(nation)' has changed meanwhile: repeat the command")
+      throw EncounterError(.conflict, "the key fingerprint of '\(nation)' has changed meanwhile: repeat the command")
     }
     return true
   }

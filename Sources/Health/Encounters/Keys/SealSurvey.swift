@@ -61,9 +61,10 @@ extension EncounterError {
     case .clearNotAccepted:
       return EncounterError(
         .wrongIndexKeys,
-        "the seal of '\(nation)' is not encrypted, and the key file does not list \"clear\". To switch a store, put "
-          + "\"clear\" first in 'data' and run 'quartet encounters encrypt'. If it was encrypted before, the seal is false: "
-          + "run 'quartet encounters seal --replace --nation \(nation)'. That also tells if it has the development keys"
+        "the key fingerprint of '\(nation)' is not encrypted, and the key file does not list \"clear\". "
+          + "To encrypt a cluster, put \"clear\" first in 'data' and run 'quartet encounters encrypt'. "
+          + "If it was encrypted before, the fingerprint is wrong: "
+          + "run 'quartet encounters seal --replace --nation \(nation)'. That also detects the development keys"
       )
     case .notGenuine, nil: break
     }
@@ -73,13 +74,13 @@ extension EncounterError {
     }
     let cause =
       IndexKeys.canMake(seal: seal)
-      ? "the seal of '\(nation)' does not match these index keys. If other desks can work there, use their index keys. "
-        + "If none can, the seal is false"
-      : "the seal of '\(nation)' is false: no index keys make it"
+      ? "the key fingerprint of '\(nation)' does not match these index keys. "
+        + "If other services can work there, use their index keys. If none can, the fingerprint is wrong"
+      : "the key fingerprint of '\(nation)' is invalid: no index keys produce it"
     return EncounterError(
       .wrongIndexKeys,
       "\(cause). 'quartet kv history meta/index-keys --keyspace \(nation)' shows who wrote it, and an administrator "
-        + "mends it with 'quartet encounters seal --replace --nation \(nation) --index-keys FILE'")
+        + "repairs it with 'quartet encounters seal --replace --nation \(nation) --index-keys FILE'")
   }
 }
 

@@ -12,7 +12,9 @@ struct MovePart: EncounterOperation {
   func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     guard let before = try view.stored(type, id) else { throw .refused(.notFound(type, id)) }
     let standing = try FetchedLinkRows.standing(ofOrder: before.body, in: &view).link
-    guard standing != .unknown else { throw .refused(EncounterError(.unavailable, "its call cannot be read")) }
+    guard standing != .unknown else {
+      throw .refused(EncounterError(.unavailable, "the resource's call cannot be read"))
+    }
     guard let subject = standing.subject else { return Written([]) }
     if (before.body.encounterReferred?.home ?? view.home) != view.home { try view.requireMeaning(of: subject) }
     view.note(encounter: before.body.encounterReferred, patient: subject.referenced(R4.Patient.type))

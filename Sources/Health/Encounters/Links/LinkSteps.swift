@@ -124,9 +124,9 @@ struct LinkSteps<Store: KeyValueStore> {
   private mutating func recall(_ part: StoredJSON, _ link: CallLink) async -> Bool {
     if let item = R4.MedicationRequest(json: part.json) {
       if item.status == .completed || item.isPartlyGiven {
-        warn("it was given out in the earlier patient's name: check who has it", [part.reference])
+        warn("the item was dispensed in the earlier patient's name: check who has it", [part.reference])
       } else if item.form == .paper, part.isOpenOrder {
-        warn("its paper form bears the earlier patient's name: have it replaced", [part.reference])
+        warn("the paper prescription shows the earlier patient's name: have it replaced", [part.reference])
       }
     }
     guard let message = R4.Communication(json: part.json), message.channel == .postEvent, part.json["topic"] == nil
@@ -235,7 +235,7 @@ struct LinkSteps<Store: KeyValueStore> {
         + "mark them as entered in error and record them again", added)
     warn(
       "these are the earlier patient's, and were changed since the call began. If that was meant for this call's "
-        + "patient, put back what their history has", changed)
+        + "patient, restore their earlier versions", changed)
   }
 
   // MARK: Steps

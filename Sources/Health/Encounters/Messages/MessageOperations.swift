@@ -77,7 +77,7 @@ extension ClaimMessage: FollowedUp {
         EncounterWarning(.superseded, text, about: changed.map { "\(R4.MedicationRequest.type)/\($0.id)" }))
     } catch {
       performed.warnings.append(
-        EncounterWarning(.unchecked, "what the message is about could not be read, and may have been cancelled"))
+        EncounterWarning(.unchecked, "the message's prescription could not be read, and may have been cancelled"))
     }
   }
 }
@@ -188,7 +188,7 @@ extension DecisionView {
     _ id: ResourceID, _ event: MessageEvent
   ) throws(DecisionStop) -> (Loaded<R4.Communication>, MessageStatus) {
     let loaded = try subject(R4.Communication.self, id)
-    try require(loaded.resource.channel != nil, "message", "it is no message of the outbox")
+    try require(loaded.resource.channel != nil, "message", "the resource is not an outbox message")
     note(
       encounter: loaded.resource.encounter, patient: loaded.resource.json["subject"]?.referenced(R4.Patient.type))
     return (loaded, try next(LifeCycles.message, loaded.resource.status, event, of: loaded.reference))
