@@ -158,7 +158,7 @@ class Attention(DeskTest):
         self.open_call(page, "Mill Lane")
         self.answer(page, "Second unit", callsign="a2")
         self.answer(page, "Divert A2", reason="another call")
-        expect(page.locator("#question-effect")).to_contain_text("Nothing waits in place of A2")
+        expect(page.locator("#question-effect")).to_contain_text("No replacement is queued for A2")
         page.locator("#question select").select_option("C2")
         page.locator("#question-confirm").click()
         expect(page.locator("#tasks tr")).to_contain_text([re.compile("Mill Lane.*backup")])

@@ -77,7 +77,7 @@ extension ClusterScenarios {
     private func withoutRole(_ lab: LabCluster, _ pki: LabCertificates, booking: TLSFiles) async throws {
       let stranger = try pki.issue("c", "service/stranger")
       let status = try await lab.quartet("cluster", "status", "--tls-certificate", stranger.certificate)
-      #expect(status.code != 0 && status.text.contains("No node tells its status"), "\(status.text)")
+      #expect(status.code != 0 && status.text.contains("No node reports its status"), "\(status.text)")
       try await lab.does("cluster", "status", "--tls-certificate", booking.certificate)
 
       let http = lab.node("england-2").http
@@ -134,7 +134,7 @@ extension ClusterScenarios {
         try await lab.quartet("cert", "revoke", "c/person/levaer", "--reason", "left").errors.contains("spelling"))
 
       let mistyped = try await lab.quartet("token", "create", "slip", "--role", "booking", "--supplier", "bb")
-      #expect(mistyped.errors.contains("nothing else names the supplier 'bb'"))
+      #expect(mistyped.errors.contains("no other record of the supplier 'bb'"))
       try await lab.does("token", "revoke", "slip")
 
       let pki = try #require(lab.certificates)

@@ -112,7 +112,8 @@ extension ClusterScenarios {
       defer { server.process.destroy() }
       let caller = FHIRCaller(address: server.address)
       _ = try await eventually("the server has tried the nodes") {
-        try await caller.send("GET", "/readyz").text.contains("cannot read who may call: no connection") ? true : nil
+        try await caller.send("GET", "/readyz").text.contains("cannot read the access rules: no connection")
+          ? true : nil
       }
       for path in ["/readyz", "Task/1"] {
         let answer = try await caller.send("GET", path)
@@ -166,7 +167,7 @@ extension ClusterScenarios {
       try await lab.kill("northern-ireland-1")
       try await lab.untilWriting()
       let result = try await lab.quartet("cluster", "credentials")
-      #expect(result.code == 4 && result.errors.contains("what northern-ireland-1 has seen is missing"))
+      #expect(result.code == 4 && result.errors.contains("northern-ireland-1 has seen are not listed"))
       #expect(result.text.contains("/node/northern-ireland-1") && result.text.contains("england-1 since"))
     }
 

@@ -103,7 +103,7 @@ extension ClusterScenarios {
           return result.code == 75 ? nil : result
         }
         // It may have found the damage before it was asked, and been rebuilt: then it is named as that.
-        #expect(result.code == 1 || result.text.contains("rebuilt from the others"), "\(result.text)")
+        #expect(result.code == 1 || result.text.contains("rebuilt from other replicas"), "\(result.text)")
         let conclusion = result.text.split(separator: "\n").last.map(String.init) ?? ""
         #expect(conclusion.contains(victim), "\(result.text)")
         for node in lab.nodes where node.name != victim { #expect(!conclusion.contains(node.name), "\(result.text)") }
@@ -113,7 +113,7 @@ extension ClusterScenarios {
     }
 
     private static func foundDamage(_ log: String) -> Bool {
-      log.contains("left service: its state file is damaged") || log.contains("starts out of service")
+      log.contains("left service: its state file is corrupt") || log.contains("starts out of service")
     }
 
     private func flip(_ lab: LabCluster, _ victim: String, _ value: [UInt8]) throws {

@@ -150,7 +150,7 @@ extension ClusterScenarios {
         #expect(try await client.keyspace("\(nation)").history("meta/index-keys").value.items.count == 1)
       }
       try await lab.refuses(
-        "encounters", "encrypt", "--index-keys", keyFile("b", "a", in: place).path, saying: "already left")
+        "encounters", "encrypt", "--index-keys", keyFile("b", "a", in: place).path, saying: "already retired")
     }
 
     @Test("An older client gets a refusal in the place of encrypted values, and only of those")

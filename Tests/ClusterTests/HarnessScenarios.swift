@@ -69,7 +69,7 @@ extension ClusterScenarios {
         let library = "--workload calls --index-keys \(keys)"
 
         for way in [library, fhir] {
-          #expect(try await tester.run("run \(way) --synthetic-calls", code: 64).errors.contains("not sealed"))
+          #expect(try await tester.run("run \(way) --synthetic-calls", code: 64).errors.contains("no key fingerprint"))
         }
         try await LabCluster.with(LabCluster.Options(nodes: Self.threeNodes.nodes)) { other in
           let refusal = try await LoadTester(other).run("run \(fhir)", code: 64).errors

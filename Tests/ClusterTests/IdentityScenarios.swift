@@ -18,7 +18,7 @@ extension ClusterScenarios {
         try await lab.stop(Self.victim)
         try LabFiles.remove(lab.data(Self.victim))
         try lab.start(Self.victim)
-        try await expectRefusal(lab, containing: ["not with the one in its data directory"])
+        try await expectRefusal(lab, containing: ["but it runs on a different one"])
         try await write(lab, 20)
       }
     }
@@ -33,14 +33,14 @@ extension ClusterScenarios {
           try LabFiles.copy(earlier.data(Self.victim), to: lab.data(Self.victim))
           try lab.start(Self.victim)
           _ = try await eventually("the old disk knows that it is superseded") {
-            await lab.status(Self.victim)?.notServing.contains("a cluster that was founded later") == true ? true : nil
+            await lab.status(Self.victim)?.notServing.contains("a newer cluster has replaced") == true ? true : nil
           }
           for node in lab.nodes where node.name != Self.victim {
-            _ = try await eventually("\(node.name) is refused") { lab.log(node.name).contains("not believed") ? true : nil }
+            _ = try await eventually("\(node.name) is refused") { lab.log(node.name).contains("refusal is ignored") ? true : nil }
           }
           try await write(lab, 20)
           let status = try await lab.quartet("cluster", "status")
-          #expect(status.code == 0 && status.text.contains("\(Self.victim) is of another cluster"), "\(status.text)")
+          #expect(status.code == 0 && status.text.contains("\(Self.victim) belongs to another cluster"), "\(status.text)")
           #expect(!status.text.contains("empty"), "\(status.text)")
         }
       }
@@ -57,7 +57,7 @@ extension ClusterScenarios {
         try await lab.stop(Self.victim)
         try await putBack(lab, copy)
         let told = try await eventually("what was found in its log") {
-          lab.log(Self.victim).contains("put back to an older copy") ? true : nil
+          lab.log(Self.victim).contains("rolled back to an older copy") ? true : nil
         }
         #expect(told)
         _ = try await eventually("it serves again") { await lab.status(Self.victim)?.notServing == "" ? true : nil }

@@ -13,7 +13,7 @@ extension ClusterScenarios {
     func replace() async throws {
       try await LabCluster.with(.smallLogs) { lab in
         let clients = try HistoryClients(lab, native: 1, http: 0)
-        try await lab.refuses("cluster", "replace", "wales-1", saying: "still runs with its old store")
+        try await lab.refuses("cluster", "replace", "wales-1", saying: "still runs with its old data")
         try await lab.put(1_600, in: "england") { (Key("k/\($0)"), [UInt8](repeating: 1, count: 2_000)) }
         try await lab.kill("wales-1")
         try LabFiles.run("mv", lab.data("wales-1"), "\(lab.directory)/old")
@@ -51,7 +51,7 @@ extension ClusterScenarios {
         try LabFiles.write(settings, to: lab.settings("old"))
         _ = try lab.startStranger(settings: lab.settings("old"), log: "\(lab.directory)/old.log")
         _ = try await eventually("the old disk is told") {
-          lab.log("old").contains("its store was replaced") ? true : nil
+          lab.log("old").contains("its data directory was replaced") ? true : nil
         }
 
         try lab.start("scotland-1")

@@ -59,23 +59,23 @@ extension ClusterScenarios {
         #expect(await voters(lab) == ["england-1", "england-2"] + home)
         #expect(await voters(lab, of: "wales").count == 9)
         #expect(try await lab.does("cluster", "apply", file).contains("Nothing new"))
-        try await untilStatus(lab, says: "Goals: supplier is met, nation is met but for northern-ireland")
+        try await untilStatus(lab, says: "Goals: supplier is met, nation is met except for northern-ireland")
         try await lab.refuses(
           "cluster", "apply", topology(lab, "survives = \"supplier+node\""), saying: "Lower 'survives'")
         let england = try topology(lab, "ruled-at-home = \"england, \(Self.ruled)\"")
         #expect(try await lab.does("cluster", "apply", england, "--plan").contains("harms the other three"))
-        #expect(try await lab.does("cluster", "drill", "nation", Self.ruled, "--for", "1s").contains("goes on writing"))
-        try await untilStatus(lab, says: "Cut last drilled: northern-ireland 2")
+        #expect(try await lab.does("cluster", "drill", "nation", Self.ruled, "--for", "1s").contains("keeps writing"))
+        try await untilStatus(lab, says: "Last partition drill: northern-ireland 2")
 
         var desk = try await CutOffDesk(EncounterStore(lab.client))
         try await lab.untilCaughtUp()
         for name in abroad { try lab.pause(name) }
         try await desk.work(localNumber: "3200000015")
-        try await untilStatus(lab, says: "it seems to be cut off. It goes on writing")
+        try await untilStatus(lab, says: "it seems to be partitioned. It goes on writing")
         let inside = try await lab.quartet("cluster", "status", "--json").text.filter { !$0.isWhitespace }
         #expect(inside.contains("\"cut_off\":true") && inside.contains("northern-irelandtakeswrites."), "\(inside)")
         try lab.pause(home[1])
-        try await untilStatus(lab, says: "start its voters there that are down", "No keyspace takes writes from here")
+        try await untilStatus(lab, says: "start its local voters that are down", "No keyspace takes writes from here")
         try lab.resume(home[1])
         for name in abroad { try lab.resume(name) }
         try await lab.untilCaughtUp()
@@ -93,21 +93,21 @@ extension ClusterScenarios {
       try await untilStatus(lab, says: "Restore nothing until you know")
       let partly = try await lab.quartet("cluster", "isolate", "supplier", "D", "--reason", "ransomware")
       #expect(partly.code == 75 && partly.text.contains("everywhere but in northern-ireland"), "\(partly.errors)")
-      #expect(partly.errors.contains("only a restore helps") && partly.errors.contains("nation's writes too"))
+      #expect(partly.errors.contains("only a restore can") && partly.errors.contains("also stops the nation's writes"))
       // Run these commands concurrently, because each waits for the unreachable nodes.
       async let status = lab.quartet("cluster", "status")
       async let verifying = lab.quartet("cluster", "verify", "--timeout", "1s")
       try await lab.refuses("cluster", "drill", "nation", Self.ruled, saying: "takes no writes from here")
       let (seen, verified) = try await (status.text, verifying)
       #expect(seen.contains("bring back 1 of \(home[0]) and \(home[2]). \(home[1]) is isolated"), "\(seen)")
-      #expect(seen.contains("has no leader on this side of the cut"), "\(seen)")
+      #expect(seen.contains("has no leader on this side of the partition"), "\(seen)")
       #expect(verified.errors.contains("verified 4 keyspaces on 5 nodes"), "\(verified.errors)")
       #expect(verified.code == 75 && verified.text.contains("keyspace \(Self.ruled) was not"), "\(verified.errors)")
       for name in home { try lab.resume(name) }
       _ = try await eventually("the nation has followed", within: .seconds(60)) {
         await voters(lab) == ["england-2", home[0], home[2]] ? true : nil
       }
-      try await untilStatus(lab, says: "ruled at home, with 2 of 3 voters. Cut off, it goes on writing")
+      try await untilStatus(lab, says: "has a local quorum, with 2 of 3 voters. In a partition it keeps writing")
       try await lab.refuses("cluster", "remove", home[2], saying: "it needs two nodes there")
     }
 
@@ -124,7 +124,7 @@ extension ClusterScenarios {
         }
         try await lab.refuses("cluster", "isolate", "supplier", "D", "--reason", "practice", saying: "1 of 3 voters")
         for name in home { try lab.resume(name) }
-        try await untilStatus(lab, says: "chooses its voters anew")
+        try await untilStatus(lab, says: "choose its voters again")
       }
     }
 
@@ -142,7 +142,7 @@ extension ClusterScenarios {
             LabFiles.text(of: log).contains(text) ? true : nil
           }
         }
-        try await untilDrill(says: "despite the cut")
+        try await untilDrill(says: "despite the partition")
         try await lab.kill(home[1])
         try await untilDrill(says: "NOT proven")
 
@@ -180,7 +180,7 @@ extension ClusterScenarios {
           try await lab.does("cluster", "drill", "supplier", supplier, "--for", "1s")
           try await lab.untilCaughtUp()
           try await lab.does("cluster", "isolate", "supplier", supplier, "--reason", "practice")
-          try await untilStatus(lab, says: "Cut off, it goes on writing")
+          try await untilStatus(lab, says: "In a partition it keeps writing")
           try await lab.kill(own)
           for name in own {
             try LabFiles.remove(lab.data(name))

@@ -37,7 +37,7 @@ extension ClusterScenarios {
         }
         try await bytes(lab, clients[0].keyspace("wales"))
         _ = try await eventually("a log names the caller") {
-          lab.nodes.first { lab.log($0.name).contains("b/service/booking has met its share") }
+          lab.nodes.first { lab.log($0.name).contains("b/service/booking exceeded its quota") }
         }
         try await sessions(lab, clients.map { $0.keyspace("wales") })
         try await lab.does("cert", "revoke", "b/service/booking", "--reason", "stolen")
@@ -67,7 +67,7 @@ extension ClusterScenarios {
       }
       #expect(try await use(lab)?["met"] == ["bytes"])
       let status = try await lab.quartet("cluster", "status").text
-      #expect(status.contains("b/service/booking has met its share of written bytes in 'wales'"), "\(status)")
+      #expect(status.contains("b/service/booking exceeded its quota of written bytes in 'wales'"), "\(status)")
     }
 
     private func sessions(_ lab: LabCluster, _ wales: [Keyspace]) async throws {
@@ -79,7 +79,7 @@ extension ClusterScenarios {
       for holder in wales.prefix(2) { try await holder.put("r/Slot/again", "x") }
       let error = await #expect(throws: QuartetError.self) { try await wales[2].put("r/Slot/third", "x") }
       #expect(error?.code == .overloaded && error?.outcome == .notApplied)
-      #expect(error?.message.contains("has met its share of sessions") == true)
+      #expect(error?.message.contains("exceeded its quota of sessions") == true)
       #expect(try await lab.does("cluster", "callers").contains("2 of 2"))
     }
   }

@@ -42,7 +42,7 @@ extension ClusterScenarios {
           let result = try await lab.quartet("cluster", "status")
           return result.code == 4 ? result : nil
         }
-        let line = "No keyspace takes writes: 2 of 5 voters can take them, 3 are needed"
+        let line = "No keyspace takes writes: 2 of 5 voters are available, 3 are needed"
         #expect(
           during.text.hasPrefix("Unavailable: supplier A and wales-1 are") && during.text.contains(line),
           "\(during.text)")

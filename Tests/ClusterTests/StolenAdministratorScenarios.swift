@@ -52,7 +52,7 @@ extension ClusterScenarios {
 
         let survivors = [lab.data("england-1"), lab.data("wales-1")]
         let report = try await lab.quartet(words: ["restore", "--into", place + "/restored"] + survivors).text
-        #expect(report.contains("is of wales-1, whose supplier is isolated"))
+        #expect(report.contains("belongs to wales-1, whose supplier is isolated"))
 
         try LabFiles.run("sh", "-c", "cd \(place)/backups/*/wales && rm -r england-* northern-* scotland-*")
         let sources = ["restore", place + "/backups", "--key", place + "/backup.key", "--at", "wales:\(before)"]

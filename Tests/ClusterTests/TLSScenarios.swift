@@ -94,7 +94,7 @@ extension ClusterScenarios {
       QuartetWire.Frame.append(PeerFrame.hello(hello), to: &writer)
       let end = try await RawConnection(to: node.peer, as: pki.files("scotland-1"), sending: writer.bytes).end()
       #expect(end.received.isEmpty)
-      try await lab.logs(node.name, "node scotland-1", "greets as wales-1")
+      try await lab.logs(node.name, "node scotland-1", "claims to be wales-1")
 
       // Supplier C runs the node of supplier B, with its data and a valid certificate of C's own.
       try await lab.stop("wales-1")

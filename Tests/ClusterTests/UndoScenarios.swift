@@ -45,7 +45,7 @@ extension ClusterScenarios {
           Lab.report("'\(line)' after \(before.values.joined().count) records were overwritten", [Clock.now() - begun])
           printed += result.text
         }
-        #expect(printed.contains("b/service/booking  delete r/Patient/") && printed.contains("left as operations: "))
+        #expect(printed.contains("b/service/booking  delete r/Patient/") && printed.contains("skipped operations: "))
         for (nation, rows) in before {
           let now = try await lab.client.keyspace(nation).get(rows.map(\.key)).value
           #expect(now.map { $0?.value } == rows.map(\.value))
@@ -54,7 +54,7 @@ extension ClusterScenarios {
         desk.cancel()
         _ = await desk.result
         #expect(
-          try await lab.quartet("kv", "revert", "--by", "B", "--since", "1h").text.contains("No key is put back"))
+          try await lab.quartet("kv", "revert", "--by", "B", "--since", "1h").text.contains("No key is reverted"))
         try await namedOperations(lab, call)
         try await stoodDown(lab, stolen: try pki.issue("c", "service/dispatch"))
         try await underFire(lab)
@@ -121,7 +121,8 @@ extension ClusterScenarios {
       _ = try await sendUnit()
       let left = try await lab.quartet(words: words + ["--operations", "all"]).text
       #expect(left.contains("changed since: u/RX7/Z1\n  This stays in force: standDown: "), "\(left)")
-      #expect(left.contains("\(deed), and written again since") && left.contains("No ambulance goes"), "\(left)")
+      #expect(
+        left.contains("\(deed), and written again since") && left.contains("No ambulance will be sent"), "\(left)")
     }
 
     /// A service writes to the attacked keys while they are being reverted.

@@ -10,9 +10,9 @@ extension NodeLog {
     switch note {
     case .raft(let group, let note): self.note(note, name(group)) { replicas.nodeName(of: $0, in: group) }
     case .peerRefused(let node, let refusal):
-      warning("refused \(node): \(refusal.text(refused: "\(node)", by: self.node))")
+      warning("refused \(node): \(replicas.explain(refusal, refused: "\(node)", by: self.node))")
     case .refusedBy(let node, let refusal):
-      warning("refused by \(node): \(refusal.text(refused: self.node, by: "\(node)"))")
+      warning("refused by \(node): \(replicas.explain(refusal, refused: self.node, by: "\(node)"))")
     case .leftService(let group, let reason): error("\(name(group)) left service: \(reason)")
     case .inDoubt(let group):
       error(

@@ -211,7 +211,7 @@ struct SenderTests {
       ([post(["resourceType": "AuditEvent"])], "only be read"),
       ([post(Sample.observation(of: "Patient/2", in: "Encounter/1"))], "another patient"),
       ([put(misfiled, "1")], "another patient"), ([post(misfiled, unless: "o")], "another patient"),
-      ([post(allergy)], "must name a patient"), ([put(visit("in-progress"), "1")], "does not go back"),
+      ([post(allergy)], "must name a patient"), ([put(visit("in-progress"), "1")], "cannot return to an open status"),
       ([post(pulse), post(Sample.observation(of: "Patient/3"))], "one for each nation"),
       (Array(repeating: post(pulse), count: 50), "divide it"),
     ]

@@ -101,7 +101,7 @@ struct ServeAbsenceTests {
     var request = HTTPRequest(method: .get, path: "/Patient", query: search)
     let refused = await answer(request, isAway: true)
     #expect(refused.status == 503 && refused.text.contains("X-Max-Age-Ms"), "\(refused)")
-    #expect(refused.text.contains("a new search with '_partial=true'"), "\(refused)")
+    #expect(refused.text.contains("search again with '_partial=true'"), "\(refused)")
     request.headers.set("x-max-age-ms", "60000")
     let old = await answer(request, isAway: true)
     #expect(old.status == 200 && old.text.contains(visitor.text) && old.text.contains("stale"), "\(old)")

@@ -124,7 +124,9 @@ struct ServeSilenceTests {
     troubles.note(lackOfRoom: ["scotland": "the disks are full"])
     let text = try await readiness()
     #expect(text.hasPrefix("200 ready\noperations fail in 'scotland': the disks are full\n"))
-    #expect(text.contains("operations fail in 'wales': the seal of 'wales' is false") && !text.contains("9434765919"))
+    #expect(
+      text.contains("operations fail in 'wales': the key fingerprint of 'wales' is invalid")
+        && !text.contains("9434765919"))
     #expect(try await banner(of: .wales)?.contains("seal --replace --nation wales") == true)
     #expect(try await banner(of: .scotland) == "Operations fail in scotland: the disks are full.")
     #expect(try await banner(of: .england) == nil)
@@ -132,7 +134,7 @@ struct ServeSilenceTests {
     for nation in [Nation.england, .northernIreland] { nations.silence(nation) }
     #expect(try await readiness().hasPrefix("200 ready\n'england' does not answer\n"))
     nations.silence(.scotland)
-    #expect(try await readiness().hasPrefix("503 not ready: no nation works\n"))
+    #expect(try await readiness().hasPrefix("503 not ready: no nation is available\n"))
   }
 
   @Test("A second DELETE still tells of orders that may stand")

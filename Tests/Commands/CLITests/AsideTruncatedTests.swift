@@ -118,14 +118,14 @@ struct AsideTruncatedTests {
     #expect(run("discard", id, "--by", "A. Jones", "--reason", "retried").exit == .ok)
     #expect(!LocalFiles.exists(file))
     #expect(try lines("\(directory.path)/aside-\(id).discarded")[0].hasSuffix("discarded by A. Jones"))
-    #expect(run("list", "--all").output == "this node keeps nothing apart\n")
+    #expect(run("list", "--all").output == "this node has set nothing aside\n")
   }
 
   // The last record has 118 bytes.
   @Test("exports the readable part of a damaged file, and fails", arguments: [1, 118])
   func damaged(lostBytes: Int) throws {
     try LocalFiles.replace(file, with: Array(try LocalFiles.contents(of: file).dropLast(lostBytes)))
-    #expect(run("list", "--all").output.contains("damaged"))
+    #expect(run("list", "--all").output.contains("corrupt"))
     let done = run("export", id, "--out", out)
     #expect(done.exit == .storage && done.errors.contains("2 commands"))
     #expect(try lines(out).count == 2)

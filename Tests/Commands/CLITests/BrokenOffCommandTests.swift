@@ -123,7 +123,7 @@ import Testing
     let recorder = Recorder()
     #expect(try await shift.run(["encounters", "check", "--json", "--record", file], recorder) == .no)
     #expect(try JSONValue(parsing: Array(recorder.output.utf8)) == whole)
-    #expect(recorder.errors.contains("going on after"))
+    #expect(recorder.errors.contains("resuming after"))
     #expect(access(file, F_OK) != 0)
   }
 

@@ -135,7 +135,7 @@ import Testing
       "root --out @/new --cluster=\($0)"
     } + ["big_corp", "a-", "a."].map { "authority \($0) --root @ --out @/new" })
   func improperNames(command: String) async throws {
-    #expect(try await cert(command, ends: .usage).contains("no proper domain name"))
+    #expect(try await cert(command, ends: .usage).contains("not a valid domain name"))
     #expect(!LocalFiles.exists("\(pki)/new"))
   }
 
@@ -172,7 +172,7 @@ import Testing
     }
     #expect(error?.description.contains("must come first") == true)
     try join("a/authority.pem", "root.pem", as: "roots.pem")
-    #expect(try await cert("show \(node.certificate) --tls-root @/roots.pem", ends: .no).contains("roots alone"))
+    #expect(try await cert("show \(node.certificate) --tls-root @/roots.pem", ends: .no).contains("only roots"))
   }
 
   @Test("Only an authority made for administrators certifies them, also after its renewal")
@@ -257,7 +257,7 @@ import Testing
     #expect(try credentials.reload())
     let hash = try Certificate.all(in: node.certificate)[0].keyHash
     try LocalFiles.replace(node.certificate, with: try LocalFiles.contents(of: node.certificate).dropLast(100))
-    #expect(#expect(throws: TLSError.self) { try credentials.reload() }?.description.contains("cut off") == true)
+    #expect(#expect(throws: TLSError.self) { try credentials.reload() }?.description.contains("truncated") == true)
     try LocalFiles.remove("\(pki)/a/wales-1")
     try await cert("node wales-2 --nation wales --authority @/a --out @/a/wales-1")
     #expect(#expect(throws: TLSError.self) { try credentials.reload() }?.description.contains("wales-2") == true)

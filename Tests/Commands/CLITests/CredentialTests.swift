@@ -53,7 +53,7 @@ struct CredentialTests {
     let list = CredentialList(seen, rows: ControlRows(), issuers: [:], at: Clock.wall())
     #expect(
       list.credentials.map { "\($0.name) \($0.state)" } == ["a/service/x due", "a/authority valid", "root valid"])
-    #expect(list.nodes[1].contribution == .missing(reason: "it runs 0.1.0, and may be too old to tell"))
+    #expect(list.nodes[1].contribution == .missing(reason: "it runs 0.1.0, and may be too old to list certificates"))
     #expect(list.nodes[4].contribution == .missing(reason: "it does not answer: connection refused"))
   }
 }

@@ -16,6 +16,6 @@ import Testing
     let line = await said.first { _ in true }
     calls.cancel()
     await calls.value
-    #expect(line?.hasPrefix("a synthetic call is left as it is: ") == true)
+    #expect(line?.hasPrefix("a synthetic call could not be completed: ") == true)
   }
 }

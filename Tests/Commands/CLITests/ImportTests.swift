@@ -280,7 +280,7 @@ private func generated(_ count: Int, seed: UInt64 = 5) -> (lines: [String], once
     options.nation = .england
     let report = try await shelf.take(try directory.file("bundle.json", text), options: options)
     #expect(report.stored == 2)
-    #expect(report.refusals.map { "\($0.place.line) \($0.issues[0].reason)" } == ["4 an entry is no object"])
+    #expect(report.refusals.map { "\($0.place.line) \($0.issues[0].reason)" } == ["4 an entry is not a JSON object"])
   }
 
   @Test("A file to be written keeps what it held until the new content is whole")

@@ -74,12 +74,12 @@ import Testing
     try await shift.nations[2].put("meta/index-keys", Array(seal.utf8))
 
     let failure = try await shift.failure(words: open)
-    #expect(failure.code == "wrong-index-keys" && failure.message.contains("the seal of 'wales'"))
+    #expect(failure.code == "wrong-index-keys" && failure.message.contains("the key fingerprint of 'wales'"))
     #expect(failure.message.contains("'quartet encounters seal --replace --nation wales --index-keys FILE'"))
-    #expect(failure.message.contains("no index keys make it") == (seal.count != 26))
+    #expect(failure.message.contains("no index keys produce it") == (seal.count != 26))
     #expect(try await shift.json(words: ["patient", "find", "9434765919"] + keys)["patients"]?.array?.count == 1)
     #expect(try await shift.failure(words: ["patient", "find", "9434765870"] + keys).message
-      == "nobody was found where the search works, so go on with a new or unknown patient. \(failure.message)")
+      == "nobody was found in the searchable nations, so go on with a new or unknown patient. \(failure.message)")
 
     let replace = ["encounters", "seal", "--replace", "--nation", "Wales"] + keys
     var desk = shift
@@ -101,7 +101,7 @@ import Testing
       "encounter", "open", "--service", "england/X26", "--number", "9434765919", "--new", "--index-keys", right)
 
     let replace = ["encounters", "seal", "--replace", "--nation", "england", "--index-keys"]
-    #expect(try await shift.failure(words: replace + [wrong]).message.contains("the seal stays"))
+    #expect(try await shift.failure(words: replace + [wrong]).message.contains("the key fingerprint stays"))
     #expect(try await shift.json(words: replace + [wrong, "--force"])["replaced"] == true)
     #expect(try await shift.json(words: replace + [right])["replaced"] == true)
     #expect(try await shift.json("encounters", "check", "--index-keys", right)["clean"] == true)
@@ -153,9 +153,9 @@ import Testing
   func files() throws {
     _ = try IndexKeyFile.read(Self.file(), "keys")
     let wrong: [(bytes: [UInt8], says: String)] = [
-      (Array("{".utf8), "no JSON"), (Array("[]".utf8), "'england'"),
-      (Self.file { $0.removeLast() }, "'demographics'"), (Self.file { $0.append($0[0]) }, "no JSON"),
-      (Self.file { $0.append(JSONMember("ireland", "00")) }, "more members"),
+      (Array("{".utf8), "not valid JSON"), (Array("[]".utf8), "'england'"),
+      (Self.file { $0.removeLast() }, "'demographics'"), (Self.file { $0.append($0[0]) }, "not valid JSON"),
+      (Self.file { $0.append(JSONMember("ireland", "00")) }, "extra fields"),
       (Self.file { $0[1].value = "0102" }, "'scotland'"),
       (Self.file { $0[1].value = .string(String(repeating: "0g", count: 32)) }, "'scotland'"),
       (Self.file { $0[1].value = .string(String(repeating: "01", count: 65)) }, "'scotland'"),

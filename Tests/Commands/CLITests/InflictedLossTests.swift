@@ -75,7 +75,7 @@ struct InflictedLossTests {
   @Test("Nodes that run and cannot reach each other are not told to wait for an election")
   func noElection() throws {
     let summary = try Trouble.allCutOff.cluster().view.summary
-    #expect(summary.contains("1 of 5 voters can take them, 3 are needed. 4 more run but take no part"), "\(summary)")
+    #expect(summary.contains("1 of 5 voters are available, 3 are needed. 4 more run but take no part"), "\(summary)")
   }
 
   @Test("A node that has started and waits is not named as one to bring back")

@@ -123,7 +123,7 @@ import Testing
       try await shift.json("prescription", "dispense", item, "--pharmacy", "FXX99", "--partly")
       #expect(
         try await shift.failure("prescription", "dispense", item, "--pharmacy", "FQ111").message.contains(
-          "FXX99 has begun"))
+          "FXX99 has already dispensed part"))
     }
     try await shift.json("prescription", "dispense", item, "--pharmacy", "FXX99")
     #expect(try await shift.store.check().faults == [])

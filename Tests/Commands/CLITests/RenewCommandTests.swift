@@ -108,7 +108,7 @@ import Testing
   @Test("An authority that ends soon is named")
   func authority() async throws {
     try await cert("authority a --root @ --days 30")
-    #expect(try await cert("renew @/a --offline", ends: .partly).contains("run 'quartet cert authority' first"))
+    #expect(try await cert("renew @/a --offline", ends: .partly).contains("with 'quartet cert authority' first"))
     #expect(try daysLeft("one/service") == 35)
   }
 

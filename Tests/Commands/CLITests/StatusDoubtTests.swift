@@ -24,7 +24,7 @@ struct StatusDoubtTests {
       tell(try MadeUpCluster.rows(stores: other), &status, &facts)
     }
     #expect(view.writesPossible && view.rows.nodes.isEmpty)
-    #expect(view.warnings.count == 1 && view.warnings[0].hasPrefix("england-2 is of another cluster"))
+    #expect(view.warnings.count == 1 && view.warnings[0].hasPrefix("england-2 belongs to another cluster"))
   }
 
   @Test("The leader of the members on record is no old copy, though copies have a configuration at a higher index")

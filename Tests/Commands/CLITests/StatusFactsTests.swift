@@ -154,7 +154,7 @@ extension MadeUpCluster {
       }
     }
     #expect(view.summary.contains("bring back 1 of england-1 and wales-1.") && !view.summary.contains("england-2"))
-    #expect(view.summary.contains("writes wait without end for a node that may never return"))
+    #expect(view.summary.contains("writes wait indefinitely for a node that may never return"))
   }
 
   @Test("Nobody is told to found a cluster while nodes that may have one are down")

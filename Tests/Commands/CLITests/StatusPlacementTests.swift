@@ -45,6 +45,6 @@ struct StatusPlacementTests {
   func lagOfCut() throws {
     let cut = MadeUpCluster(down: ["england-1", "england-2"], leaders: ["wales": "wales-1"])
     let warnings = try view(cut, lag: .seconds(90)).backupWarnings
-    #expect(warnings.contains { $0.hasSuffix("only in england, which is out of touch") }, "\(warnings)")
+    #expect(warnings.contains { $0.hasSuffix("only in england, which seems to be partitioned") }, "\(warnings)")
   }
 }

@@ -202,7 +202,7 @@ struct MadeUpCluster {
     expect(MadeUpCluster(lowOnSpace: full), line, .unavailable)
     let none = """
       No keyspace takes writes: the disks of england-2, scotland-1 and wales-1 are full: free space there, or add disks. \
-      Reads are answered where a stale answer will do.
+      Stale reads still work.
       """
     expect(
       MadeUpCluster(notServing: Dictionary(uniqueKeysWithValues: full.map { ($0, "no disk space left") })), none, .unavailable)
@@ -215,8 +215,8 @@ struct MadeUpCluster {
   func majorityDown() {
     let down: Set = ["england-2", "scotland-1", "northern-ireland-1"]
     let line = """
-      No keyspace takes writes: 2 of 5 voters can take them, 3 are needed: bring back 1 of england-2, scotland-1 and \
-      northern-ireland-1. Reads are answered where a stale answer will do. If the nodes are lost for good, see \
+      No keyspace takes writes: 2 of 5 voters are available, 3 are needed: bring back 1 of england-2, scotland-1 and \
+      northern-ireland-1. Stale reads still work. If the nodes are lost for good, see \
       'Quorum loss' in RECOVERY.md.
       """
     expect(MadeUpCluster(down: down, leaders: [:]), line, .unavailable)
@@ -231,7 +231,7 @@ struct MadeUpCluster {
       MadeUpCluster(leaders: ["wales": "wales-1"]),
       "england takes no writes: it has no leader, although enough voters run. Check the disks and links under 'Look at' in the "
         + "status, and see 'Writes are refused' in RECOVERY.md. "
-        + "Reads are answered where a stale answer will do. The other keyspace takes writes.", .unavailable)
+        + "Stale reads still work. The other keyspace takes writes.", .unavailable)
     expect(
       MadeUpCluster(refusals: ["wales": "a majority of the replicas is out of service"]),
       "wales takes no writes: a majority of the replicas is out of service. The other keyspace takes writes.", .unavailable)
@@ -254,7 +254,7 @@ struct MadeUpCluster {
     var nodes = MadeUpCluster(down: Set(MadeUpCluster.names)).view.nodes
     nodes[1].isUnauthorised = true
     nodes[1].failure = "it has no role"
-    #expect(ClusterView(nodes: nodes).summary == "No node tells its status to this caller: it has no role.")
+    #expect(ClusterView(nodes: nodes).summary == "No node reports its status to this caller: it has no role.")
   }
 
   @Test("A server learns of keyspaces without room, and not of an election")

@@ -17,12 +17,13 @@ struct TypedRightTests {
     "A slip is refused with its cause",
     arguments: [
       ("read:wales:rota/*", "leave the * out"), ("read:*:*", "leave the * out"), ("read:wales:rota/**\r", "the * out"),
-      ("read:wales:rota/,write:wales:desks/", "2 rights"), ("read:wales:rota/; Write:*:desks/", "2 rights"),
-      ("read:wales:a/\r\nread:wales:b/\r\nread:wales:c/", "3 rights"), ("read:wales: read:england:", "2 rights"),
+      ("read:wales:rota/,write:wales:desks/", "2 permissions"), ("read:wales:rota/; Write:*:desks/", "2 permissions"),
+      ("read:wales:a/\r\nread:wales:b/\r\nread:wales:c/", "3 permissions"),
+      ("read:wales: read:england:", "2 permissions"),
       ("read:wales:rota/,", "ends with ','"), ("read:wales:rota/ ", "space"), ("read:wales: ", "space"),
       ("read:wales:ro\rta/", "U+000D"), ("read:wales:rota/\t", "U+0009"), ("read:wales:rota/\u{A0}", "U+00A0"),
       ("\u{FEFF}read:wales:rota/", "U+FEFF"), ("read:wales:rota/\u{200B}", "U+200B"),
-      ("read,write:wales:rota/", "no kind of access"), ("read:wales,england:rota/", "no keyspace"),
+      ("read,write:wales:rota/", "not a kind of access"), ("read:wales,england:rota/", "not a keyspace"),
       ("read:rota/", "lacks a part"),
     ])
   func refused(word: String, cause: String) {

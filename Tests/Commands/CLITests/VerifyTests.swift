@@ -152,7 +152,7 @@ private struct TableCheckingSource: DigestSource {
     let result = VerifyReport(keyspaces: [report])
     #expect(result.exit == .no)
     #expect(result.text.contains(FakeSource.key(23).hash.description))
-    #expect(result.text.hasSuffix("not equal or damaged: node-\(position)\n"))
+    #expect(result.text.hasSuffix("different or corrupt: node-\(position)\n"))
   }
 
   @Test("A missing row and one too many are told apart", arguments: [0, 2])
@@ -198,9 +198,9 @@ private struct TableCheckingSource: DigestSource {
     let report = await compare(sources)
     let result = VerifyReport(keyspaces: [report])
     #expect(result.exit == .no)
-    #expect(result.text.contains("damaged row"))
+    #expect(result.text.contains("corrupt row"))
     #expect(result.text.contains("storage error: malformed page"))
-    #expect(result.text.hasSuffix("not equal or damaged: node-1, node-3\n"))
+    #expect(result.text.hasSuffix("different or corrupt: node-1, node-3\n"))
   }
 
   @Test("Without a majority nobody is called right")

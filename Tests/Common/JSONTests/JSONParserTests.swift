@@ -48,27 +48,27 @@ private func outcome(_ text: String) -> String { outcome(Array(text.utf8)) }
       ("[,1]", "a value is expected @1"), ("[1 2]", "a comma or the closing bracket is expected @3"),
       ("[1}", "a comma or the closing bracket is expected @2"),
       ("]", "a value is expected @0"), ("{", "the text ends inside a value @1"),
-      (#"{"a"}"#, "a colon is expected after the member's name @4"), (#"{"a":}"#, "a value is expected @5"),
-      (#"{"a":1,}"#, "a member's name in double quotes is expected @7"),
-      ("{a:1}", "a member's name in double quotes is expected @1"),
-      ("{1:1}", "a member's name in double quotes is expected @1"),
-      (#"{'a':1}"#, "a member's name in double quotes is expected @1"),
+      (#"{"a"}"#, "a colon is expected after the field name @4"), (#"{"a":}"#, "a value is expected @5"),
+      (#"{"a":1,}"#, "a field name in double quotes is expected @7"),
+      ("{a:1}", "a field name in double quotes is expected @1"),
+      ("{1:1}", "a field name in double quotes is expected @1"),
+      (#"{'a':1}"#, "a field name in double quotes is expected @1"),
       (#"{"a":1 "b":2}"#, "a comma or the closing bracket is expected @7"),
-      (#"{"a":1,"b":2,"a":3}"#, "the object has a member of the same name before @13"),
-      (#"{"a":1,"\u0061":3}"#, "the object has a member of the same name before @7"),
-      ("1 2", "something stands after the end of the value @2"),
-      ("[] x", "something stands after the end of the value @3"),
+      (#"{"a":1,"b":2,"a":3}"#, "the object has two fields with the same name @13"),
+      (#"{"a":1,"\u0061":3}"#, "the object has two fields with the same name @7"),
+      ("1 2", "there is unexpected text after the end of the value @2"),
+      ("[] x", "there is unexpected text after the end of the value @3"),
       ("nul", "the text ends inside a value @3"), ("nulL", "a value is expected @0"),
       ("True", "a value is expected @0"),
       ("NaN", "a value is expected @0"), ("Infinity", "a value is expected @0"),
       ("-Infinity", "the number is malformed @1"),
-      ("// x\n1", "a value is expected @0"), ("1 /* x */", "something stands after the end of the value @2"),
+      ("// x\n1", "a value is expected @0"), ("1 /* x */", "there is unexpected text after the end of the value @2"),
       ("01", "the number is malformed @1"), ("-01", "the number is malformed @2"), ("+1", "a value is expected @0"),
       (".5", "a value is expected @0"), ("-", "the text ends inside a value @1"),
       ("[1.]", "the number is malformed @3"),
       ("[1.e5]", "the number is malformed @3"), ("[1e]", "the number is malformed @3"),
-      ("[1e+]", "the number is malformed @4"), ("1.2.3", "something stands after the end of the value @3"),
-      ("0x10", "something stands after the end of the value @1"), ("--1", "the number is malformed @1"),
+      ("[1e+]", "the number is malformed @4"), ("1.2.3", "there is unexpected text after the end of the value @3"),
+      ("0x10", "there is unexpected text after the end of the value @1"), ("--1", "the number is malformed @1"),
       (#"""#, "the text ends inside a value @1"), (#""a"#, "the text ends inside a value @2"),
       (#""\"#, "the text ends inside a value @2"), (#""\x""#, "the escape in the string is unknown @1"),
       (#""\u12"#, "the text ends inside a value @5"), (#""\u12G4""#, "the escape in the string is unknown @1"),
@@ -81,7 +81,7 @@ private func outcome(_ text: String) -> String { outcome(Array(text.utf8)) }
       (#""\uD800\"#, "the text ends inside a value @8"), (#""\uD800"#, "the text ends inside a value @7"),
       ("\"a\nb\"", "the string has a control character that is not escaped @2"),
       ("\"\u{0}\"", "the string has a control character that is not escaped @1"),
-      ("\u{FEFF}[]", "a byte order mark stands before the text @0"), ("\u{A0}1", "a value is expected @0"),
+      ("\u{FEFF}[]", "the text must not start with a byte order mark @0"), ("\u{A0}1", "a value is expected @0"),
     ])
   func refused(text: String, answer: String) {
     #expect(outcome(text) == answer)
@@ -135,7 +135,7 @@ private func outcome(_ text: String) -> String { outcome(Array(text.utf8)) }
     members[4_500] = "\"name16\":0"
     let broken = "{" + members.joined(separator: ",") + "}"
     let place = 1 + members[0..<4_000].map { $0.utf8.count + 1 }.reduce(0, +)
-    #expect(outcome(broken) == "the object has a member of the same name before @\(place)")
+    #expect(outcome(broken) == "the object has two fields with the same name @\(place)")
     #expect(outcome("{\"\u{E9}\":1,\"e\u{301}\":2}") == "{\"\u{E9}\":1,\"e\u{301}\":2}")
   }
 

@@ -30,7 +30,7 @@ private func patient(_ members: String) throws -> [String] {
       ResourceValidator().validate(try JSONValue(parsing: #"{"resourceType":"Patient",\#(members)}"#))
     }
     let one = try report(#""address":[{"line":["1 High St"," \t"]}]"#)
-    #expect(one.isValid && one.issues.map(\.description) == ["Patient.address[0].line[1]: has nothing but blanks"])
+    #expect(one.isValid && one.issues.map(\.description) == ["Patient.address[0].line[1]: contains only whitespace"])
     let many = #""address":[{"line":[\#(String(repeating: #"" ","#, count: 40))"x"]}]"#
     #expect(try report(many).isValid)
     #expect(try report(many + #","gender":"m""#).errors.map(\.path) == ["Patient.gender"])
@@ -91,7 +91,7 @@ private func patient(_ members: String) throws -> [String] {
     #expect(try patient(#""deceasedBoolean":false"#) == [])
     #expect(
       try patient(#""deceasedBoolean":false,"deceasedDateTime":"2026-01-10""#)
-        == ["Patient.deceasedDateTime: stands beside 'deceasedBoolean': only one of them can be given"])
+        == ["Patient.deceasedDateTime: conflicts with 'deceasedBoolean': only one of them can be given"])
     #expect(
       try patient(#""deceasedString":"no""#).first?.hasPrefix("Patient: unknown element 'deceasedString'") == true)
   }
@@ -133,7 +133,7 @@ private func patient(_ members: String) throws -> [String] {
       try issues(#"{"resourceType":"Bundle","type":"batch","entry":[{"resource":{"resourceType":"Patient","active":1}}]}"#)
         == ["Bundle.entry[0].resource.active: must be true or false"])
     #expect(try issues(#"{"resourceType":"Bundle","type":"batch","entry":[{"resource":{"id":"1"}}]}"#)
-      == ["Bundle.entry[0].resource: is no resource: an object with a resourceType is expected"])
+      == ["Bundle.entry[0].resource: is not a resource: an object with a resourceType is expected"])
   }
 
   @Test("Items stand in items as deep as they like")
@@ -146,16 +146,16 @@ private func patient(_ members: String) throws -> [String] {
   @Test("A type that R4 has not is refused by name, or taken with what all have in common where that is allowed")
   func unknownTypes() throws {
     let lenient = ResourceValidator(takesUnknownTypes: true)
-    #expect(try issues(#"{"resourceType":"Patent"}"#) == ["Patent: 'Patent' is no type of R4: did you mean 'Patient'?"])
+    #expect(try issues(#"{"resourceType":"Patent"}"#) == ["Patent: 'Patent' is not an R4 resource type: did you mean 'Patient'?"])
     #expect(try issues(#"{"resourceType":"Qqqqqqqqqqq","anything":1}"#, lenient) == [])
     #expect(
       try issues(#"{"resourceType":"Qqqqqqqqqqq","id":"a b","anything":1}"#, lenient)
         == ["Qqqqqqqqqqq.id: is not an id: 1 to 64 of A-Z, a-z, 0-9, '-' and '.'"])
     #expect(
       try issues(#"{"resourceType":"DomainResource"}"#)
-        == ["DomainResource: 'DomainResource' is what resources have in common: no resource is of it"])
+        == ["DomainResource: 'DomainResource' is an abstract type: use a concrete one, such as Patient"])
     for text in ["[]", "1", #"{"id":"1"}"#, #"{"resourceType":1}"#] {
-      #expect(try issues(text) == [": is no resource: an object with a resourceType is expected"])
+      #expect(try issues(text) == [": is not a resource: an object with a resourceType is expected"])
     }
   }
 
@@ -199,7 +199,7 @@ private func patient(_ members: String) throws -> [String] {
     #expect(try identifier(nhs, "9434765919") == [])
     #expect(try identifier(nhs, "9434765918") == ["Patient.identifier[0].value: fails its check digit"])
     #expect(try identifier(nhs, "943476591") == ["Patient.identifier[0].value: has 9 characters, not 10"])
-    #expect(try identifier(nhs, "3200000015") == ["Patient.identifier[0].value: is of the range of health and care numbers"])
+    #expect(try identifier(nhs, "3200000015") == ["Patient.identifier[0].value: is in the range of health and care numbers"])
     #expect(try identifier("https://fhir.nhs.uk/Id/chi-number", "2902191230") == ["Patient.identifier[0].value: does not begin with a date of birth"])
     #expect(try identifier("urn:other", "9434765918") == [])
     func coding(_ code: String) throws -> [String] {

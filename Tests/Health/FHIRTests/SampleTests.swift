@@ -60,7 +60,7 @@ struct SampleTests {
     "Identifiers that break the rules of their system are named, and refused by who makes them",
     arguments: [
       ("bars-message-CAS-to-999-validation-response.json", "fails its check digit"),
-      ("eps-prescription-order-acute.json", "is of a range that is not issued"),
+      ("eps-prescription-order-acute.json", "is in a range that is not issued"),
     ])
   func identifiers(name: String, reason: String) throws {
     let json = try JSONValue(parsing: FHIRSamples.bytes(name))

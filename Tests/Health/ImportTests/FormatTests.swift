@@ -138,7 +138,7 @@ import Testing
       ("NHS Number;Family\n1;2\n3;4\n", "CSV"),
       ("<?xml version=\"1.0\"?>\n<Patient xmlns=\"http://hl7.org/fhir\">\n<id value=\"1\"/></Patient>", "XML"),
       ("[\(patient),\(patient)]", "array"), ("[\n  \(patient),\n  \(patient)\n]\n", "array"),
-      ("PK\u{3}\u{4}whatever\n", "ZIP"), ("Dear Sir or Madam\nplease find\n", "no JSON"),
+      ("PK\u{3}\u{4}whatever\n", "ZIP"), ("Dear Sir or Madam\nplease find\n", "not JSON"),
     ])
   func foreign(text: String, name: String) async throws {
     for file in ["file", "file.json", "file.ndjson"] {

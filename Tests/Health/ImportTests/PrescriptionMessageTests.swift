@@ -88,7 +88,7 @@ struct PrescriptionMessageTests {
       #expect(try statuses() == ["cancelled"])
       #expect(try shelf.resources("MedicationRequest")[0].json.text().contains(Self.codeine))
     }
-    #expect(try await take([message(item("active"))]).contains("is cancelled, and stays so"))
+    #expect(try await take([message(item("active"))]).contains("is already cancelled"))
     #expect(try await shelf.faults().isEmpty)
   }
 
@@ -137,15 +137,16 @@ struct PrescriptionMessageTests {
     if variant & 2 != 0 { messages.reverse() }
     let said: String = try await take(messages, together: variant & 4 != 0, replaces: false)
     #expect(!said.contains("refused"))
-    #expect(try await take([messages[1]]).contains("has given it out"))
+    #expect(try await take([messages[1]]).contains("has dispensed it"))
     #expect(try await giveOut() == [.givenOutBefore])
-    #expect(try await take([message(item("active"))]).contains("is completed, and stays so"))
+    #expect(try await take([message(item("active"))]).contains("is already completed"))
     #expect(try await shelf.faults().isEmpty)
   }
 
   @Test("Another patient's dispense marks nothing")
   func anothersDispense() async throws {
-    #expect(try await take([message(item("active")), dispense(isContained: true, of: .ben)]).contains("no item"))
+    #expect(
+      try await take([message(item("active")), dispense(isContained: true, of: .ben)]).contains("no prescription item"))
     #expect(try await giveOut().isEmpty)
   }
 }

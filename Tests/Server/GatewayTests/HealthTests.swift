@@ -17,7 +17,7 @@ import QuartetWire
     let stuck = gateway(FakeCluster(), limits: limits) { _ in asked.withLock { $0 += 1 } }
     #expect(await stuck.get("/livez").code == 503)
     #expect(await stuck.get("/livez").code == 503)
-    #expect(await stuck.get("/readyz").text == "the node's reactor does not answer\n")
+    #expect(await stuck.get("/readyz").text == "the node's event loop does not respond\n")
     #expect(asked.withLock { $0 } >= 2)
     #expect(await stuck.get("/metrics").text.contains("quartet_node_alive 0\n"))
   }
@@ -44,7 +44,7 @@ import QuartetWire
     #expect(answer.code == 503)
     #expect(answer.text == "no genesis yet\nkeyspace england: no leader is known\n")
     let silent = await gateway(FakeCluster(), status: { $0(.well, false) }).get("/readyz")
-    #expect(silent.text == "keyspace england: 1 committed entries are to be applied\n")
+    #expect(silent.text == "keyspace england: 1 committed entries are not applied yet\n")
   }
 
   @Test("A node that answers reads is ready though a keyspace takes no writes; its answer says so, and /readyz?writes fails")

@@ -87,7 +87,7 @@ struct RowTests {
     #expect(error(0, Self.node, #""nation":"wales","#, "") == "'nation' is missing")
     #expect(error(0, Self.node, "wales", "mars") == "'nation' must be one of the four nations")
     #expect(error(0, Self.node, #"{"building":"x"}"#, "1") == "'labels' must be an object")
-    #expect(error(0, Self.node, "000000000001\"]", "000000000002\"]") == "a store is named twice")
+    #expect(error(0, Self.node, "000000000001\"]", "000000000002\"]") == "a data directory is named twice")
     #expect(error(0, Self.node, "10.1.3.2:7400", "10.1 3.2")?.hasPrefix("'client' must be an address") == true)
     #expect(error(1, Self.group, "voter", "learner") == "no member votes")
     #expect(error(1, Self.group, "voter", "departing") == "'role' must be voter, learner or witness")

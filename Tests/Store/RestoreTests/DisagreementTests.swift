@@ -41,7 +41,7 @@ struct DisagreementTests {
   @Test("Both are named, and either can be chosen, be the later one shorter or longer", arguments: [1, 3, 6])
   func chosen(length: Int) throws {
     try goOn(for: length)
-    #expect(bench.notes.contains { $0.contains("another history") })
+    #expect(bench.notes.contains { $0.contains("history has diverged") })
     let names = try advice()
     #expect(names == ["wales/wales-1.0.0001"])
 
@@ -103,6 +103,6 @@ struct DisagreementTests {
   func beforeParting() throws {
     try goOn(for: 6)
     let report = try bench.restore(.revision(Revision(2))).report
-    #expect(report.warnings.contains { $0.contains("wales/wales-1.0.0001 had another history") })
+    #expect(report.warnings.contains { $0.contains("wales/wales-1.0.0001 had a divergent history") })
   }
 }

@@ -70,7 +70,8 @@ struct RealStorageTests {
     try bench.copy(old)
 
     let report = try bench.restore(.time(time)).report
-    #expect(report.revision == Revision(2) && report.warnings.contains { $0.contains("is certain only until") })
+    #expect(
+      report.revision == Revision(2) && report.warnings.contains { $0.contains("is known to be complete only until") })
     #expect(bench.refusal(.time(WallTime(milliseconds: time.milliseconds + 300_000)))?.code == .notThere)
   }
 

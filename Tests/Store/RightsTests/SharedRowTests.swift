@@ -64,7 +64,7 @@ struct SharedRowTests {
   func wideRoles(role: String) throws {
     for key in [Self.seal, Self.record] {
       let message = try #require(try refusal(role, Transaction(success: [put(key)])))
-      #expect(message.contains("may not replace") && message.hasSuffix("is administrator"))
+      #expect(message.contains("may not overwrite") && message.hasSuffix("is administrator"))
     }
     // An index rebuild writes this key unconditionally, so that must be allowed.
     #expect(try refusal(role, Transaction(success: [put(Self.mark)])) == nil)

@@ -173,8 +173,8 @@ struct TruncatedTests {
     #expect(try node.kept() == [[2, 3], [2, 3], [2, 3], [5, 6]])
     #expect(
       node.warnings == [
-        "dropped the truncated commands \(before[0].id) to stay within the cap",
-        "did not keep truncated commands of 'k1' in entries 2 to 4: they exceed the cap",
+        "dropped the truncated commands \(before[0].id) to limit their disk usage",
+        "did not keep truncated commands of 'k1' in entries 2 to 4: they exceed the size limit",
       ])
   }
 
@@ -185,7 +185,7 @@ struct TruncatedTests {
     try node.append(1)
     try node.perform(node.truncation(from: 2))
     #expect(node.paths.count == 256)
-    #expect(node.warnings == ["dropped the truncated commands k2-1-2-ab to stay within the cap"])
+    #expect(node.warnings == ["dropped the truncated commands k2-1-2-ab to limit their disk usage"])
   }
 
   @Test("raft.db gets version 4 with a genesis, a rebuild or an entry of level 4, also after a rollback")

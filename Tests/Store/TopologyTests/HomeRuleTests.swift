@@ -14,7 +14,7 @@ struct HomeRuleTests {
     #expect(try rules("") == nil)
     #expect(try rules("ruled-at-home = \" None\"") == [])
     #expect(try rules("ruled-at-home = \" Northern Ireland + Node,wales, \"") == ["wales", "northern-ireland+node"])
-    let faults = [("ulster", "'ulster' is no nation"), ("wales, wales+node", "twice"), ("wales+2", "no nation")]
+    let faults = [("ulster", "'ulster' is not a nation"), ("wales, wales+node", "twice"), ("wales+2", "not a nation")]
     for (value, cause) in faults {
       let error = #expect(throws: SettingsError.self) { try rules("ruled-at-home = \"\(value)\"") }
       #expect(error.map { "\($0)" }?.contains(cause) == true, "\(value)")

@@ -57,7 +57,7 @@ import QuartetTopology
     var voters = five.map { Voter($0, isWitness: true) }
     voters[0].isWitness = false
     let shortfalls = Electorate(voters: voters).shortfalls(of: SurvivalGoal(.supplier))
-    #expect(shortfalls.map(\.description) == ["supplier A holds the data that only witnesses would be left without"])
+    #expect(shortfalls.map(\.description) == ["losing supplier A would leave only witnesses, which hold no data"])
   }
 
   @Test("Nodes without a label count as one value of it")

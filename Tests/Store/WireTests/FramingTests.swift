@@ -140,6 +140,6 @@ import QuartetWire
     ]
     #expect(Set(refusals.map(\.description)).count == refusals.count)
     #expect(PeerRefusal.otherStore(bound: Golden.id).description.contains(Golden.id.description))
-    #expect(refusals[8].description.contains("through entry 50 and now ends at 40"))
+    #expect(refusals[8].description.contains("entry 50 of keyspace g2, but its log now ends at 40"))
   }
 }

@@ -293,8 +293,8 @@ struct ThresholdTests {
     #expect(read == kept)
     #expect(read.complaints(about: run(500, 250, 10)).isEmpty)
     #expect(read.complaints(about: run(1_000, 360, 11.4)).isEmpty)
-    #expect(read.complaints(about: run(1_000, 340, 10)) == ["apply: 0.68 × the speed that was kept"])
-    #expect(read.complaints(about: run(1_000, 500, 12)) == ["apply: 12.0 allocations where 10.0 were kept"])
+    #expect(read.complaints(about: run(1_000, 340, 10)) == ["apply: 0.68 × the saved baseline's speed"])
+    #expect(read.complaints(about: run(1_000, 500, 12)) == ["apply: 12.0 allocations, against 10.0 in the saved baseline"])
     #expect(read.complaints(about: [run(1_000, 1, 1)[0]]) == ["apply: is not measured any more"])
     #expect(read.complaints(about: [run(1_000, 1, 1)[1]]) == ["the run has no yardstick"])
     #expect(throws: UsageError.self) { try Thresholds(["parts": ["apply": [:]]]) }

@@ -132,7 +132,7 @@ struct CapacityTests {
 
   @Test func lessThanThePeakPromisesNothing() throws {
     let report = try search("--scale", "0.5", "--up-to", "0.5") { RunReport($0) }
-    #expect(report.lines.last?.contains("does not show that it will carry the winter") == true)
+    #expect(report.lines.last?.contains("does not show that it can handle the winter peak") == true)
   }
 
   @Test func namesTheGeneratorOnlyWhenItWasTheLimit() throws {

@@ -9,7 +9,7 @@ extension ClusterView {
   /// For people.
   var text: String {
     var lines = [verdict, nextStep].compactMap(\.self) + [""]
-    lines += [summary, "May be lost now without harm: \(marginLine)"] + goalLines + placementLines + supplierLines
+    lines += [summary, "Writes survive the loss of: \(marginLine)"] + goalLines + placementLines + supplierLines
     lines += drainLines + spaceLines + backupLines + [""]
     let warnings = warnings
     if !warnings.isEmpty { lines += ["Look at:"] + warnings.map { "  \($0)" } + [""] }

@@ -95,7 +95,8 @@ enum SupplierCommands {
       defer { client.close() }
       let isolation = try await SupplierIsolation(name, client, file, caller: credentials?.name.principal)
       let goals = isolation.brokenGoals.map { "The goal '\($0.word)' is not met afterwards." }
-      var json = show(isolation.steps, ["May be lost afterwards: \(isolation.margin)"] + goals, invocation)
+      var json = show(
+        isolation.steps, ["Afterwards, writes survive the loss of: \(isolation.margin)"] + goals, invocation)
       json.setMember("margin", to: .string(isolation.margin))
       let lacking = isolation.nodesLackingEntries
       json.setMember("nodes_lacking_entries", to: .array(lacking.map { .string($0) }))

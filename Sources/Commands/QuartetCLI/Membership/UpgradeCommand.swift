@@ -64,7 +64,7 @@ enum UpgradeCommand {
       ])
     }
     let end = isRaised ? " now." : invocation.has("--finish") ? ", the highest that the nodes support." : "."
-    let head = ["The cluster is at feature level \(level)\(end)", "May be lost now without harm: \(view.marginLine)"]
+    let head = ["The cluster is at feature level \(level)\(end)", "Writes survive the loss of: \(view.marginLine)"]
     let isUnfinished = (try? FeatureLevel.common(to: view.nodes)) ?? level > level
     let advice =
       isUnfinished ? ["", "All nodes support a higher level. 'quartet cluster upgrade --finish' raises it."] : []

@@ -89,6 +89,6 @@ struct RowCipherTests {
     }
     #expect(
       #expect(throws: KeyFileError.self) { try IndexKeys(file: Array("{}".utf8)) }?.description
-        .contains("lacks the member 'england'") == true)
+        .contains("lacks the field 'england'") == true)
   }
 }

@@ -197,7 +197,7 @@ struct ControlTests {
       }
       return bench.replicas.groupDetails(at: bench.now)[0].change
     }
-    #expect(wait(seconds: 3).hasPrefix("the members connect to new-1"))
+    #expect(wait(seconds: 3).hasPrefix("the members are connecting to new-1"))
     #expect(wait(seconds: 10).hasPrefix("replica 4 on new-1 cannot be reached"))
   }
 

@@ -48,7 +48,7 @@ struct ControlWriteTests {
     #expect(try refusal([.level(4), .era(1)], level: 3) == nil)
     #expect(try refusal([.era(6)], after: [.era(5)], level: 4) == nil)
     for change in [ControlRows.Change.era(4), .era(2_000_000), .era(.max), .deletion(.era)] {
-      #expect(try refusal([change], after: [.era(5)], level: 4)?.contains("damage") == true)
+      #expect(try refusal([change], after: [.era(5)], level: 4)?.contains("corrupt") == true)
     }
   }
 
@@ -72,7 +72,7 @@ struct ControlWriteTests {
     #expect(try refusal(row(chosen: "1,2,3"), level: 3) == nil)
     #expect(try refusal(row(chosen: "1"), level: 3)?.contains("upgrade this program") == true)
     let misplaced = try row(chosen: "1,2", keyspace: "system")
-    #expect(try refusal(misplaced, after: [.level(3)], level: 3)?.contains("damage") == true)
+    #expect(try refusal(misplaced, after: [.level(3)], level: 3)?.contains("corrupt") == true)
   }
 
   @Test("No change locks its writer out")

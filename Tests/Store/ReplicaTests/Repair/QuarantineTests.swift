@@ -335,7 +335,7 @@ struct QuarantineTests {
     #expect(bench.replicas.groups[0].causes.quarantine == nil)
     try rot(bench)
     for _ in 0..<80 { bench.wait(.milliseconds(100)); acknowledge(bench) }
-    #expect(bench.replicas.groups[0].outOfService.contains("damaged"))
+    #expect(bench.replicas.groups[0].outOfService.contains("corrupt"))
     #expect(bench.messages.contains { if case .timeoutNow = $0.body { true } else { false } })
   }
 

@@ -27,7 +27,7 @@ struct RateShareTests {
     let leader = try slowLeader()
     let failure = try #require(try flood(leader, by: booking))
     #expect(failure.code == .overloaded && failure.outcome == .notApplied && failure.isOverRate)
-    #expect(failure.message.contains("b/service/booking has met its share of written bytes in 'england'"))
+    #expect(failure.message.contains("b/service/booking exceeded its quota of written bytes in 'england'"))
     let last = leader.lastIndex
     #expect(try leader.run(.put(), by: booking).failure != nil && leader.lastIndex == last)
     #expect(leader.bench.slowedConnections == [1])
@@ -119,6 +119,6 @@ struct RateShareTests {
       let actor = Actor(principal: "b/service/nobody-\(number)", isAuthenticated: true)
       return try leader.run(.put(bytes: 1 << 20), Envelope(actor: actor), by: ShareBench.server).failure
     }
-    #expect(failures.last??.message.hasPrefix("a/service/serve has met") == true)
+    #expect(failures.last??.message.hasPrefix("a/service/serve exceeded") == true)
   }
 }

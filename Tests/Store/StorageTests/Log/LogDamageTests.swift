@@ -327,7 +327,7 @@ struct LogDamageTests {
       Issue.record("no raft.db: \(String(describing: gone))")
       return
     }
-    #expect(what.description.contains("gone"))
+    #expect(what.description.contains("missing"))
     let garbled = try refusal { $0.damage(Self.database, at: 0, with: [1, 2, 3, 4]) }
     guard case .corrupt? = garbled else {
       Issue.record("a garbled raft.db: \(String(describing: garbled))")
