@@ -117,13 +117,15 @@ struct ArchiveStrain {
   }
 
   private func load<Item: Sendable>(
-    _ count: Int, _ work: @escaping @Sendable (CallDesk, Int) async throws -> Item
+    _ count: Int, _ work: @escaping @Sendable (AmbulanceCallWorker, Int) async throws -> Item
   ) async throws -> [Item] {
     let driver: CallsDriver = try await CallsDriver(options, cluster)
     defer { driver.close() }
     return try await withThrowingTaskGroup(of: [Item].self) { group in
       for first in 0..<Self.loaders {
-        let desk: CallDesk = CallDesk(driver.clients[0], of: driver.service, clockBehind: clockBehind) { _ in }
+        let desk: AmbulanceCallWorker = AmbulanceCallWorker(
+          driver.clients[0], of: driver.service, clockBehind: clockBehind
+        ) { _ in }
         group.addTask {
           var items: [Item] = []
           for number in stride(from: first, to: count, by: Self.loaders) { items.append(try await work(desk, number)) }

@@ -11,7 +11,7 @@ enum BenchKeys {
   static func newPrefix(seed: UInt64) -> String { "\(root)\(seed)-\(Clock.now().nanoseconds)/" }
 
   /// Returns true if the key has the form that benchmark runs write. Other applications may use `bench/` too.
-  private static func isOfRun(_ key: Key) -> Bool {
+  private static func isBenchmarkKey(_ key: Key) -> Bool {
     let parts: [Substring] = String(decoding: key.bytes, as: UTF8.self).split(separator: "/")
     guard parts.count > 2 else { return false }
     let numbers: [Substring] = parts[1].split(separator: "-", omittingEmptySubsequences: false)
@@ -49,7 +49,7 @@ enum BenchKeys {
     for keyspace in keyspaces {
       for try await page in keyspace.pages(RangeQuery(range: KeyRange(prefix: Key(prefix)), keysOnly: true), size: 128)
       {
-        let keys: [Key] = page.value.items.map(\.key).filter(isOfRun)
+        let keys: [Key] = page.value.items.map(\.key).filter(isBenchmarkKey)
         if keys.isEmpty { continue }
         _ = try await keyspace.transaction(
           Transaction(success: keys.map { .delete(KeyRange(only: $0), wantsPrevious: false) }))

@@ -8,7 +8,7 @@ import QuartetSystem
 ///
 /// The command runs in its own process session and is never killed, because it may end by restarting the nodes. That
 /// session has no terminal, so ssh fails instead of waiting for a password.
-struct FaultCommand {
+struct FaultShellCommand {
   /// How long the report waits for a command that outlasts the run.
   private static let patience: Interval = .seconds(30)
 

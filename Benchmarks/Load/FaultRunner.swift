@@ -24,7 +24,7 @@ struct FaultRunner: Sendable {
     async let effects: [String] = watch(until: window.end, leaders: leaders)
     var fault = CausedFault(.command(command), at: Clock.now() - window.start)
     System.say("running the fault command")
-    fault.problem = try await FaultCommand(command).run(windowEnd: window.end)
+    fault.problem = try await FaultShellCommand(command).run(windowEnd: window.end)
     fault.end = Clock.now() - window.start
     fault.effects = try await effects
     return fault

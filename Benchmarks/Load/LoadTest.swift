@@ -27,7 +27,7 @@ struct LoadTest: Sendable {
   static func perform<Result>(
     _ options: RunOptions, _ access: ClusterAccess?, _ body: (LoadTest) async throws -> Result
   ) async throws -> (Result, Leftovers) {
-    if let command = options.faultCommand { try FaultCommand(command).checkSyntax() }
+    if let command = options.faultCommand { try FaultShellCommand(command).checkSyntax() }
     var cluster: QuartetCluster
     if let access {
       cluster = QuartetCluster(access)
@@ -73,7 +73,7 @@ struct LoadTest: Sendable {
     if let access {
       try Self.checkProcesses(of: &cluster, survey, options)
       if options.isClinical {
-        cluster.keys = try await ClinicalGuard(options: options, cluster: cluster, client: observer).admit {
+        cluster.keys = try await ClinicalWorkloadCheck(options: options, cluster: cluster, client: observer).admit {
           try access.keys()
         }
       } else {

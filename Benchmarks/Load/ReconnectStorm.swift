@@ -9,7 +9,7 @@ import QuartetWire
 /// `strain reconnect`: many instances of the library start together and write, as services do after a network outage.
 struct ReconnectStorm {
   /// The results of one client's writes.
-  private struct Writes: Sendable {
+  private struct WriteResults: Sendable {
     var firstAnswer: Moment = .never
     var longest: Interval = .zero
     var failed: Int = 0
@@ -65,7 +65,8 @@ struct ReconnectStorm {
     System.say("starting \(count) clients")
     let before: TCPCounters = try TCPCounters()
     let start: Moment = Clock.now()
-    let started: [(client: QuartetClient, writer: Task<Writes, Never>)] = try await startClients(with: credentials)
+    let started: [(client: QuartetClient, writer: Task<WriteResults, Never>)] = try await startClients(
+      with: credentials)
     defer { for (client, _) in started { client.close() } }
     let incomplete: Int = try await awaitConnections(of: started.map(\.client), since: before, start)
     let end: Moment = Clock.now()
@@ -73,12 +74,12 @@ struct ReconnectStorm {
 
     for (_, writer) in started { writer.cancel() }
     earlierWriter.cancel()
-    var writes: [Writes] = []
+    var writes: [WriteResults] = []
     for (client, writer) in started {
       writes.append(await writer.value)
       client.close()
     }
-    let undisturbed: Writes = await earlierWriter.value
+    let undisturbed: WriteResults = await earlierWriter.value
     let elections: UInt64 = max(try await sumOfTerms(earlier), termsBefore) - termsBefore
     let waits: [Double] = writes.map { (min($0.firstAnswer, end) - start).seconds }.sorted()
 
@@ -102,7 +103,7 @@ struct ReconnectStorm {
 
   /// Starts the clients. Each writes immediately and then periodically, for a total rate of `writesPerSecond`.
   private func startClients(with credentials: [TLSCredentials?]) async throws -> [(
-    client: QuartetClient, writer: Task<Writes, Never>
+    client: QuartetClient, writer: Task<WriteResults, Never>
   )] {
     let period: Interval = .seconds(Int64(count)) / Self.writesPerSecond
     return try await onItsOwnThread { [count, addresses = cluster.addresses, timeout = options.operationTimeout] in
@@ -137,9 +138,9 @@ struct ReconnectStorm {
   }
 
   /// Writes until the task is cancelled.
-  private static func write(_ client: QuartetClient, every period: Interval, timeout: Interval) async -> Writes {
+  private static func write(_ client: QuartetClient, every period: Interval, timeout: Interval) async -> WriteResults {
     let key = Key("bench/storm/\(Identifier.random())")
-    var writes = Writes()
+    var writes = WriteResults()
     while !Task.isCancelled {
       let begun: Moment = Clock.now()
       do throws(QuartetError) {

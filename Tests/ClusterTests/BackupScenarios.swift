@@ -19,7 +19,7 @@ final class Collected<Item: Sendable>: Sendable {
 extension LabCluster.Options {
   /// Creates `directory`/backups and a backup key, and returns options with which every node writes its backups there.
   static func backingUp(to directory: String) throws -> LabCluster.Options {
-    let pair = try Recipients.makePair()
+    let pair = try EncryptionRecipients.makePair()
     try LabFiles.run("mkdir", "\(directory)/backups")
     try LabFiles.write(pair.certificate.pem, to: "\(directory)/backup.pem")
     try LabFiles.write(pair.key.pem, to: "\(directory)/backup.key")

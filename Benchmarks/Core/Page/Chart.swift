@@ -56,7 +56,7 @@ struct Chart {
     let xs: [Double] = series.flatMap(\.points).map(\.x) + (events + (ticks ?? [])).map(\.x)
     let ys: [Double] = series.flatMap(\.points).compactMap { drawable($0.y) }
     guard let first = xs.min(), let last = xs.max(), let least = ys.min(), let greatest = ys.max() else { return nil }
-    let plane = Plane(
+    let plane = PlotArea(
       low: min(0, first), high: last, axis: ChartAxis(least: least, greatest: greatest, isLogarithmic: isLogarithmic))
     let height: Double = Self.legendTop + Double((series.count + 1) / 2) * Self.lineHeight
     let head: [String] = [
@@ -72,7 +72,7 @@ struct Chart {
   }
 
   /// Maps values to positions in the picture.
-  private struct Plane {
+  private struct PlotArea {
     let low: Double
     let high: Double
     let axis: ChartAxis
@@ -90,7 +90,7 @@ struct Chart {
 
   private func drawable(_ value: Double?) -> Double? { value.flatMap { isLogarithmic && $0 < 1e-6 ? nil : $0 } }
 
-  private func grid(_ plane: Plane) -> [String] {
+  private func grid(_ plane: PlotArea) -> [String] {
     var parts: [String] = []
     for mark in plane.axis.marks {
       parts.append("<path d=\"M\(Self.left) \(fixed(plane.y(mark), 1))H\(Self.right)\" stroke=\"#ddd\"/>")
@@ -102,7 +102,7 @@ struct Chart {
     return parts + [Self.text(xLabel, x: Self.right, y: Self.bottom + 36, anchor: "end")]
   }
 
-  private func line(_ series: Series, _ plane: Plane) -> [String] {
+  private func line(_ series: Series, _ plane: PlotArea) -> [String] {
     series.points.split { drawable($0.y) == nil }.flatMap { stretch -> [String] in
       let places: [(x: String, y: String)] = stretch.map { (fixed(plane.x($0.x), 1), fixed(plane.y($0.y ?? 0), 1)) }
       let path: String = places.map { "\($0.x),\($0.y)" }.joined(separator: " ")
@@ -112,7 +112,7 @@ struct Chart {
     }
   }
 
-  private func eventLines(_ plane: Plane) -> [String] {
+  private func eventLines(_ plane: PlotArea) -> [String] {
     events.enumerated().flatMap { number, event -> [String] in
       let x: Double = plane.x(event.x)
       let isOnRight: Bool = x > Self.width * 0.6

@@ -9,7 +9,7 @@ import QuartetWire
 import Synchronization
 
 /// Counts sequential round trips to the cluster. Requests that overlap count as one.
-final class WaitCounter: Sendable {
+final class RoundTripCounter: Sendable {
   private let state = Mutex((underWay: 0, waits: 0))
 
   var waits: Int { state.withLock { $0.waits } }
@@ -22,9 +22,9 @@ final class WaitCounter: Sendable {
 }
 
 /// Wraps a keyspace to count the round trips of its reads and writes. Stale reads are not counted.
-struct CountedKeyspace: KeyValueStore {
+struct RoundTripCountingKeyspace: KeyValueStore {
   let keyspace: Keyspace
-  let counter: WaitCounter
+  let counter: RoundTripCounter
   var name: String { keyspace.name }
 
   func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
@@ -44,7 +44,7 @@ struct CountedKeyspace: KeyValueStore {
 
 /// Simulates a call handler and a dispatcher, who work on one ambulance call at a time. Each has a separate
 /// `EncounterStore`, as two programs would.
-struct CallDesk: Sendable {
+struct AmbulanceCallWorker: Sendable {
   struct Step {
     var kind: OperationKind
     var begun: Moment
@@ -55,9 +55,9 @@ struct CallDesk: Sendable {
   private static let agent = Agent(
     user: "bench", role: "dispatcher", organisation: SyntheticData.organisation, software: "quartet-bench")
 
-  private let handler: EncounterStore<CountedKeyspace>
-  private let dispatcher: EncounterStore<CountedKeyspace>
-  private let counter = WaitCounter()
+  private let handler: EncounterStore<RoundTripCountingKeyspace>
+  private let dispatcher: EncounterStore<RoundTripCountingKeyspace>
+  private let counter = RoundTripCounter()
   private let service: Service
   private let clockBehind: Interval
   private let timeout: Interval
@@ -69,10 +69,10 @@ struct CallDesk: Sendable {
     timeout: Interval = .seconds(30), ledger: CallLedger? = nil, record: @escaping @Sendable (Step) -> Void
   ) {
     handler = EncounterStore(secrets: keys) { [counter] in
-      CountedKeyspace(keyspace: client.keyspace("\($0)"), counter: counter)
+      RoundTripCountingKeyspace(keyspace: client.keyspace("\($0)"), counter: counter)
     }
     dispatcher = EncounterStore(secrets: keys) { [counter] in
-      CountedKeyspace(keyspace: client.keyspace("\($0)"), counter: counter)
+      RoundTripCountingKeyspace(keyspace: client.keyspace("\($0)"), counter: counter)
     }
     self.service = service
     self.clockBehind = clockBehind
@@ -82,7 +82,7 @@ struct CallDesk: Sendable {
   }
 
   private func perform<Work: EncounterOperation>(
-    _ kind: OperationKind, _ work: Work, at store: EncounterStore<CountedKeyspace>
+    _ kind: OperationKind, _ work: Work, at store: EncounterStore<RoundTripCountingKeyspace>
   ) async throws -> Work.Result {
     guard let now = Instant(milliseconds: Clock.wall().milliseconds - clockBehind.milliseconds) else {
       throw Problem("the clock is not set")

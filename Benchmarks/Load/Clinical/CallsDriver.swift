@@ -34,8 +34,10 @@ final class CallsDriver: ClinicalLoad {
     return []
   }
 
-  private func desk(_ number: Int, record: @escaping @Sendable (CallDesk.Step) -> Void) -> CallDesk {
-    CallDesk(
+  private func desk(_ number: Int, record: @escaping @Sendable (AmbulanceCallWorker.Step) -> Void)
+    -> AmbulanceCallWorker
+  {
+    AmbulanceCallWorker(
       clients[number % clients.count], of: service, keys: cluster.keys, timeout: options.operationTimeout,
       ledger: ledger,
       record: record)

@@ -9,7 +9,7 @@ import QuartetModel
 /// The first clinical operation permanently binds a keyspace to the index keys that it used, whether it comes through
 /// the library or a FHIR server. So a cluster with TLS must already have its key fingerprints (from `quartet encounters
 /// seal`), unless `quartet dev` runs it.
-struct ClinicalGuard {
+struct ClinicalWorkloadCheck {
   let options: RunOptions
   let cluster: QuartetCluster
   let client: QuartetClient

@@ -16,11 +16,11 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
   private final class WaitingCalls: Sendable {
     /// The most recently updated encounter of each nation. The workload's reads fetch this one.
     let latest: Mutex<[Nation: String]> = Mutex([:])
-    private let byNation: Mutex<[Nation: Fifo<OpenCall>]> = Mutex([:])
+    private let byNation: Mutex<[Nation: Fifo<InProgressCall>]> = Mutex([:])
 
-    func take(in nation: Nation) -> OpenCall? { byNation.withLock { $0[nation]?.pop() } }
+    func take(in nation: Nation) -> InProgressCall? { byNation.withLock { $0[nation]?.pop() } }
 
-    func putBack(_ call: OpenCall) {
+    func putBack(_ call: InProgressCall) {
       byNation.withLock { $0[call.nation, default: Fifo()].append(call) }
       if let encounter = call.encounter { latest.withLock { $0[call.nation] = encounter } }
     }
@@ -58,15 +58,15 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
   func fill(since origin: Moment) async throws -> [HistoryEvent] {
     try await cluster.sealIfOwn(clients[0], encrypts: options.encrypts)
     // Run one complete call first, so that if the caller lacks a role, only that call is left open.
-    try await advance(newCall(in: .england), to: OpenCall.steps.count)
+    try await advance(newCall(in: .england), to: InProgressCall.steps.count)
     let model: WinterWeekend = options.winterModel
     // Spread the calls evenly over the steps, including calls that are yet to be opened, so that even a short run
     // performs every kind of operation.
-    let count: Int = options.keys + options.keys / (OpenCall.steps.count - 1)
+    let count: Int = options.keys + options.keys / (InProgressCall.steps.count - 1)
     try await inParallel { worker in
       for number in stride(from: worker, to: count, by: Self.workers) {
-        let call: OpenCall = newCall(in: Nation.allCases[model.action(number).nation])
-        try await advance(call, to: (1 + number) % OpenCall.steps.count)
+        let call: InProgressCall = newCall(in: Nation.allCases[model.action(number).nation])
+        try await advance(call, to: (1 + number) % InProgressCall.steps.count)
       }
     }
     return []
@@ -76,7 +76,7 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
     try await inParallel { _ in
       for nation in Nation.allCases {
         while let call = waiting.take(in: nation) {
-          if call.isBegun { try await advance(call, to: OpenCall.steps.count) }
+          if call.isBegun { try await advance(call, to: InProgressCall.steps.count) }
         }
       }
     }
@@ -136,8 +136,8 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
         _ = try await servers.client.send(request, scheduled: arrival.moment)
       } else {
         // Advance a waiting call by one step. Replace a closed call, so that the number of open calls stays steady.
-        let call: OpenCall = waiting.take(in: nation) ?? newCall(in: nation)
-        kind = OpenCall.steps[call.step]
+        let call: InProgressCall = waiting.take(in: nation) ?? newCall(in: nation)
+        kind = InProgressCall.steps[call.step]
         try await advance(call, to: call.step + 1, scheduled: arrival.moment)
         if kind == .close { waiting.putBack(newCall(in: nation)) }
       }
@@ -152,14 +152,15 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
     "Task?dispatch-queue=\(SyntheticData.service(number, of: nation))"
   }
 
-  private func newCall(in nation: Nation) -> OpenCall {
-    OpenCall(in: nation, queues: options.queues, sendsMessage: cluster.isOwn)
+  private func newCall(in nation: Nation) -> InProgressCall {
+    InProgressCall(in: nation, queues: options.queues, sendsMessage: cluster.isOwn)
   }
 
   /// Performs a call's operations until it reaches `step`. Unless the call is then closed, it returns to `waiting`,
   /// even after a failure.
-  private func advance(_ call: OpenCall, to step: Int, scheduled: Moment? = nil) async throws(FHIRClient.Failure) {
-    var call: OpenCall = call
+  private func advance(_ call: InProgressCall, to step: Int, scheduled: Moment? = nil) async throws(FHIRClient.Failure)
+  {
+    var call: InProgressCall = call
     defer { if call.isClosed { ledger.noteClosed(call.id) } else { waiting.putBack(call) } }
     while call.step < step {
       let request: FHIRRequest = call.unanswered ?? call.request

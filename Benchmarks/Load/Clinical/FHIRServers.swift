@@ -8,7 +8,7 @@ import QuartetSystem
 /// The FHIR servers of a load test.
 ///
 /// Before a server gets any load, it must report the id of the cluster in the cluster file. That is the cluster which
-/// ``ClinicalGuard`` has checked, and which the report describes.
+/// ``ClinicalWorkloadCheck`` has checked, and which the report describes.
 struct FHIRServers: Sendable {
   /// The client that sends the load. Its connections are spread over all servers.
   let client: FHIRClient

@@ -4,7 +4,7 @@ import QuartetEncounters
 import QuartetJSON
 
 /// A synthetic ambulance call in progress, which advances by one FHIR operation at a time.
-struct OpenCall: Sendable {
+struct InProgressCall: Sendable {
   static let steps: [OperationKind] = [
     .open, .triage, .disposition, .dispatch, .claim, .allocate, .dispatchStatus, .dispatchStatus, .dispatchStatus,
     .close,

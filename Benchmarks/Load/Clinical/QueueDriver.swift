@@ -17,7 +17,7 @@ struct QueueDriver: QuartetLoad {
   init(_ client: QuartetClient, code: String, passed: Int) async throws {
     guard let service = Service(.england, code) else { throw Problem("\(code) is not a valid service code") }
     (clients, self.service) = ([client], service)
-    let desk = CallDesk(client, of: service) { _ in }
+    let desk = AmbulanceCallWorker(client, of: service) { _ in }
     for _ in 0..<Self.length { _ = try await desk.take() }
     let keyspace = client.keyspace("england")
     let queue = RangeQuery(range: KeyRange(prefix: Key("q/disp/england/\(code)/")))

@@ -7,7 +7,7 @@ import QuartetSystem
 /// Etcd with mutual TLS on both of its ports.
 struct EtcdFaultTarget: FaultTarget {
   let usesQuartetTimeouts: Bool
-  let files: FaultFiles
+  let files: FaultRunDirectories
   let certificates: FaultCertificates
   let basePath = "/v3"
 

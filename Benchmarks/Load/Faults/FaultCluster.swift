@@ -12,7 +12,7 @@ final class FaultCluster {
   /// Pages are small because etcd sends responses over 2 KB with chunked encoding, which ``HTTPAnswer`` cannot parse.
   private static let keysPerPage = 15
 
-  let files: FaultFiles
+  let files: FaultRunDirectories
   let network: FaultNetwork
   let certificates: FaultCertificates
   private(set) var pids: [FaultTopology.Node: Int32] = [:]
@@ -20,7 +20,7 @@ final class FaultCluster {
 
   /// Sets up the network and certificates. This permanently moves the calling thread into the clients' network
   /// namespace.
-  init(for subject: FaultCase, quartet: String, _ files: FaultFiles) throws {
+  init(for subject: FaultCase, quartet: String, _ files: FaultRunDirectories) throws {
     self.files = files
     network = try FaultNetwork(files)
     certificates = try FaultCertificates(in: files.data)

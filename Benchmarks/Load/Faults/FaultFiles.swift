@@ -1,7 +1,7 @@
 import QuartetSystem
 
 /// The directories of one run.
-struct FaultFiles {
+struct FaultRunDirectories {
   let data: String
   let logs: String
 

@@ -4,11 +4,11 @@ import QuartetBenchmarking
 struct FaultNetwork {
   private let hub: NetworkNamespace
   private var machines: [String: NetworkNamespace] = [:]
-  private let files: FaultFiles
+  private let files: FaultRunDirectories
 
   /// Creates the namespaces. The calling thread stays in the clients' namespace permanently, so it must not belong to a
   /// shared thread pool.
-  init(_ files: FaultFiles) throws {
+  init(_ files: FaultRunDirectories) throws {
     self.files = files
     hub = try NetworkNamespace.enterNew()
     try configure(hub, ["link add name hub up type bridge"])

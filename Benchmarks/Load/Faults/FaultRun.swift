@@ -17,7 +17,7 @@ struct FaultRun {
   let subject: FaultCase
   let options: FaultOptions
   let quartet: String
-  let files: FaultFiles
+  let files: FaultRunDirectories
 
   private var leader: FaultTopology.Node { subject.supplier.nodes[0] }
 

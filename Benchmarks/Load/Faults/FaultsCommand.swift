@@ -59,7 +59,7 @@ struct FaultsCommand {
   private func measureOnce(_ subject: FaultCase, number: Int) async throws -> FaultReport.Run {
     defer { removeTree(directory) }
     let name = "\(number)-\(subject.fault.rawValue)-\(subject.supplier.rawValue)-\(subject.system.rawValue)"
-    let files = try FaultFiles(data: directory, logs: options.logs.map { "\($0)/\(name)" })
+    let files = try FaultRunDirectories(data: directory, logs: options.logs.map { "\($0)/\(name)" })
     let run = FaultRun(subject: subject, options: options, quartet: quartet, files: files)
     return try await onItsOwnThread { try run.measure() }
   }

@@ -5,7 +5,7 @@ import QuartetNetwork
 struct QuartetFaultTarget: FaultTarget {
   let program: String
   let keyspace: String
-  let files: FaultFiles
+  let files: FaultRunDirectories
   let certificates: FaultCertificates
 
   var basePath: String { "/keyspaces/\(keyspace)/v3" }

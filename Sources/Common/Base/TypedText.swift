@@ -5,7 +5,7 @@ package enum TypedText {
   package static func decode(_ bytes: [UInt8]) -> String {
     var text = String.UnicodeScalarView()
     var previous: Unicode.Scalar?
-    for scalar in inItsEncoding(bytes).unicodeScalars {
+    for scalar in decodeDetectingEncoding(bytes).unicodeScalars {
       defer { previous = scalar }
       switch scalar {
       case "\u{FEFF}" where previous == nil, "\n" where previous == "\r": continue
@@ -18,7 +18,7 @@ package enum TypedText {
 
   /// Detects the encoding and decodes the bytes. These files begin with an ASCII character, so without a byte order
   /// mark the position of its zero bytes reveals the encoding.
-  private static func inItsEncoding(_ bytes: [UInt8]) -> String {
+  private static func decodeDetectingEncoding(_ bytes: [UInt8]) -> String {
     func units<Unit: FixedWidthInteger>(isBigEndian: Bool) -> [Unit] {
       let width = Unit.bitWidth / 8
       return stride(from: 0, to: bytes.count, by: width).map { start in

@@ -12,49 +12,49 @@ import QuartetJSON
 ///
 /// The catalogue does not hold resource bodies. It keeps a few hundred bytes for each, plus the identifying details of
 /// patients.
-struct Catalogue {
+struct ImportCatalogue {
   /// A resource of the import.
   struct Node {
     var type: String
     /// The resource's own id, or one derived from its bundle entry or its content.
     var id: String
     /// The index in ``names`` of the name by which other resources refer to this one. Nil for a placeholder.
-    @CompactPlace var name: Int?
+    @CompactOptionalIndex var name: Int?
     /// The source system in which this resource's id and references are valid, as an index into ``sources``.
-    @Compact var source: Int
-    @Compact var input: Int
-    @Compact var line: Int
+    @CompactInt var source: Int
+    @CompactInt var input: Int
+    @CompactInt var line: Int
     /// The resource's position in its bundle, if it is in one.
-    @CompactPlace var entry: Int?
-    @Compact var order: Int
-    @CompactPlace var bundle: Int?
+    @CompactOptionalIndex var entry: Int?
+    @CompactInt var order: Int
+    @CompactOptionalIndex var bundle: Int?
     /// True if the bundle asks the server to create the resource (POST), so that its id is only valid within the
     /// bundle.
     var isPlaceholder: Bool
     var isConditional: Bool
     /// The start and length of this resource's range in ``references``.
-    @Compact var firstReference = 0
-    @Compact var referenceCount = 0
+    @CompactInt var firstReference = 0
+    @CompactInt var referenceCount = 0
     /// Hashes of the resource: `content` ignores its references, and `whole` includes them.
     var content: Int
     var whole: Int
     /// For a patient: an index into ``people``.
-    @CompactPlace var person: Int? = nil
+    @CompactOptionalIndex var person: Int? = nil
     /// `statedHome` is the nation given by the resource's own id, tag or patient number. `impliedHome` is the nation
     /// given by a patient number in one of its references.
     var statedHome: Nation?
     var impliedHome: Nation?
     /// The first node that has the same name, or nil if this is the first.
-    @CompactPlace var first: Int? = nil
+    @CompactOptionalIndex var first: Int? = nil
     /// The pass in which this resource is stored, so that it follows the resources it refers to. See ``setLevels()``.
-    @Compact var level = 0
+    @CompactInt var level = 0
 
     /// The id of the stored resource that this one updates or creates. Nil until ``RecordFinder`` has decided.
     var record: ResourceID?
     /// True if this patient was matched to an existing record, such as another source's, and does not replace it.
     var isLinked = false
     /// The node of another patient or prescription item in this import, whose record this one shares.
-    @CompactPlace var holder: Int? = nil
+    @CompactOptionalIndex var holder: Int? = nil
     /// The patient record that this resource's id maps to, if that record has since been merged into ``record``.
     var mergedRecord: ResourceID?
     /// True if the cluster already has this resource's content, so that it need not be written.
@@ -68,7 +68,7 @@ struct Catalogue {
     var isMended = false
     /// The reason for rejecting the resource, as an index into ``refusals``. `isTold` is true if it is already
     /// reported.
-    @CompactPlace var refusal: Int? = nil
+    @CompactOptionalIndex var refusal: Int? = nil
     var isTold = false
     /// Set if this resource has no source, and a record of a different patient has the same id. Holds that record's id.
     /// The import then stores a marker that the id is ambiguous.
@@ -80,18 +80,18 @@ struct Catalogue {
   struct Name {
     var type: String
     var id: String
-    @Compact var source: Int
+    @CompactInt var source: Int
     /// The first node that has this name, or nil if the import has none.
-    @CompactPlace var node: Int? = nil
+    @CompactOptionalIndex var node: Int? = nil
     /// True if different resources in the import have this name. A reference then resolves to the one in its own file.
     var isDisputed = false
     /// The result of looking the name up in the cluster, if no resource in the import has it.
-    var found = Finding.unknown
+    var found = NameLookupResult.unknown
     /// For each nation, the node that creates the record with this id.
     var holders: [Nation: Int] = [:]
   }
 
-  enum Finding: Hashable {
+  enum NameLookupResult: Hashable {
     case unknown
     case record(ResourceID)
     /// Several nations have a resource of this id.
@@ -111,12 +111,12 @@ struct Catalogue {
     }
     var role: Role
     /// Indexes into ``aliases``: `alias` finds an entry of the same bundle, and `urn` an entry of any bundle.
-    @CompactPlace var alias: Int? = nil
-    @CompactPlace var urn: Int? = nil
-    @CompactPlace var name: Int? = nil
+    @CompactOptionalIndex var alias: Int? = nil
+    @CompactOptionalIndex var urn: Int? = nil
+    @CompactOptionalIndex var name: Int? = nil
     /// The patient number in the reference's `identifier`, as an index into ``names``. It is the fallback if the
     /// reference itself is ambiguous or unknown.
-    @CompactPlace var beside: Int? = nil
+    @CompactOptionalIndex var beside: Int? = nil
   }
 
   /// The result of resolving a reference.
@@ -146,7 +146,7 @@ struct Catalogue {
   private(set) var people: [PersonIdentity] = []
   var bundles: [Bundle] = []
   /// The electronic prescription (EPS) item numbers in each node that has any.
-  var mentions: [Int: ItemMention] = [:]
+  var mentions: [Int: PrescriptionItemMention] = [:]
   /// Why resources are refused.
   private(set) var refusals: [ImportRefusal] = []
   /// For each patient number that is referred to, the stored patients who have it. Keyed by index into ``names``.
@@ -160,19 +160,19 @@ struct Catalogue {
   /// The node that each alias resolves to: -1 if there is none yet, and -2 if there are several.
   private var aliases: [Int] = []
   /// The node that an ambiguous name resolves to within one input, or -2 if that input has several.
-  private var disputes: [Dispute: Int] = [:]
+  private var disputes: [AmbiguousNameKey: Int] = [:]
   private var types: [String: String] = [:]
 
   /// The nodes whose name occurs more than once, keyed so that exact duplicates within an input can be detected.
-  private var versions: [Version: Int] = [:]
+  private var versions: [DuplicateKey: Int] = [:]
 
-  private struct Version: Hashable {
+  private struct DuplicateKey: Hashable {
     var name: Int
     var input: Int
     var whole: Int
   }
 
-  private struct Dispute: Hashable {
+  private struct AmbiguousNameKey: Hashable {
     var name: Int
     var input: Int
   }
@@ -289,9 +289,9 @@ struct Catalogue {
     let place = nodes.count
     if let name = node.name {
       if let first = names[name].node {
-        let before = Version(name: name, input: nodes[first].input, whole: nodes[first].whole)
+        let before = DuplicateKey(name: name, input: nodes[first].input, whole: nodes[first].whole)
         versions[before] = versions[before] ?? first
-        let version = Version(name: name, input: node.input, whole: node.whole)
+        let version = DuplicateKey(name: name, input: node.input, whole: node.whole)
         if let same = versions[version] { return same }
         versions[version] = place
         node.first = first
@@ -315,9 +315,9 @@ struct Catalogue {
 
   private mutating func dispute(_ name: Int, _ first: Int, _ other: Int, of input: Int) {
     names[name].isDisputed = true
-    disputes[Dispute(name: name, input: nodes[first].input)] =
-      disputes[Dispute(name: name, input: nodes[first].input)] ?? first
-    let key = Dispute(name: name, input: input)
+    disputes[AmbiguousNameKey(name: name, input: nodes[first].input)] =
+      disputes[AmbiguousNameKey(name: name, input: nodes[first].input)] ?? first
+    let key = AmbiguousNameKey(name: name, input: input)
     disputes[key] = disputes[key] == nil ? other : -2
   }
 
@@ -350,7 +350,7 @@ struct Catalogue {
   }
 
   mutating func setHolder(_ name: Int, _ node: Int, at home: Nation) { names[name].holders[home] = node }
-  mutating func setFound(_ name: Int, _ finding: Finding) { names[name].found = finding }
+  mutating func setFound(_ name: Int, _ finding: NameLookupResult) { names[name].found = finding }
 
   // MARK: References
 
@@ -376,7 +376,7 @@ struct Catalogue {
     let name = names[place]
     guard let node = name.node else { return .name(place) }
     guard name.isDisputed else { return .node(node) }
-    guard let own = disputes[Dispute(name: place, input: input)], own >= 0 else { return .several }
+    guard let own = disputes[AmbiguousNameKey(name: place, input: input)], own >= 0 else { return .several }
     return .node(own)
   }
 

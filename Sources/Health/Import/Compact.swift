@@ -1,6 +1,6 @@
 /// Stores an `Int` in four bytes. This saves memory, because an import holds millions of these values.
 @propertyWrapper
-struct Compact: Sendable {
+struct CompactInt: Sendable {
   private var stored: Int32
   init(wrappedValue: Int) { stored = Int32(clamping: wrappedValue) }
   var wrappedValue: Int {
@@ -11,7 +11,7 @@ struct Compact: Sendable {
 
 /// An optional index in four bytes.
 @propertyWrapper
-struct CompactPlace: Sendable {
+struct CompactOptionalIndex: Sendable {
   private var stored: Int32
   init(wrappedValue: Int?) { stored = wrappedValue.map { Int32(clamping: $0) } ?? -1 }
   var wrappedValue: Int? {

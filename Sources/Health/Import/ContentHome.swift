@@ -7,7 +7,7 @@ package import QuartetJSON
 ///
 /// It tries, in order: an id that Quartet generated, a tag with the nation's name, and a patient's NHS, CHI or H&C
 /// number.
-package struct ContentHome {
+package struct HomeNationDetector {
   /// The nation to assume for an NHS number, since both England and Wales use those.
   let nhs: Nation
 

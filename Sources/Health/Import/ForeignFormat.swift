@@ -1,6 +1,6 @@
 /// Recognises files that are not FHIR in JSON by their first bytes, so that they get one message instead of one for
 /// each line.
-enum ForeignFormat {
+enum UnsupportedFileFormat {
   /// - Parameter lines: the first lines that are not blank.
   /// - Returns: why the file is rejected, or nil if it can be read. A single bad line does not reject the whole file.
   static func reason(_ lines: [[UInt8]]) -> String? {

@@ -24,7 +24,7 @@ struct ImportItem: Sendable {
   var order: Int
   /// The item's sequence number in the order of writing.
   var position: Int
-  /// The item's index in the ``Catalogue``.
+  /// The item's index in the ``ImportCatalogue``.
   var node: Int
   var type: String
   /// The id to store the resource under, including its home nation.

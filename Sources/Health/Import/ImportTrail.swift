@@ -6,9 +6,9 @@ import QuartetJSON
 ///
 /// Batches finish out of order. A checkpoint is only released once every resource up to its position has been stored or
 /// rejected. A position is a resource's sequence number in the order of writing, which depends only on the inputs.
-struct ImportTrail {
+struct ImportCheckpointTracker {
   /// A checkpoint from which an import can resume.
-  struct Mark: Hashable {
+  struct ResumeCheckpoint: Hashable {
     /// The number of resources processed up to this checkpoint.
     var order = 0
     /// How many of those resources were sent to the cluster, and how many were rejected.
@@ -19,8 +19,8 @@ struct ImportTrail {
     var witnesses: [Nation: String] = [:]
   }
 
-  private(set) var now = Mark()
-  private var marks: [Mark] = []
+  private(set) var now = ResumeCheckpoint()
+  private var marks: [ResumeCheckpoint] = []
   /// Maps each batch that is being filled or is in flight to the position of its first item.
   private var open: [Int: Int] = [:]
   private var refusedByStore: [(order: Int, reference: String)] = []
@@ -28,7 +28,7 @@ struct ImportTrail {
   private var settledRefusals = 0
   private static let spacing = 512
 
-  init(from mark: Mark = Mark()) { now = mark }
+  init(from mark: ResumeCheckpoint = ResumeCheckpoint()) { now = mark }
 
   /// True if the current position is a possible checkpoint.
   ///
@@ -55,7 +55,7 @@ struct ImportTrail {
   }
 
   /// Returns the latest checkpoint before which all batches have finished, or nil if there is no new one.
-  mutating func settled() -> Mark? {
+  mutating func settled() -> ResumeCheckpoint? {
     let first = open.values.min() ?? .max
     guard let place = marks.lastIndex(where: { $0.order < first }) else { return nil }
     var mark = marks[place]
@@ -71,7 +71,7 @@ struct ImportTrail {
   }
 }
 
-extension ImportTrail.Mark {
+extension ImportCheckpointTracker.ResumeCheckpoint {
   /// Serialises the checkpoint.
   /// - Parameter run: the run's id, from which request ids are derived under `--replace`.
   func bytes(run: Identifier) -> [UInt8] {
@@ -88,13 +88,14 @@ extension ImportTrail.Mark {
   /// The valid range of a stored counter. A resumed import keeps adding to it, so it must be far from overflow.
   private static let counts: Range<Int64> = 0..<1 << 48
 
-  static func read(_ bytes: [UInt8]) -> (mark: ImportTrail.Mark, run: Identifier)? {
+  static func read(_ bytes: [UInt8]) -> (mark: ImportCheckpointTracker.ResumeCheckpoint, run: Identifier)? {
     guard let json = try? JSONValue(parsing: bytes), let order = json["stored_up_to"]?.int64,
       let accepted = json["accepted"]?.int64, let refused = json["refused"]?.int64,
       [order, accepted, refused].allSatisfy(counts.contains),
       let run = json["run"]?.string.flatMap({ Identifier($0) })
     else { return nil }
-    var mark = ImportTrail.Mark(order: Int(order), accepted: Int(accepted), refused: Int(refused))
+    var mark = ImportCheckpointTracker.ResumeCheckpoint(
+      order: Int(order), accepted: Int(accepted), refused: Int(refused))
     for member in json["witnesses"]?.members ?? [] {
       guard let nation = Nation(member.name), let reference = member.value.string else { return nil }
       mark.witnesses[nation] = reference

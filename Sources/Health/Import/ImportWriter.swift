@@ -40,7 +40,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     }
   }
 
-  struct Done: Sendable {
+  struct BatchWriteResult: Sendable {
     var batch: Batch
     /// The rejected items, keyed by their index in the batch.
     var refusals: [Int: ImportRefusal] = [:]
@@ -51,8 +51,8 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     var failure: EncounterError?
   }
 
-  func store(_ batch: Batch) async -> Done {
-    var done = Done(batch: batch)
+  func store(_ batch: Batch) async -> BatchWriteResult {
+    var done = BatchWriteResult(batch: batch)
     do throws(EncounterError) {
       try await store(batch.items.indices, of: batch, into: &done)
     } catch {
@@ -63,7 +63,9 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
 
   /// Stores a range of the batch in one transaction. If that is rejected, bisects the range to isolate the items at
   /// fault.
-  private func store(_ range: Range<Int>, of batch: Batch, into done: inout Done) async throws(EncounterError) {
+  private func store(_ range: Range<Int>, of batch: Batch, into done: inout BatchWriteResult)
+    async throws(EncounterError)
+  {
     do throws(EncounterError) {
       done.warnings += try await perform(range, of: batch)
     } catch {
@@ -98,7 +100,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     if !additions.isEmpty { operation.additions = additions }
     var request = Request(requestID(range, of: batch), by: agent, at: clock(), deadline: options.timeout)
     request.isDivisible = true
-    return try await options.patiently { () async throws(EncounterError) in
+    return try await options.retryingWhileUnavailable { () async throws(EncounterError) in
       try await encounters.perform(operation, as: request).warnings
     }
   }
@@ -108,7 +110,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
   func merge(_ duplicate: ResourceID, into survivor: ResourceID) async throws(EncounterError) -> [ImportRefusal.Issue] {
     let request = Request(by: agent, at: clock(), deadline: options.timeout)
     do throws(EncounterError) {
-      return try await options.patiently { () async throws(EncounterError) in
+      return try await options.retryingWhileUnavailable { () async throws(EncounterError) in
         try await encounters.completeMerge(of: duplicate, into: survivor, as: request)
       }.map { ImportRefusal.Issue(code: $0.code.name, path: R4.Patient.type, reason: "\($0)") }
     } catch {
@@ -147,7 +149,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
 
 extension ImportOptions {
   /// Retries a request with exponential backoff while the cluster is unavailable, for at most ``patience``.
-  func patiently<Value>(
+  func retryingWhileUnavailable<Value>(
     _ question: () async throws(EncounterError) -> Value
   ) async throws(EncounterError) -> Value {
     let end = ContinuousClock.now + .milliseconds(patience.milliseconds)

@@ -7,16 +7,16 @@ import QuartetModel
 
 /// Imports FHIR resources and stores each one in the record that it belongs to.
 ///
-/// 1. ``Survey`` reads all inputs, because any resource may refer to any other.
+/// 1. ``ImportScanner`` reads all inputs, because any resource may refer to any other.
 /// 2. ``RecordFinder`` decides which record each resource updates or creates, and refuses ambiguous ones.
 /// 3. The inputs are read again and stored, with many transactions at once. Targets of references come first: if the
 ///    store refuses one, the resources that refer to it are refused too.
 ///
 /// An id is valid within its source only. The store keeps a map from sources' ids to records, so that the next import
-/// finds the same records. `SourceRow` in Encounters explains the rows of this map.
+/// finds the same records. `SourceIDMappingRow` in Encounters explains the rows of this map.
 public struct Importer<Store: KeyValueStore> {
   typealias Writer = ImportWriter<Store>
-  typealias Group = TaskGroup<Writer.Done>
+  typealias Group = TaskGroup<Writer.BatchWriteResult>
 
   private let writer: Writer
   /// The `system` keyspace, which stores the import's checkpoint.
@@ -26,10 +26,10 @@ public struct Importer<Store: KeyValueStore> {
   private let onProgress: (ImportReport) -> Void
 
   public private(set) var report = ImportReport()
-  private var links = LinkWriter(Catalogue())
+  private var links = ReferenceRewriter(ImportCatalogue())
 
-  private var trail = ImportTrail()
-  private var filling: [Filling: Writer.Batch] = [:]
+  private var trail = ImportCheckpointTracker()
+  private var filling: [BatchKey: Writer.Batch] = [:]
   private var batches = 0
   private var underWay = 0
   private var salt = Identifier.zero
@@ -41,7 +41,7 @@ public struct Importer<Store: KeyValueStore> {
   /// ignored.
   private var unchanged: Set<Int> = []
 
-  private struct Filling: Hashable {
+  private struct BatchKey: Hashable {
     var nation: Nation
     var replaces: Bool
   }
@@ -65,7 +65,7 @@ public struct Importer<Store: KeyValueStore> {
   /// - Throws: if the import has to stop. Stored resources remain, and running the same import again resumes it.
   public mutating func run(_ inputs: [any ImportInput]) async throws(ImportError) {
     precondition([0, 1, inputs.count].contains(options.sources.count), "one source for all inputs, or one for each")
-    var survey = Survey(options, at: writer.clock(), report: report, onRefusal: onRefusal)
+    var survey = ImportScanner(options, at: writer.clock(), report: report, onRefusal: onRefusal)
     for (place, input) in inputs.enumerated() {
       try survey.take(input, from: options.source(of: place))
       onProgress(survey.report)
@@ -76,7 +76,7 @@ public struct Importer<Store: KeyValueStore> {
     catalogue.settleNames()
     let order = catalogue.setLevels()
     var finder = RecordFinder(writer.encounters, options, catalogue, at: writer.clock())
-    catalogue = Catalogue()
+    catalogue = ImportCatalogue()
     try await finder.find(in: order)
     links.catalogue = finder.end()
     // Sort again, so that resources that share a record are stored after the one that creates it.
@@ -94,8 +94,8 @@ public struct Importer<Store: KeyValueStore> {
 
     let read = survey
     var state = self
-    links = LinkWriter(Catalogue())
-    let failed = await withTaskGroup(of: Writer.Done.self) { group -> ImportError? in
+    links = ReferenceRewriter(ImportCatalogue())
+    let failed = await withTaskGroup(of: Writer.BatchWriteResult.self) { group -> ImportError? in
       do throws(ImportError) {
         try await state.store(inputs, read, &group)
         return nil
@@ -146,10 +146,10 @@ public struct Importer<Store: KeyValueStore> {
   // MARK: Storing
 
   private mutating func store(
-    _ inputs: [any ImportInput], _ survey: Survey, _ group: inout Group
+    _ inputs: [any ImportInput], _ survey: ImportScanner, _ group: inout Group
   ) async throws(ImportError) {
     let start = try await begin(survey.digest)
-    trail = ImportTrail()
+    trail = ImportCheckpointTracker()
     let levels = Set(links.catalogue.nodes.map(\.level)).sorted()
     for level in levels {
       for (place, map) in zip(survey.places, survey.maps) {
@@ -168,7 +168,8 @@ public struct Importer<Store: KeyValueStore> {
   }
 
   private mutating func store(
-    _ input: any ImportInput, _ map: Survey.InputMap, at level: Int, from start: ImportTrail.Mark, _ group: inout Group
+    _ input: any ImportInput, _ map: ImportScanner.InputMap, at level: Int,
+    from start: ImportCheckpointTracker.ResumeCheckpoint, _ group: inout Group
   ) async throws(ImportError) {
     func isWanted(_ entry: Int) -> Bool {
       map.nodes[entry] >= 0 && links.catalogue.nodes[map.nodes[entry]].level == level && !map.repeats.contains(entry)
@@ -192,7 +193,7 @@ public struct Importer<Store: KeyValueStore> {
 
   /// Parses a line, bundle entry or file into its resources, in the same order as the first pass did.
   private static func entries(
-    of text: InputReader.Text, _ map: Survey.InputMap, _ input: any ImportInput
+    of text: InputReader.Text, _ map: ImportScanner.InputMap, _ input: any ImportInput
   ) throws(ImportError) -> [ImportEntry?] {
     guard let bytes = text.bytes,
       let json = try? JSONValue(parsing: bytes, limits: .input)
@@ -207,7 +208,8 @@ public struct Importer<Store: KeyValueStore> {
   }
 
   private mutating func store(
-    _ entry: ImportEntry?, _ place: Int, _ map: Survey.InputMap, from start: ImportTrail.Mark, _ group: inout Group
+    _ entry: ImportEntry?, _ place: Int, _ map: ImportScanner.InputMap,
+    from start: ImportCheckpointTracker.ResumeCheckpoint, _ group: inout Group
   ) async throws(ImportError) {
     let node = links.catalogue.nodes[place]
     guard node.refusal == nil else { return trail.refuse() }
@@ -254,11 +256,11 @@ public struct Importer<Store: KeyValueStore> {
       (item.json, item.bytes, item.digest) = (json, body.count, Digest(of: body))
     }
     guard item.json != nil || item.link != nil || item.addition != nil else { return }
-    try await enqueue(item, Filling(nation: nation, replaces: options.replaces || node.isMended), &group)
+    try await enqueue(item, BatchKey(nation: nation, replaces: options.replaces || node.isMended), &group)
   }
 
   /// Returns why a Slot, or a Schedule's slots, will not appear in any list of slots, or nil if they will. This check
-  /// needs resolved references. ``Survey`` checks the other types in the first pass.
+  /// needs resolved references. ``ImportScanner`` checks the other types in the first pass.
   private func unlisted(_ node: Int, _ json: JSONValue) -> String? {
     switch links.catalogue.nodes[node].type {
     case R4.Schedule.type: return ListingGap(ofStored: json)?.reason
@@ -271,7 +273,7 @@ public struct Importer<Store: KeyValueStore> {
 
   /// Returns the mapping from the source's id to the record, by which later imports find it. Nil if none should be
   /// stored.
-  private func link(of node: Catalogue.Node, _ record: ResourceID) -> SourceLink? {
+  private func link(of node: ImportCatalogue.Node, _ record: ResourceID) -> SourceLink? {
     if ResourceID(node.id)?.isMadeHere ?? true { return nil }
     // A bundle-local id needs no mapping: later bundles find this patient by their NHS, CHI or H&C number.
     if node.isPlaceholder, node.isLinked { return nil }
@@ -295,7 +297,7 @@ public struct Importer<Store: KeyValueStore> {
         place: links.catalogue.place(of: place), order: node.order, position: trail.now.order, node: place,
         type: node.type,
         record: record, json: nil, bytes: 0, digest: .zero, link: link, isConditional: false)
-      try await enqueue(item, Filling(nation: nation, replaces: options.replaces), &group)
+      try await enqueue(item, BatchKey(nation: nation, replaces: options.replaces), &group)
     }
     try await flush(&group)
     await drain(&group)
@@ -339,18 +341,20 @@ public struct Importer<Store: KeyValueStore> {
 
   /// Returns the checkpoint of an interrupted run with the same inputs and options, or an empty one to start from
   /// scratch.
-  private mutating func begin(_ digest: Digest) async throws(ImportError) -> ImportTrail.Mark {
+  private mutating func begin(_ digest: Digest) async throws(ImportError) -> ImportCheckpointTracker.ResumeCheckpoint {
     let name = Digest(of: Array("import \(options.fingerprint)\n\(digest)".utf8))
     let key = Key("import/\(name)")
     markKey = key
     run = .random()
     salt = Identifier(high: name.word0, low: name.word1)
-    var mark = ImportTrail.Mark()
+    var mark = ImportCheckpointTracker.ResumeCheckpoint()
     if !options.isFromStart {
       let row = try await ImportError.asking { () async throws(QuartetError) in
         try await system.get(key, options: ReadOptions(timeout: options.timeout)).value
       }
-      if let found = row?.value.flatMap({ ImportTrail.Mark.read($0.bytes) }), try await areThere(found.mark.witnesses) {
+      if let found = row?.value.flatMap({ ImportCheckpointTracker.ResumeCheckpoint.read($0.bytes) }),
+        try await resourcesExist(found.mark.witnesses)
+      {
         mark = found.mark
         run = found.run
       }
@@ -367,11 +371,11 @@ public struct Importer<Store: KeyValueStore> {
   }
 
   /// Checks that the last resources of an earlier run still exist. They do not if the cluster was rolled back since.
-  private func areThere(_ witnesses: [Nation: String]) async throws(ImportError) -> Bool {
+  private func resourcesExist(_ witnesses: [Nation: String]) async throws(ImportError) -> Bool {
     for (nation, reference) in witnesses {
       let parts = reference.split(separator: "/")
       guard parts.count == 2, let id = ResourceID(String(parts[1])) else { return false }
-      let sought = EncounterStore<Store>.Sought(String(parts[0]), id, names: [])
+      let sought = EncounterStore<Store>.IDLookupQuery(String(parts[0]), id, names: [])
       do throws(EncounterError) {
         let found = try await writer.encounters.sightings(of: [sought], timeout: options.timeout)
         guard found[0].homes.contains(nation) else { return false }
@@ -391,7 +395,7 @@ public struct Importer<Store: KeyValueStore> {
     try await keep(mark)
   }
 
-  private func keep(_ mark: ImportTrail.Mark) async throws(ImportError) {
+  private func keep(_ mark: ImportCheckpointTracker.ResumeCheckpoint) async throws(ImportError) {
     try await ImportError.asking { () async throws(QuartetError) in
       _ = try await system.put(markKey, mark.bytes(run: run), options: WriteOptions(timeout: options.timeout))
     }
@@ -399,7 +403,7 @@ public struct Importer<Store: KeyValueStore> {
 
   // MARK: Batches
 
-  private mutating func enqueue(_ item: ImportItem, _ place: Filling, _ group: inout Group) async throws(ImportError) {
+  private mutating func enqueue(_ item: ImportItem, _ place: BatchKey, _ group: inout Group) async throws(ImportError) {
     if let batch = filling[place], !batch.hasRoom(for: item) { try await send(place, &group) }
     if let failure { throw failure }
     var batch = filling[place] ?? newBatch(place)
@@ -408,12 +412,12 @@ public struct Importer<Store: KeyValueStore> {
     filling[place] = batch
   }
 
-  private mutating func newBatch(_ place: Filling) -> Writer.Batch {
+  private mutating func newBatch(_ place: BatchKey) -> Writer.Batch {
     batches += 1
     return Writer.Batch(number: batches, nation: place.nation, replaces: place.replaces, salt: salt)
   }
 
-  private mutating func send(_ place: Filling, _ group: inout Group) async throws(ImportError) {
+  private mutating func send(_ place: BatchKey, _ group: inout Group) async throws(ImportError) {
     guard let batch = filling.removeValue(forKey: place) else { return }
     while underWay >= options.inFlightMax, let done = await group.next() { absorb(done) }
     if let failure { throw failure }
@@ -424,7 +428,7 @@ public struct Importer<Store: KeyValueStore> {
 
   private mutating func flush(_ group: inout Group) async throws(ImportError) {
     for nation in Nation.allCases {
-      for replaces in [false, true] { try await send(Filling(nation: nation, replaces: replaces), &group) }
+      for replaces in [false, true] { try await send(BatchKey(nation: nation, replaces: replaces), &group) }
     }
   }
 
@@ -432,7 +436,7 @@ public struct Importer<Store: KeyValueStore> {
     while let done = await group.next() { absorb(done) }
   }
 
-  private mutating func absorb(_ done: Writer.Done) {
+  private mutating func absorb(_ done: Writer.BatchWriteResult) {
     underWay -= 1
     if let error = done.failure {
       // Leave the failed batch open, so that no checkpoint passes it and the next run retries it.

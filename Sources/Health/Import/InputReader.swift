@@ -37,7 +37,7 @@ struct InputReader {
   }
 
   /// The result of detecting an input's format.
-  enum Look {
+  enum DetectedFormat {
     case readable(Form, bundleType: String? = nil)
     /// The whole input is rejected.
     case refused(code: String, reason: String)
@@ -49,7 +49,7 @@ struct InputReader {
   private static let entryBytesMin = 32
 
   /// Detects an input's format. This may read the whole input, because `resourceType` can be its last field.
-  static func look(at input: any ImportInput) throws(ImportError) -> Look {
+  static func look(at input: any ImportInput) throws(ImportError) -> DetectedFormat {
     guard try !TextStream.unpacksTooFar(input) else {
       return .refused(
         code: "tooLarge",
@@ -59,7 +59,7 @@ struct InputReader {
     let stream = try TextStream(input)
     let isOfLines = input.isOfLines ? true : try stream.form() == .lines
     let start = try stream.peek(lines: 10, limit: 256 << 10)
-    if let reason = ForeignFormat.reason(start) { return .refused(code: "format", reason: reason) }
+    if let reason = UnsupportedFileFormat.reason(start) { return .refused(code: "format", reason: reason) }
     if isOfLines { return .readable(.lines) }
     var scanner = BundleScanner(bytesMax: ImportLimits.textBytesMax)
     var count = 0

@@ -5,19 +5,19 @@ import QuartetIdentifiers
 import QuartetJSON
 
 /// The Electronic Prescription Service (EPS) item numbers in an imported MedicationRequest or MedicationDispense.
-struct ItemMention: Sendable {
-  let numbers: [ItemNumber]
+struct PrescriptionItemMention: Sendable {
+  let numbers: [PrescriptionItemNumber]
   /// The prescription item's stage in its life cycle. Nil for a dispense.
-  let stage: ItemStage?
+  let stage: PrescriptionItemStage?
   /// The reference to the patient, if it gives an NHS, CHI or H&C number rather than a record's id.
   let subject: PatientReference?
   let hasID: Bool
 
   init?(_ resource: JSONValue) {
-    let own: ItemNumber? = ItemNumber(ofItem: resource)
-    numbers = own.map { [$0] } ?? ItemNumber.all(inDispense: resource)
+    let own: PrescriptionItemNumber? = PrescriptionItemNumber(ofItem: resource)
+    numbers = own.map { [$0] } ?? PrescriptionItemNumber.all(inDispense: resource)
     guard !numbers.isEmpty else { return nil }
-    stage = own == nil ? nil : ItemStage(of: resource)
+    stage = own == nil ? nil : PrescriptionItemStage(of: resource)
     subject = PatientReference(in: resource).flatMap { $0.number == nil ? nil : $0 }
     hasID = resource["id"] != nil
   }
@@ -25,23 +25,23 @@ struct ItemMention: Sendable {
 
 /// Matches Electronic Prescription Service (EPS) messages to stored prescription items. It searches only the patient's
 /// own record, so it cannot match another patient's item.
-struct ItemMatcher<Store: KeyValueStore>: Sendable {
+struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
   /// A patient, with the imported resources that mention that patient's prescription items.
-  struct Owner: Sendable {
+  struct PatientMentions: Sendable {
     var record: ResourceID?
     var numbers: [PatientNumber]
-    var mentions: [(node: Int, mention: ItemMention)] = []
+    var mentions: [(node: Int, mention: PrescriptionItemMention)] = []
   }
 
   struct Item: Sendable {
     var record: ResourceID
-    var number: ItemNumber
-    var stage: ItemStage
-    /// A hash of the item without its references, comparable to ``Catalogue/Node/content``.
+    var number: PrescriptionItemNumber
+    var stage: PrescriptionItemStage
+    /// A hash of the item without its references, comparable to ``ImportCatalogue/Node/content``.
     var content: Int
   }
 
-  struct Note: Sendable {
+  struct ItemWarning: Sendable {
     var node: Int
     var code: String
     var reason: String
@@ -54,7 +54,7 @@ struct ItemMatcher<Store: KeyValueStore>: Sendable {
   init(_ encounters: EncounterStore<Store>, _ options: ImportOptions) async throws(ImportError) {
     let silent: [Nation]
     do throws(EncounterError) {
-      silent = try await options.patiently { () async throws(EncounterError) in
+      silent = try await options.retryingWhileUnavailable { () async throws(EncounterError) in
         try await encounters.silentNations(within: options.timeout)
       }
     } catch {
@@ -64,33 +64,35 @@ struct ItemMatcher<Store: KeyValueStore>: Sendable {
     timeout = options.timeout
   }
 
-  func items(of owner: Owner) async throws(EncounterError) -> [Item] {
+  func items(of owner: PatientMentions) async throws(EncounterError) -> [Item] {
     try await filed(R4.MedicationRequest.type, owner).compactMap { (one: StoredJSON) -> Item? in
-      guard let number = ItemNumber(ofItem: one.json), let record = ResourceID(one.id.text, at: one.nation) else {
+      guard let number = PrescriptionItemNumber(ofItem: one.json), let record = ResourceID(one.id.text, at: one.nation)
+      else {
         return nil
       }
       let content: Int = References.mark(of: one.json, isLinked: false)
-      return Item(record: record, number: number, stage: ItemStage(of: one.json), content: content)
+      return Item(record: record, number: number, stage: PrescriptionItemStage(of: one.json), content: content)
     }
   }
 
-  private func filed(_ type: String, _ owner: Owner) async throws(EncounterError) -> [StoredJSON] {
+  private func filed(_ type: String, _ owner: PatientMentions) async throws(EncounterError) -> [StoredJSON] {
     try await store.filed(type, of: owner.record, numbers: owner.numbers, timeout: timeout)
   }
 
   /// Marks a patient's open prescription items as dispensed where a dispense refers to them, and returns warnings for
   /// the user. Call it after everything is stored, because an item and its dispense can arrive in either order.
-  func complete(_ owner: Owner, _ writer: ImportWriter<Store>) async throws(EncounterError) -> [Note] {
+  func complete(_ owner: PatientMentions, _ writer: ImportWriter<Store>) async throws(EncounterError) -> [ItemWarning] {
     let items: [Item] = try await items(of: owner)
-    var given: [(number: ItemNumber, dispense: ResourceID)] = []
-    for one in try await filed(R4.MedicationDispense.type, owner) where Self.givesOut(one.json) {
-      given += ItemNumber.all(inDispense: one.json).map { ($0, one.id) }
+    var given: [(number: PrescriptionItemNumber, dispense: ResourceID)] = []
+    for one in try await filed(R4.MedicationDispense.type, owner) where Self.isHandedOut(one.json) {
+      given += PrescriptionItemNumber.all(inDispense: one.json).map { ($0, one.id) }
     }
-    let notified: [ItemNumber] = owner.mentions.filter { $0.mention.stage == nil }.flatMap(\.mention.numbers)
-    var notes: [Note] = []
+    let notified: [PrescriptionItemNumber] = owner.mentions.filter { $0.mention.stage == nil }.flatMap(
+      \.mention.numbers)
+    var notes: [ItemWarning] = []
     var seen: Set<ResourceID> = []
     for (node, mention) in owner.mentions {
-      func note(_ code: String, _ reason: String) { notes.append(Note(node: node, code: code, reason: reason)) }
+      func note(_ code: String, _ reason: String) { notes.append(ItemWarning(node: node, code: code, reason: reason)) }
       for number in mention.numbers {
         let copies: [Item] = items.filter { $0.number.matches(number) }
         if copies.isEmpty, mention.stage == nil {
@@ -115,7 +117,7 @@ struct ItemMatcher<Store: KeyValueStore>: Sendable {
 
   /// True if the medicine was handed out. In EPS the type code decides, not the status: 0001 means dispensed in full,
   /// and 0003 in part. A dispense that was entered in error does not count.
-  private static func givesOut(_ dispense: JSONValue) -> Bool {
+  private static func isHandedOut(_ dispense: JSONValue) -> Bool {
     let status: String? = dispense["status"]?.string
     let type: JSONValue? = dispense["type"]?["coding"]?.array?.first {
       $0["system"]?.string == "https://fhir.nhs.uk/CodeSystem/medicationdispense-type"

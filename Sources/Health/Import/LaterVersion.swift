@@ -2,7 +2,7 @@ import QuartetJSON
 
 /// Recognises resources of FHIR R5 by types and elements that R4 does not have. Many resources, such as most
 /// patients, are the same in both versions.
-enum LaterVersion {
+enum FHIRR5Detector {
   /// The first type or element that only R5 has; nil if there is none.
   static func sign(in resource: JSONValue) -> String? {
     guard let type = resource["resourceType"]?.string else { return nil }

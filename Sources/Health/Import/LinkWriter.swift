@@ -4,8 +4,8 @@ import QuartetFHIR
 import QuartetJSON
 
 /// Rewrites a resource's id and references to the ids that are used in the cluster. Nothing else is changed.
-struct LinkWriter {
-  var catalogue: Catalogue
+struct ReferenceRewriter {
+  var catalogue: ImportCatalogue
   /// Warnings about references of the last resource that were not resolved.
   private(set) var notes: [ImportRefusal.Issue] = []
 
@@ -19,7 +19,7 @@ struct LinkWriter {
   /// because an import numbers versions afresh.
   var keepsVersions = false
 
-  init(_ catalogue: Catalogue) { self.catalogue = catalogue }
+  init(_ catalogue: ImportCatalogue) { self.catalogue = catalogue }
 
   mutating func stored(_ resource: JSONValue, as record: ResourceID, _ context: ReferenceContext) -> JSONValue {
     notes = []
@@ -59,7 +59,7 @@ struct LinkWriter {
   /// patient, the record's details must not contradict that patient's.
   func patient(with condition: String, _ reference: PatientReference?, from input: Int) -> ResourceID? {
     guard let name = catalogue.knownName(R4.Patient.type, "?\(condition)", of: 0) else { return nil }
-    let target = catalogue.target(of: Catalogue.Reference(role: .described, name: name), from: input)
+    let target = catalogue.target(of: ImportCatalogue.Reference(role: .described, name: name), from: input)
     guard let reference, reference.identity != nil else { return catalogue.record(of: target) }
     var people = catalogue.peopleOnRecord[name] ?? []
     if case .node(let node) = target, let record = catalogue.nodes[node].record,
@@ -83,7 +83,7 @@ struct LinkWriter {
     guard let beside = reference.beside,
       let named = catalogue.record(of: catalogue.target(of: reference, from: context.input)),
       let numbered = catalogue.record(
-        of: catalogue.target(of: Catalogue.Reference(role: .described, name: beside), from: context.input)),
+        of: catalogue.target(of: ImportCatalogue.Reference(role: .described, name: beside), from: context.input)),
       named != numbered
     else { return }
     note(
@@ -133,12 +133,13 @@ struct LinkWriter {
     guard text.hasPrefix("urn:"), let bundle = context.bundle, let alias = catalogue.knownAlias(text, in: bundle) else {
       return nil
     }
-    return reference(to: catalogue.target(of: Catalogue.Reference(role: .other, alias: alias), from: context.input))
+    return reference(
+      to: catalogue.target(of: ImportCatalogue.Reference(role: .other, alias: alias), from: context.input))
   }
 
-  func isOnRecord(_ target: Catalogue.Target) -> Bool { reference(to: target) != nil }
+  func isOnRecord(_ target: ImportCatalogue.Target) -> Bool { reference(to: target) != nil }
 
-  private func reference(to target: Catalogue.Target) -> String? {
+  private func reference(to target: ImportCatalogue.Target) -> String? {
     guard let record = catalogue.record(of: target) else { return nil }
     switch target {
     case .node(let node):

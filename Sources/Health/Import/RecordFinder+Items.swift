@@ -5,18 +5,18 @@ import QuartetJSON
 
 /// Matches imported Electronic Prescription Service (EPS) items to stored items by their item number.
 extension RecordFinder {
-  typealias Matcher = ItemMatcher<Store>
+  typealias Matcher = PrescriptionItemMatcher<Store>
 
   /// Groups the resources that mention prescription items by patient. Patients must already have been assigned their
   /// records.
-  private func owners(in order: [Int]) -> [Matcher.Owner] {
-    var owners: [Matcher.Owner] = []
+  private func owners(in order: [Int]) -> [Matcher.PatientMentions] {
+    var owners: [Matcher.PatientMentions] = []
     var places: [String: Int] = [:]
     for node in order where catalogue.nodes[node].refusal == nil {
       guard let mention = catalogue.mentions[node] else { continue }
-      let owner: Matcher.Owner = owner(of: node, mention.subject)
+      let owner: Matcher.PatientMentions = owner(of: node, mention.subject)
       let record: String? = owner.record.map { "\($0.home ?? Self.lastResort)/\($0)" }
-      let key: String = record ?? owner.numbers.first.map { Catalogue.condition($0) } ?? "\(node)"
+      let key: String = record ?? owner.numbers.first.map { ImportCatalogue.condition($0) } ?? "\(node)"
       let place: Int = places[key] ?? owners.count
       if place == owners.count { owners.append(owner) }
       places[key] = place
@@ -25,17 +25,17 @@ extension RecordFinder {
     return owners
   }
 
-  private func owner(of node: Int, _ subject: PatientReference?) -> Matcher.Owner {
+  private func owner(of node: Int, _ subject: PatientReference?) -> Matcher.PatientMentions {
     if let target = catalogue.patient(of: node) {
-      var owner: Matcher.Owner = Matcher.Owner(record: record(of: target, for: node), numbers: [])
+      var owner: Matcher.PatientMentions = Matcher.PatientMentions(record: record(of: target, for: node), numbers: [])
       if case .node(let patient) = target { owner.numbers = identity(patient)?.numbers ?? [] }
       return owner
     }
     let record: ResourceID? = catalogue.condition(describingPatientOf: node).flatMap {
-      LinkWriter(catalogue).patient(with: $0, subject, from: catalogue.nodes[node].input)
+      ReferenceRewriter(catalogue).patient(with: $0, subject, from: catalogue.nodes[node].input)
     }
     let number: PatientNumber? = subject?.json["reference"] == nil ? subject?.number : nil
-    return Matcher.Owner(record: record, numbers: number.map { [$0] } ?? [])
+    return Matcher.PatientMentions(record: record, numbers: number.map { [$0] } ?? [])
   }
 
   /// For each imported prescription item, finds the stored items and the preceding imported item that have the same
@@ -50,10 +50,10 @@ extension RecordFinder {
     let messages: Set<Int> = Set(catalogue.nodes.lazy.filter { $0.type == "MessageHeader" }.compactMap(\.bundle))
     for (owner, items) in zip(itemOwners, stored) {
       for (node, mention) in owner.mentions where mention.stage != nil {
-        let one: Catalogue.Node = catalogue.nodes[node]
+        let one: ImportCatalogue.Node = catalogue.nodes[node]
         // Match exported items by id alone, so that an export imports completely even if two items share a number.
         if ResourceID(one.id)?.isMadeHere == true || mention.hasID && one.bundle == nil && one.source == 0 { continue }
-        let number: ItemNumber = mention.numbers[0]
+        let number: PrescriptionItemNumber = mention.numbers[0]
         let copies: [Matcher.Item] = items.filter { $0.number.matches(number) }
         let versions: [Int] = owner.mentions.filter { $1.stage != nil && $1.numbers[0].matches(number) }.map(\.node)
         if !copies.isEmpty { storedItems[node] = copies }
@@ -72,7 +72,7 @@ extension RecordFinder {
   /// - Parameter own: the record that the item's id maps to, if any.
   mutating func takeItem(_ node: Int, own: ResourceID?) -> Bool {
     guard let stage = catalogue.mentions[node]?.stage else { return false }
-    let one: Catalogue.Node = catalogue.nodes[node]
+    let one: ImportCatalogue.Node = catalogue.nodes[node]
     var copies: [Matcher.Item] = storedItems[node] ?? []
     // Earlier releases stored a cancellation as a second item with the same number. Pick the item that is still open,
     // since that is the one to stop.
@@ -93,14 +93,14 @@ extension RecordFinder {
     return true
   }
 
-  /// See ``ItemMatcher/complete(_:_:)``.
-  func completeItems(_ writer: ImportWriter<Store>) async throws(ImportError) -> [Matcher.Note] {
+  /// See ``PrescriptionItemMatcher/complete(_:_:)``.
+  func completeItems(_ writer: ImportWriter<Store>) async throws(ImportError) -> [Matcher.ItemWarning] {
     guard !itemOwners.isEmpty else { return [] }
     let matcher: Matcher = try await Matcher(encounters, options)
     let reason: String = "its patient has no prescription item with this number: it is stored, but nothing was stopped"
-    let notes: [Matcher.Note] = try await ask(itemOwners, size: 1) { (part) async throws(EncounterError) in
+    let notes: [Matcher.ItemWarning] = try await ask(itemOwners, size: 1) { (part) async throws(EncounterError) in
       try await matcher.complete(part[0], writer)
     }
-    return unmatched.map { Matcher.Note(node: $0, code: "noItem", reason: reason) } + notes
+    return unmatched.map { Matcher.ItemWarning(node: $0, code: "noItem", reason: reason) } + notes
   }
 }

@@ -7,12 +7,12 @@ import QuartetJSON
 extension RecordFinder {
   func identity(_ node: Int) -> PersonIdentity? { catalogue.nodes[node].person.map { catalogue.people[$0] } }
 
-  private func successor(of node: Int) -> Catalogue.Target? {
+  private func successor(of node: Int) -> ImportCatalogue.Target? {
     catalogue.targets(of: node).first { $0.role == .successor }?.target
   }
 
   mutating func decidePatient(
-    _ node: Int, _ known: [Known], isMapped: Bool, _ people: [PersonOnRecord]
+    _ node: Int, _ known: [CandidateRecord], isMapped: Bool, _ people: [PersonOnRecord]
   ) async throws(ImportError) {
     guard let person = identity(node) else { return }
     if let same = same(node, known) { return try await take(node, same) }
@@ -33,17 +33,17 @@ extension RecordFinder {
     // A patient with a `replaced-by` link gets a separate record instead of being matched by number, so the link is
     // kept.
     guard successor(of: node) == nil else { return takeNew(node, isFree: known.isEmpty) }
-    var others = people.map { Other(record: $0.record, identity: $0.identity) }
+    var others = people.map { CandidatePatient(record: $0.record, identity: $0.identity) }
     for holder in person.numbers.compactMap({ holders[$0] }) {
       guard let record = catalogue.nodes[holder].record, let identity = identity(holder) else { continue }
-      others.append(Other(record: record, identity: identity, node: holder))
+      others.append(CandidatePatient(record: record, identity: identity, node: holder))
     }
     let joinable = others.filter { $0.identity.isActive && !areKeptApart(node, person, $0) }
     if let match = joinable.first(where: { person.doubt(thatItIs: $0.identity) == nil }) {
       return link(node, to: match)
     }
     if let other = joinable.last, let doubt = person.doubt(thatItIs: other.identity) {
-      contested.formUnion(person.numbers.map { Catalogue.condition($0) })
+      contested.formUnion(person.numbers.map { ImportCatalogue.condition($0) })
       let place = other.node.map { "in this import already, at \(catalogue.place(of: $0).short)" }
       return refuse(
         node, "anotherPerson",
@@ -57,7 +57,7 @@ extension RecordFinder {
   }
 
   /// A stored or imported patient who shares an NHS, CHI or H&C number with the patient being matched.
-  private struct Other {
+  private struct CandidatePatient {
     var record: ResourceID
     var identity: PersonIdentity
     /// The candidate's index in the catalogue, or nil for a patient who is already stored.
@@ -68,7 +68,7 @@ extension RecordFinder {
 
   /// True if two patients with the same number must stay separate, because both come from a Quartet export. The
   /// exporting cluster had them as two records, and an export must import completely.
-  private func areKeptApart(_ node: Int, _ person: PersonIdentity, _ other: Other) -> Bool {
+  private func areKeptApart(_ node: Int, _ person: PersonIdentity, _ other: CandidatePatient) -> Bool {
     guard catalogue.nodes[node].source == 0,
       let listed = catalogue.knownName(R4.Patient.type, other.record.text, of: 0).flatMap({ catalogue.names[$0].node }),
       isExported(node) || isExported(listed)
@@ -77,7 +77,7 @@ extension RecordFinder {
   }
 
   /// Returns the record of the same person among the stored records that the patient's id may refer to.
-  func same(_ node: Int, _ known: [Known]) -> Known? {
+  func same(_ node: Int, _ known: [CandidateRecord]) -> CandidateRecord? {
     guard let person = identity(node) else { return nil }
     return known.first { one in
       let other = PersonIdentity(patient: one.stored.body, at: now)
@@ -88,7 +88,7 @@ extension RecordFinder {
   }
 
   /// Assigns a patient to the record found by id or, if that record was merged, to the surviving record.
-  private mutating func take(_ node: Int, _ known: Known) async throws(ImportError) {
+  private mutating func take(_ node: Int, _ known: CandidateRecord) async throws(ImportError) {
     var record = known.record
     if let patient = R4.Patient(json: known.stored.body), patient.replacedBy != nil {
       let (encounters, timeout) = (encounters, options.timeout)
@@ -111,7 +111,7 @@ extension RecordFinder {
     hold(node)
   }
 
-  private mutating func link(_ node: Int, to other: Other) {
+  private mutating func link(_ node: Int, to other: CandidatePatient) {
     catalogue.nodes[node].record = other.record
     catalogue.nodes[node].holder = other.node
     catalogue.nodes[node].isLinked = true
@@ -131,7 +131,7 @@ extension RecordFinder {
   // MARK: Merges
 
   /// Rejects patients whose `replaced-by` links form a cycle, because none of them would stay active.
-  mutating func refuseCircles(among patients: [Int]) {
+  mutating func refuseReplacementCycles(among patients: [Int]) {
     var walks: [Int: Int] = [:]
     for first in patients {
       var node = first

@@ -20,7 +20,7 @@ struct RecordFinder<Store: KeyValueStore> {
   let encounters: EncounterStore<Store>
   let options: ImportOptions
   let now: Instant
-  var catalogue: Catalogue
+  var catalogue: ImportCatalogue
   /// Set for a FHIR transaction, whose ids the caller has already looked up: the matching record for each node. The ids
   /// given to new records are then provisional.
   var namedRecords: [ResourceID?]?
@@ -31,7 +31,7 @@ struct RecordFinder<Store: KeyValueStore> {
   var contested: Set<String> = []
   /// The patients who get a separate record although another record has the same number. They cause a warning.
   var sharing: [(node: Int, other: ResourceID)] = []
-  var itemOwners: [Matcher.Owner] = []
+  var itemOwners: [Matcher.PatientMentions] = []
   /// For each imported prescription item, the same patient's stored items that have the same item number.
   var storedItems: [Int: [Matcher.Item]] = [:]
   /// The nodes from EPS messages, such as cancellations, that end a prescription item which was not found.
@@ -45,7 +45,7 @@ struct RecordFinder<Store: KeyValueStore> {
   private static var partSize: Int { 100 }
   private static var partsMax: Int { 64 }
 
-  init(_ encounters: EncounterStore<Store>, _ options: ImportOptions, _ catalogue: Catalogue, at now: Instant) {
+  init(_ encounters: EncounterStore<Store>, _ options: ImportOptions, _ catalogue: ImportCatalogue, at now: Instant) {
     self.now = now
     self.encounters = encounters
     self.options = options
@@ -53,8 +53,8 @@ struct RecordFinder<Store: KeyValueStore> {
   }
 
   /// Returns the catalogue without keeping a copy.
-  mutating func end() -> Catalogue {
-    defer { catalogue = Catalogue() }
+  mutating func end() -> ImportCatalogue {
+    defer { catalogue = ImportCatalogue() }
     return catalogue
   }
 
@@ -69,7 +69,7 @@ struct RecordFinder<Store: KeyValueStore> {
     }
     try await findNumbers()
     let patients = catalogue.nodes.indices.filter { catalogue.nodes[$0].type == R4.Patient.type }
-    refuseCircles(among: patients)
+    refuseReplacementCycles(among: patients)
     // Match active patients first, so that they create the record which inactive copies of the same person then share.
     try await find(
       patients.filter { identity($0)?.isActive != false } + patients.filter { identity($0)?.isActive == false })
@@ -100,7 +100,9 @@ struct RecordFinder<Store: KeyValueStore> {
           do throws(EncounterError) {
             return (
               place,
-              .success(try await options.patiently { () async throws(EncounterError) in try await question(part) })
+              .success(
+                try await options.retryingWhileUnavailable { () async throws(EncounterError) in try await question(part)
+                })
             )
           } catch {
             return (place, .failure(error))
@@ -123,8 +125,8 @@ struct RecordFinder<Store: KeyValueStore> {
   }
 
   private func sightings(
-    of sought: [EncounterStore<Store>.Sought]
-  ) async throws(ImportError) -> [EncounterStore<Store>.Sighting] {
+    of sought: [EncounterStore<Store>.IDLookupQuery]
+  ) async throws(ImportError) -> [EncounterStore<Store>.IDLookupResult] {
     let (encounters, timeout) = (encounters, options.timeout)
     return try await ask(sought) { (part) async throws(EncounterError) in
       try await encounters.sightings(of: part, timeout: timeout)
@@ -134,9 +136,9 @@ struct RecordFinder<Store: KeyValueStore> {
   /// Reads the resources with these ids, each in its home nation.
   private func stored(
     _ records: [(type: String, id: ResourceID)]
-  ) async throws(ImportError) -> [EncounterStore<Store>.Stored?] {
+  ) async throws(ImportError) -> [EncounterStore<Store>.CurrentAndFirstVersion?] {
     let (encounters, timeout) = (encounters, options.timeout)
-    var found = [EncounterStore<Store>.Stored?](repeating: nil, count: records.count)
+    var found = [EncounterStore<Store>.CurrentAndFirstVersion?](repeating: nil, count: records.count)
     for nation in Nation.allCases {
       let places = records.indices.filter { records[$0].id.home == nation }
       guard !places.isEmpty else { continue }
@@ -181,25 +183,27 @@ struct RecordFinder<Store: KeyValueStore> {
     }
   }
 
-  private func sought(_ name: Catalogue.Name) -> EncounterStore<Store>.Sought? {
+  private func sought(_ name: ImportCatalogue.Name) -> EncounterStore<Store>.IDLookupQuery? {
     if name.id.hasPrefix("?") {
       // A conditional create derives the id from its condition.
       let id = BundleLinks.id(of: .object([]), type: name.type, condition: String(name.id.dropFirst()))
       let renamed = SourceID(source: "", type: name.type, id: id)
-      return ResourceID(id).map { EncounterStore<Store>.Sought(name.type, $0, names: [renamed]) }
+      return ResourceID(id).map { EncounterStore<Store>.IDLookupQuery(name.type, $0, names: [renamed]) }
     }
     let source = SourceID(source: catalogue.sources[name.source], type: name.type, id: name.id)
-    return ResourceID(name.id).map { EncounterStore<Store>.Sought(name.type, $0, names: [source]) }
+    return ResourceID(name.id).map { EncounterStore<Store>.IDLookupQuery(name.type, $0, names: [source]) }
   }
 
-  private func number(askedFor name: Catalogue.Name) -> PatientNumber? {
+  private func number(askedFor name: ImportCatalogue.Name) -> PatientNumber? {
     guard name.type == R4.Patient.type, name.id.hasPrefix("?"),
       let asked = ReferenceText.identifier(of: String(name.id.dropFirst()))
     else { return nil }
     return PatientNumber.Scheme(system: asked.system).flatMap { try? PatientNumber(asked.value, as: $0) }
   }
 
-  private func finding(of name: Catalogue.Name, _ sighting: EncounterStore<Store>.Sighting) -> Catalogue.Finding {
+  private func finding(of name: ImportCatalogue.Name, _ sighting: EncounterStore<Store>.IDLookupResult)
+    -> ImportCatalogue.NameLookupResult
+  {
     if let record = sighting.linked.compactMap({ $0 }).first { return .record(record) }
     if sighting.isDisputed { return .unsafe("several suppliers use this id: import both together, or use --source") }
     let id =
@@ -223,7 +227,7 @@ struct RecordFinder<Store: KeyValueStore> {
     for start in stride(from: 0, to: nodes.count, by: Self.partSize * Self.partsMax) {
       let part = nodes[start..<min(start + Self.partSize * Self.partsMax, nodes.count)]
         .filter { catalogue.nodes[$0].refusal == nil }
-      let sightings: [EncounterStore<Store>.Sighting] =
+      let sightings: [EncounterStore<Store>.IDLookupResult] =
         if let namedRecords {
           part.map { .init(linked: [namedRecords[$0]]) }
         } else {
@@ -236,10 +240,10 @@ struct RecordFinder<Store: KeyValueStore> {
         places += records.map { (node, $0, true) } + own.map { (node, $0, false) }
       }
       let bodies = try await stored(places.map { (catalogue.nodes[$0.node].type, $0.known) })
-      var known: [Int: [Known]] = [:]
+      var known: [Int: [CandidateRecord]] = [:]
       for ((node, record, isMeant), body) in zip(places, bodies) {
         guard let body else { continue }
-        known[node, default: []].append(Known(record: record, stored: body, isMeant: isMeant))
+        known[node, default: []].append(CandidateRecord(record: record, stored: body, isMeant: isMeant))
       }
       let people = try await people(of: part.filter { same($0, known[$0] ?? []) == nil })
       for (node, sighting) in zip(part, sightings) {
@@ -254,16 +258,17 @@ struct RecordFinder<Store: KeyValueStore> {
   }
 
   /// A stored resource that an imported resource's id may refer to.
-  struct Known {
+  struct CandidateRecord {
     var record: ResourceID
-    var stored: EncounterStore<Store>.Stored
+    var stored: EncounterStore<Store>.CurrentAndFirstVersion
     /// True if the record was found through the stored mapping of source ids, rather than by merely having the same id.
     var isMeant: Bool
   }
 
-  private func sought(_ node: Catalogue.Node) -> EncounterStore<Store>.Sought {
+  private func sought(_ node: ImportCatalogue.Node) -> EncounterStore<Store>.IDLookupQuery {
     guard let id = ResourceID(node.id) else { preconditionFailure("a validated resource has an invalid id") }
-    return EncounterStore<Store>.Sought(node.type, id, names: id.isMadeHere ? [] : [catalogue.sourceID(of: node)])
+    return EncounterStore<Store>.IDLookupQuery(
+      node.type, id, names: id.isMadeHere ? [] : [catalogue.sourceID(of: node)])
   }
 
   private func people(of nodes: [Int]) async throws(ImportError) -> [Int: [PersonOnRecord]] {
@@ -279,23 +284,23 @@ struct RecordFinder<Store: KeyValueStore> {
 
   // MARK: Resources other than patients
 
-  private mutating func decide(_ node: Int, _ known: [Known], isMapped: Bool) {
+  private mutating func decide(_ node: Int, _ known: [CandidateRecord], isMapped: Bool) {
     for case (_, .node(let other)) in catalogue.targets(of: node) where catalogue.nodes[other].refusal != nil {
       return catalogue.refuse(node, becauseOf: other)
     }
     let content = catalogue.nodes[node].content
-    func isWordForWord(_ one: Known) -> Bool {
+    func hasIdenticalContent(_ one: CandidateRecord) -> Bool {
       [one.stored.body, one.stored.first].contains { References.mark(of: $0, isLinked: false) == content }
     }
     // Find the stored version of this resource. Where equal ids may be a coincidence, the content must be identical
     // too.
     let same = known.first {
-      isAboutSame(node, $0.stored.body) && (isMapped || !mayBeRenamed(node) || isWordForWord($0))
+      isAboutSame(node, $0.stored.body) && (isMapped || !mayBeRenamed(node) || hasIdenticalContent($0))
         || catalogue.patient(of: node) == nil && $0.stored.body.patientReferred?.hasPrefix("#") == true
-          && isWordForWord($0)
+          && hasIdenticalContent($0)
     }
     // Skip the reference checks if an identical resource is stored, because it passed them when it was first imported.
-    if !(same.map(isWordForWord) ?? false) { judgeReferences(of: node) }
+    if !(same.map(hasIdenticalContent) ?? false) { validateReferences(of: node) }
     guard catalogue.nodes[node].refusal == nil else { return }
     if takeItem(node, own: (same ?? (isMapped || !mayBeRenamed(node) ? known.first : nil))?.record) { return }
     // If the source's id is mapped to a record, use it even if the patient differs: a source may correct its own
@@ -303,7 +308,7 @@ struct RecordFinder<Store: KeyValueStore> {
     if let known = same ?? (isMapped ? known.first : nil) {
       catalogue.nodes[node].record = known.record
       catalogue.nodes[node].isThere = true
-      guard isWordForWord(known) else { return }
+      guard hasIdenticalContent(known) else { return }
       catalogue.nodes[node].isMended = pointsElsewhere(known.stored.body) || isFoundNow(node, known.stored.body)
       catalogue.nodes[node].isSettled = namesMergedRecord(node, known.stored.body)
     } else if known.isEmpty || mayBeRenamed(node) {
@@ -345,7 +350,7 @@ struct RecordFinder<Store: KeyValueStore> {
       guard stored.patientReferred != nil else { return true }
       // The input has only an identifier, to which an earlier import may have added a `reference`. Compare the
       // identifiers.
-      let condition = Catalogue.condition(PatientReference(in: stored)?.json["identifier"])
+      let condition = ImportCatalogue.condition(PatientReference(in: stored)?.json["identifier"])
       return condition != nil && catalogue.condition(describingPatientOf: node) == condition
     }
     guard let text = stored.patientReferred else { return false }
@@ -363,7 +368,7 @@ struct RecordFinder<Store: KeyValueStore> {
 
   /// Resolves a reference from `node` to a record, existing or new. If several nations have the id, tries to choose
   /// one.
-  func record(of target: Catalogue.Target, for node: Int) -> ResourceID? {
+  func record(of target: ImportCatalogue.Target, for node: Int) -> ResourceID? {
     guard case .name(let name) = target, case .namesakes(let homes) = catalogue.names[name].found else {
       return catalogue.record(of: target)
     }
@@ -373,7 +378,7 @@ struct RecordFinder<Store: KeyValueStore> {
   }
 
   /// Refuses a resource if one of its references is refused, ambiguous or unknown.
-  private mutating func judgeReferences(of node: Int) {
+  private mutating func validateReferences(of node: Int) {
     if catalogue.condition(describingPatientOf: node).map(contested.contains) == true {
       return refuse(
         node, "ambiguous", "it names its patient by a number that two people have: correct those patients first")
@@ -489,7 +494,7 @@ struct RecordFinder<Store: KeyValueStore> {
     let one = catalogue.nodes[node]
     if let stated = one.statedHome { return stated }
     let targets = catalogue.targets(of: node)
-    func home(_ role: Catalogue.Reference.Role) -> Nation? {
+    func home(_ role: ImportCatalogue.Reference.Role) -> Nation? {
       for target in targets where target.role == role {
         if let home = record(of: target.target, for: node)?.home { return home }
       }

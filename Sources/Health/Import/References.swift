@@ -10,9 +10,9 @@ enum References {
   static let uriMembers: Set<String> = ["url", "valueUri", "valueUrl", "valueCanonical"]
 
   /// All references; those to the patient and the encounter come first.
-  static func all(in resource: JSONValue) -> [(role: Catalogue.Reference.Role, value: JSONValue)] {
-    var found: [(role: Catalogue.Reference.Role, value: JSONValue)] = []
-    for (names, role) in [(patientMembers, Catalogue.Reference.Role.patient), (encounterMembers, .encounter)] {
+  static func all(in resource: JSONValue) -> [(role: ImportCatalogue.Reference.Role, value: JSONValue)] {
+    var found: [(role: ImportCatalogue.Reference.Role, value: JSONValue)] = []
+    for (names, role) in [(patientMembers, ImportCatalogue.Reference.Role.patient), (encounterMembers, .encounter)] {
       for name in names {
         if let value = resource[name], value["reference"]?.string != nil { found.append((role, value)) }
       }
@@ -35,9 +35,9 @@ enum References {
   }
 
   /// A Patient's `replaces` and `replaced-by` links, which state that records were merged.
-  private static func merges(in resource: JSONValue) -> [(role: Catalogue.Reference.Role, value: JSONValue)] {
+  private static func merges(in resource: JSONValue) -> [(role: ImportCatalogue.Reference.Role, value: JSONValue)] {
     guard resource["resourceType"]?.string == R4.Patient.type else { return [] }
-    let roles: [String: Catalogue.Reference.Role] = ["replaced-by": .successor, "replaces": .replaced]
+    let roles: [String: ImportCatalogue.Reference.Role] = ["replaced-by": .successor, "replaces": .replaced]
     return (resource["link"]?.array ?? []).compactMap { link in
       guard let role = roles[link["type"]?.string ?? ""], let other = link["other"] else { return nil }
       return (role, other)
@@ -48,24 +48,25 @@ enum References {
   /// condition that finds the record. Returns none for a resource with a Quartet-generated id, so that exports import
   /// unchanged.
   static func described(in resource: JSONValue) -> [(
-    role: Catalogue.Reference.Role, value: JSONValue, condition: String
+    role: ImportCatalogue.Reference.Role, value: JSONValue, condition: String
   )] {
     guard resource["id"]?.string.flatMap({ ResourceID($0) })?.isMadeHere != true else { return [] }
     var found = merges(in: resource).filter { $0.value["reference"] == nil }.compactMap { link in
-      Catalogue.condition(link.value["identifier"]).map { (role: link.role, value: link.value, condition: $0) }
+      ImportCatalogue.condition(link.value["identifier"]).map { (role: link.role, value: link.value, condition: $0) }
     }
     if let reference = PatientReference(in: resource), reference.record == nil,
       reference.json["reference"]?.string?.hasPrefix("#") != false,
-      let condition = reference.number.map({ Catalogue.condition($0) })
-        ?? Catalogue.condition(reference.json["identifier"])
+      let condition = reference.number.map({ ImportCatalogue.condition($0) })
+        ?? ImportCatalogue.condition(reference.json["identifier"])
     {
       found.append((.described, reference.json, condition))
     }
     return found
   }
 
-  private static func gather(_ value: JSONValue, into found: inout [(role: Catalogue.Reference.Role, value: JSONValue)])
-  {
+  private static func gather(
+    _ value: JSONValue, into found: inout [(role: ImportCatalogue.Reference.Role, value: JSONValue)]
+  ) {
     switch value {
     case .array(let elements): for element in elements { gather(element, into: &found) }
     case .object(let members):

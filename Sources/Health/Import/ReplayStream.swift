@@ -1,5 +1,5 @@
 /// A stream with a look-ahead.
-final class ReplayStream: ImportStream {
+final class PeekableStream: ImportStream {
   private let stream: any ImportStream
   private var ahead: [UInt8] = []
 

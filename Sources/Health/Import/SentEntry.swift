@@ -2,7 +2,7 @@ package import QuartetEncounters
 package import QuartetJSON
 
 /// One POST or PUT entry of a FHIR transaction.
-package struct SentEntry: Sendable {
+package struct FHIRTransactionEntry: Sendable {
   package var resource: JSONValue
   package var fullURL: String?
   /// The sender's name for the resource: the id in a PUT's URL, or the identifier in a condition. Nil for a condition

@@ -4,9 +4,9 @@ import QuartetFHIR
 import QuartetIdentifiers
 import QuartetJSON
 
-/// The first pass of an import. It validates each resource and builds the ``Catalogue``, without contacting the
+/// The first pass of an import. It validates each resource and builds the ``ImportCatalogue``, without contacting the
 /// cluster.
-struct Survey {
+struct ImportScanner {
   /// Maps the resources of one input, by position, to their catalogue nodes. The later passes use it to store them.
   struct InputMap {
     var form: InputReader.Form
@@ -23,7 +23,7 @@ struct Survey {
     var repeats: Set<Int> = []
   }
 
-  private(set) var catalogue = Catalogue()
+  private(set) var catalogue = ImportCatalogue()
   /// A map for each readable input. `places` has the indexes of those inputs.
   private(set) var maps: [InputMap] = []
   private(set) var places: [Int] = []
@@ -35,7 +35,7 @@ struct Survey {
   private let options: ImportOptions
   private let now: Instant
   private var validator: ResourceValidator
-  private let homes: ContentHome
+  private let homes: HomeNationDetector
   /// Warnings about valid resources. Those of refused resources are dropped later.
   /// Only as many are kept as a report lists.
   private(set) var warnings: [(node: Int, warning: ImportRefusal)] = []
@@ -63,14 +63,14 @@ struct Survey {
     self.onRefusal = onRefusal
     validator = ResourceValidator(
       takesUnknownTypes: options.takesUnknownTypes, identifierSeverity: options.isStrict ? .error : .warning)
-    homes = ContentHome(nhs: options.nation == .wales ? .wales : .england)
+    homes = HomeNationDetector(nhs: options.nation == .wales ? .wales : .england)
   }
 
   static var tooLong: String { "it is longer than \(ImportLimits.textBytesMax >> 20) MiB" }
 
   /// Returns the catalogue without keeping a copy.
-  mutating func end() -> Catalogue {
-    defer { catalogue = Catalogue() }
+  mutating func end() -> ImportCatalogue {
+    defer { catalogue = ImportCatalogue() }
     return catalogue
   }
 
@@ -90,7 +90,7 @@ struct Survey {
     var map = InputMap(form: form, number: catalogue.inputs.count - 1, source: source)
     if form == .bundle {
       if let refusal = Self.refusal(ofBundle: bundleType, start, 1) { return refuse(refusal) }
-      catalogue.bundles.append(Catalogue.Bundle())
+      catalogue.bundles.append(ImportCatalogue.Bundle())
       map.bundle = catalogue.bundles.count - 1
     }
     var reader = try InputReader(input, as: form)
@@ -125,7 +125,7 @@ struct Survey {
   /// - Parameter base: the server's base URL. Absolute references under it are treated as relative ones.
   mutating func take(_ entries: [ImportEntry], from sourceName: String, base: String) -> [ReferenceContext] {
     catalogue.inputs = ["the request"]
-    catalogue.bundles = [Catalogue.Bundle()]
+    catalogue.bundles = [ImportCatalogue.Bundle()]
     let map = InputMap(form: .bundle, number: 0, bundle: 0, source: catalogue.source(named: sourceName))
     _ = catalogue.source(ofBase: base, in: 0, given: map.source, isOfEntry: true)
     for entry in entries { _ = take(entry, map, 0) }
@@ -176,7 +176,7 @@ struct Survey {
       return settle()
     }
     if let refusal = Self.refusal(ofBundle: json["type"]?.string, place, order) { return refuse(refusal) }
-    catalogue.bundles.append(Catalogue.Bundle(digest: own))
+    catalogue.bundles.append(ImportCatalogue.Bundle(digest: own))
     let first = map.nodes.count
     for (number, entry) in (json["entry"]?.array ?? []).enumerated() {
       place.entry = "entry[\(number)]"
@@ -311,7 +311,7 @@ struct Survey {
       refusal = ImportRefusal(entry.place, entry.order, verdict.errors, looksPartial: verdict.looksPartial)
       if verdict.isSTU3 {
         refusal?.issues[0].reason += "; have it exported as R4, or converted"
-      } else if let sign = LaterVersion.sign(in: resource) {
+      } else if let sign = FHIRR5Detector.sign(in: resource) {
         let reason = "this is R5, not R4 (4.0.1): only R5 has \(sign); have it exported as R4, or converted"
         refusal = ImportRefusal(entry.place, entry.order, "r5", reason, path: entry.type)
       }
@@ -347,15 +347,15 @@ struct Survey {
     let id = entry.assignedID ?? id(of: entry)
     let isOwn = ResourceID(id)?.isMadeHere ?? false
     let source = isOwn || entry.condition != nil ? 0 : entry.assignedID == nil ? context.source : map.source
-    var node = Catalogue.Node(
+    var node = ImportCatalogue.Node(
       type: type, id: id, name: isNamed ? catalogue.name(type, id, of: source) : nil, source: source, input: map.number,
       line: entry.place.line, entry: entry.number, order: entry.order, bundle: bundle,
       isPlaceholder: !isNamed, isConditional: entry.condition != nil,
       content: References.mark(of: resource, isLinked: false), whole: References.mark(of: resource, isLinked: true))
     node.statedHome = homes.statedHome(of: resource)
     node.impliedHome = homes.impliedHome(of: resource)
-    let mention = isValid ? ItemMention(resource) : nil
-    var references: [Catalogue.Reference] = []
+    let mention = isValid ? PrescriptionItemMention(resource) : nil
+    var references: [ImportCatalogue.Reference] = []
     for (role, value) in References.all(in: resource) {
       guard var reference = catalogue.reference(value, role, context) else { continue }
       // Do not resolve these URNs across bundles. A dispense embeds a copy of the prescription item with the original
@@ -364,7 +364,8 @@ struct Survey {
       references.append(reference)
     }
     for (role, _, condition) in References.described(in: resource) {
-      references.append(Catalogue.Reference(role: role, name: catalogue.name(R4.Patient.type, "?\(condition)", of: 0)))
+      references.append(
+        ImportCatalogue.Reference(role: role, name: catalogue.name(R4.Patient.type, "?\(condition)", of: 0)))
     }
     let person = type == R4.Patient.type && isValid ? PersonIdentity(patient: resource, at: now) : nil
     let place = catalogue.add(node, person, references)
@@ -394,7 +395,7 @@ struct Survey {
     }
     guard Self.directory.contains(entry.type) else { return }
     for identifier in entry.resource["identifier"]?.array ?? [] {
-      guard identifier.isCurrent(at: now), let condition = Catalogue.condition(identifier) else { continue }
+      guard identifier.isCurrent(at: now), let condition = ImportCatalogue.condition(identifier) else { continue }
       catalogue.setCondition(entry.type, condition, to: node)
     }
   }
@@ -419,7 +420,7 @@ struct ReferenceContext {
   var base: String?
 }
 
-extension Catalogue {
+extension ImportCatalogue {
   /// Returns the context for an entry's references. Its source is the one given for the input, or the server in its
   /// `fullUrl`.
   mutating func context(of entry: ImportEntry, _ source: Int, _ input: Int, _ bundle: Int?) -> ReferenceContext {

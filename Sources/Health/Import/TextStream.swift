@@ -18,9 +18,9 @@ final class TextStream {
   var isUTF16: Bool { stream is UTF16Stream }
 
   init(_ input: any ImportInput) throws(ImportError) {
-    var stream: any ImportStream = ReplayStream(try input.open())
+    var stream: any ImportStream = PeekableStream(try input.open())
     if GzipStream.begins(try Self.start(of: stream)) {
-      stream = ReplayStream(try GzipStream(stream, name: input.name))
+      stream = PeekableStream(try GzipStream(stream, name: input.name))
     }
     let start = try Self.start(of: stream)
     if let order = UTF16Stream.order(of: start) { stream = UTF16Stream(stream, order) }
@@ -33,7 +33,7 @@ final class TextStream {
   /// Detects a gzip bomb: a file that expands far more than real data does. This check runs first, because
   /// decompressing is much cheaper than parsing and validating.
   static func unpacksTooFar(_ input: any ImportInput) throws(ImportError) -> Bool {
-    let packed = ReplayStream(try input.open())
+    let packed = PeekableStream(try input.open())
     guard GzipStream.begins(try packed.peek(2)) else { return false }
     let stream = try GzipStream(packed, name: input.name)
     var count = 0
@@ -46,7 +46,7 @@ final class TextStream {
 
   /// The first bytes, without consuming them.
   private static func start(of stream: any ImportStream) throws(ImportError) -> [UInt8] {
-    guard let stream = stream as? ReplayStream else { return [] }
+    guard let stream = stream as? PeekableStream else { return [] }
     return try stream.peek(8)
   }
 
@@ -92,7 +92,7 @@ final class TextStream {
   func form() throws(ImportError) -> Form {
     let lines = try peek(lines: 2, limit: ImportLimits.textBytesMax)
     guard lines.count == 2 else { return .document }
-    let end = LineEnd(lines[0])
+    let end = LineEndParseState(lines[0])
     if end.isClosed, lines[0].first == UInt8(ascii: "{") { return .lines }
     guard end.isClosed || !end.takesAnObject, let json = try? JSONValue(parsing: lines[1], limits: .input),
       json["resourceType"]?.string != nil
@@ -103,7 +103,7 @@ final class TextStream {
   }
 
   /// The JSON parsing state at the end of a line: the open brackets, and whether a string is still open.
-  private struct LineEnd {
+  private struct LineEndParseState {
     private var open: [UInt8] = []
     private var isInText = false
     private var last: UInt8 = 0

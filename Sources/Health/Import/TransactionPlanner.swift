@@ -7,11 +7,11 @@ package import QuartetJSON
 /// Plans the writes of a FHIR transaction, matching resources to records by the same rules as a bulk import. It stores
 /// no resources itself. The planned writes must all be in one nation, so that they are atomic.
 package struct TransactionPlanner<Store: KeyValueStore> {
-  private let entries: [SentEntry]
+  private let entries: [FHIRTransactionEntry]
   private let uris: [Set<String>]
   private let request: Request
   private let sender: Sender
-  private var links: LinkWriter = LinkWriter(Catalogue())
+  private var links: ReferenceRewriter = ReferenceRewriter(ImportCatalogue())
   private var inputs: [(resource: JSONValue, context: ReferenceContext)] = []
 
   /// - Parameters:
@@ -19,7 +19,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
   ///   - store: accesses the cluster with the caller's permissions.
   ///   - directory: accesses the cluster with the server's permissions, to translate the sender's ids.
   package init(
-    _ entries: [SentEntry], of request: Request, base: String, store: EncounterStore<Store>,
+    _ entries: [FHIRTransactionEntry], of request: Request, base: String, store: EncounterStore<Store>,
     directory: EncounterStore<Store>
   ) async throws(EncounterError) {
     self.entries = entries
@@ -30,10 +30,10 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     options.timeout = request.deadline / 2
     options.patience = .zero
 
-    var survey: Survey = Survey(options, at: request.at, report: ImportReport()) { _ in }
+    var survey: ImportScanner = ImportScanner(options, at: request.at, report: ImportReport()) { _ in }
     let given: [ImportEntry] = entries.indices.map(importEntry)
     inputs = Array(zip(given.map(\.resource), survey.take(given, from: sender.source, base: base)))
-    var catalogue: Catalogue = survey.end()
+    var catalogue: ImportCatalogue = survey.end()
     for (node, entry) in entries.enumerated() {
       for name in sender.names(ofIdentifiersIn: entry.resource) {
         catalogue.setCondition(entry.type, String(name.id.dropFirst()), to: node)
@@ -56,7 +56,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
   }
 
   private func importEntry(_ place: Int) -> ImportEntry {
-    let sent: SentEntry = entries[place]
+    let sent: FHIRTransactionEntry = entries[place]
     var entry: ImportEntry = ImportEntry(sent.resource, ImportPlace(source: "", line: 1, entry: ""), 1, number: place)
     entry.fullURL = sent.fullURL
     entry.assignedID = sent.name.flatMap { $0.isIdentifier ? nil : $0.id } ?? "\(request.id)-\(place)"
@@ -66,7 +66,9 @@ package struct TransactionPlanner<Store: KeyValueStore> {
   }
 
   /// Resolves references to resources outside the transaction. No URL lets a sender look up another source's ids.
-  private func findReferenced(in catalogue: inout Catalogue, _ directory: EncounterStore<Store>, timeout: Interval)
+  private func findReferenced(
+    in catalogue: inout ImportCatalogue, _ directory: EncounterStore<Store>, timeout: Interval
+  )
     async throws(EncounterError)
   {
     let outside: [Int] = catalogue.names.indices.filter { catalogue.names[$0].node == nil }
@@ -101,7 +103,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
 
   private func requireNoRefusal() throws(EncounterError) {
     for node in entries.indices {
-      guard let issue = links.catalogue.refusal(of: node)?.issues.first, issue.code != Catalogue.referredCode else {
+      guard let issue = links.catalogue.refusal(of: node)?.issues.first, issue.code != ImportCatalogue.referredCode
+      else {
         continue
       }
       // Reword the import's messages, because they recommend command-line flags that a FHIR client does not have.
@@ -220,7 +223,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
   }
 
   private func action(of node: Int) -> ReceiveResources.Entry.Action {
-    let entry: SentEntry = entries[node]
+    let entry: FHIRTransactionEntry = entries[node]
     guard links.catalogue.nodes[node].isThere else { return .create }
     guard !entry.isConditionalCreate else { return .keep }
     guard entry.type == R4.Patient.type, entry.expectedVersion == nil else { return .replace }
@@ -236,7 +239,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
   /// resent staff and organisations, may be in another nation.
   private mutating func home() throws(EncounterError) -> Nation {
     let new: [Int] = entries.indices.filter { action(of: $0) == .create }
-    var homes: Set<Nation> = Set(new.compactMap { ContentHome.taggedHome(of: entries[$0].resource) })
+    var homes: Set<Nation> = Set(new.compactMap { HomeNationDetector.taggedHome(of: entries[$0].resource) })
     if homes.isEmpty { homes = Set(new.compactMap(home(ofNew:))) }
     for node in entries.indices where action(of: node) == .replace {
       let match: SenderLookup.Match? = entries[node].match
@@ -255,9 +258,9 @@ package struct TransactionPlanner<Store: KeyValueStore> {
 
   /// The nation that a new resource must be stored in, or nil if it can go wherever the other entries go.
   private func home(ofNew node: Int) -> Nation? {
-    let catalogue: Catalogue = links.catalogue
+    let catalogue: ImportCatalogue = links.catalogue
     if let home = catalogue.nodes[node].statedHome { return home }
-    for role in [Catalogue.Reference.Role.encounter, .patient, .described] {
+    for role in [ImportCatalogue.Reference.Role.encounter, .patient, .described] {
       for (_, target) in catalogue.targets(of: node).filter({ $0.role == role }) {
         if case .node(let other) = target, !catalogue.nodes[other].isThere { return nil }
         if let home = catalogue.record(of: target)?.home { return home }

@@ -14,7 +14,7 @@ struct UnchangingRun {
   private var bytes = 0
 
   /// The reason why reads alone could not answer the transaction.
-  private enum Stop: Error {
+  private enum StopReason: Error {
     /// The cluster must run the transaction, because it changes something or may exceed a size limit.
     case changes
     case failed(QuartetError)
@@ -32,7 +32,7 @@ struct UnchangingRun {
     else {
       return nil
     }
-    do throws(Stop) {
+    do throws(StopReason) {
       let succeeded = try await holds(transaction.compares)
       let operations = succeeded ? transaction.success : transaction.failure
       guard !operations.contains(where: \.isPut) else { return nil }
@@ -51,7 +51,7 @@ struct UnchangingRun {
     }
   }
 
-  private mutating func holds(_ compares: [Compare]) async throws(Stop) -> Bool {
+  private mutating func holds(_ compares: [Compare]) async throws(StopReason) -> Bool {
     guard !compares.isEmpty else { return true }
     let keys = Array(Set(compares.map(\.key)))
     let found: Reply<[KeyValue?]>
@@ -66,7 +66,7 @@ struct UnchangingRun {
     return compares.allSatisfy { $0.holds(for: rows[$0.key]) }
   }
 
-  private mutating func result(of operation: Operation) async throws(Stop) -> OperationResult {
+  private mutating func result(of operation: Operation) async throws(StopReason) -> OperationResult {
     switch operation {
     case .put: throw .changes
     case .delete(let range, _):
@@ -83,7 +83,7 @@ struct UnchangingRun {
     }
   }
 
-  private mutating func read(_ query: RangeQuery) async throws(Stop) -> RangeResult {
+  private mutating func read(_ query: RangeQuery) async throws(StopReason) -> RangeResult {
     var query = query
     let isPast = query.revision > .zero
     if !isPast, let origin { query.revision = origin.revision }

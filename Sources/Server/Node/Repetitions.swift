@@ -5,7 +5,7 @@ import QuartetBase
 /// The first occurrence is logged at once, the next after 10 s, the next after a further 20 s, and so on, down to one
 /// an hour. A message that has not occurred for two minutes starts afresh.
 struct Repetitions {
-  private struct Fact {
+  private struct MessageState {
     var lastSeen: Moment
     var nextLine: Moment
     var pause = Repetitions.pauseMin
@@ -13,7 +13,7 @@ struct Repetitions {
     var silent = 0
   }
 
-  private var facts: [String: Fact] = [:]
+  private var facts: [String: MessageState] = [:]
 
   private static let pauseMin = Interval.seconds(10)
   private static let pauseMax = Interval.seconds(3_600)
@@ -32,7 +32,7 @@ struct Repetitions {
         let oldest = facts.min { $0.value.lastSeen < $1.value.lastSeen }
         facts[oldest?.key ?? fact] = nil
       }
-      facts[fact] = Fact(lastSeen: now, nextLine: now + Self.pauseMin)
+      facts[fact] = MessageState(lastSeen: now, nextLine: now + Self.pauseMin)
       return 0
     }
     defer { facts[fact] = known }

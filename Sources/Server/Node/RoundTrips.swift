@@ -5,7 +5,7 @@ import QuartetWire
 /// Measures the round-trip time to other nodes, by timing one Raft heartbeat per node and second until its reply
 /// arrives. Only leaders send heartbeats, so a node that leads no keyspace measures nothing.
 struct RoundTrips {
-  private struct Beat {
+  private struct TimedHeartbeat {
     let node: NodeID
     let group: GroupID
     let replica: ReplicaID
@@ -15,7 +15,7 @@ struct RoundTrips {
   }
 
   /// The most recently timed heartbeat for each node.
-  private var beats: [Beat] = []
+  private var beats: [TimedHeartbeat] = []
   private var latest: [(node: NodeID, took: Interval, at: Moment)] = []
 
   private static let pause = Interval.seconds(1)
@@ -27,7 +27,7 @@ struct RoundTrips {
     if let place, now - beats[place].sent < Self.pause { return }
     for message in messages {
       guard case .heartbeat(let heartbeat) = message.message.body else { continue }
-      let beat = Beat(
+      let beat = TimedHeartbeat(
         node: node, group: message.group, replica: message.message.to, round: heartbeat.round, sent: now)
       if let place { beats[place] = beat } else { beats.append(beat) }
       return

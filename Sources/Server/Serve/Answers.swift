@@ -55,7 +55,7 @@ extension JSONValue {
     ]
   }
 
-  /// Adds the allergy warning's substance as an extension. Pass the warning through ``Call/disclosing(_:isForCare:)``
+  /// Adds the allergy warning's substance as an extension. Pass the warning through ``RequestContext/disclosing(_:isForCare:)``
   /// first, which checks and logs the access.
   func naming(substanceOf warning: EncounterWarning) -> JSONValue {
     guard let substance = warning.substance else { return self }

@@ -11,14 +11,14 @@ import Synchronization
 typealias QueryItem = (name: String, value: String)
 
 /// One HTTP request from an authenticated caller, with the context needed to answer it.
-struct Call: Sendable {
+struct RequestContext: Sendable {
   let request: HTTPRequest
-  var pass: Pass?
+  var pass: AuthenticatedCaller?
   /// The absolute address of `/fhir/R4`.
   let base: String
   var cluster: GuardedStore
   var timeout: Interval
-  var oversight: Oversight?
+  var oversight: AccessRecorder?
   var queues: QueueCache?
   var scheduler: ReadScheduler?
 
@@ -29,7 +29,7 @@ struct Call: Sendable {
 
   /// Returns the query without the parameters that only format the response, such as `_pretty`.
   func query() throws(Problem) -> [QueryItem] {
-    try request.decodedQuery().filter { !Presentation.parameters.contains($0.name) }
+    try request.decodedQuery().filter { !ResponseFormat.parameters.contains($0.name) }
   }
 
   func requireNoQuery() throws(Problem) {
@@ -41,7 +41,7 @@ struct Call: Sendable {
   // MARK: Reading
 
   /// Runs a paged read. With `_partial=true`, it leaves out the nations that are unreachable.
-  func reading(_ page: Page, _ read: (Reader) async throws -> Reader.Answer) async throws -> HTTPResponse {
+  func reading(_ page: Page, _ read: (FHIRReader) async throws -> FHIRReader.Answer) async throws -> HTTPResponse {
     let silent =
       page.seeksSilent ? try await cluster.silentNations(within: min(timeout / 2, Self.patience)) : page.silent
     do { return try await reading(pins: page.pins, without: silent, page: page, read) } catch {
@@ -63,14 +63,14 @@ struct Call: Sendable {
   /// `X-Max-Age-Ms`, it falls back to a stale read from one node.
   func reading(
     pins: [String: Revision] = [:], without silent: [Nation] = [], page: Page? = nil,
-    _ read: (Reader) async throws -> Reader.Answer
+    _ read: (FHIRReader) async throws -> FHIRReader.Answer
   ) async throws -> HTTPResponse {
     func unmasked(_ store: GuardedStore, within timeout: Interval) async throws -> (
-      answer: Reader.Answer, withheld: [String: Restriction], ledger: Ledger
+      answer: FHIRReader.Answer, withheld: [String: Restriction], ledger: ReadTracker
     ) {
-      let ledger = Ledger(pass, pins: pins)
+      let ledger = ReadTracker(pass, pins: pins)
       let guarded = ledger.guarding(silent.isEmpty ? store : store.without(silent).erased)
-      let reader = Reader(
+      let reader = FHIRReader(
         call: self, unpinned: store, store: guarded, ledger: ledger, base: base, timeout: timeout, silent: silent)
       let answer = try await ledger.whole { try await read(reader) }
       var disclosure = ledger.facts.withLock { $0.disclosure }
@@ -84,7 +84,7 @@ struct Call: Sendable {
       if let page, ledger.facts.withLock({ $0.disclosure.list?.isQueue == true }) {
         return try await self.answer(queue: answer, page, ledger, withheld: withheld)
       }
-      return Reader.Answer(json: answer.json.masking(withheld), headers: answer.headers).response
+      return FHIRReader.Answer(json: answer.json.masking(withheld), headers: answer.headers).response
     }
     guard let header = request.headers["x-max-age-ms"] else {
       do { return try await fresh(within: timeout) } catch {
@@ -100,7 +100,7 @@ struct Call: Sendable {
     }
     var known = try await cluster.lastKnown(maxAge: .milliseconds(Int64(maxAge))) {
       let (answer, withheld, _) = try await unmasked($0.erased, within: timeout)
-      return Reader.Answer(json: answer.json.masking(withheld), headers: answer.headers)
+      return FHIRReader.Answer(json: answer.json.masking(withheld), headers: answer.headers)
     }
     let age = "\(known.isAgeLeast ? "at least" : "at most") \(known.age.milliseconds) ms"
     known.staleValue.json.tag("stale", "No majority answered. This is what one node knew last. It is \(age) old.")
@@ -114,7 +114,7 @@ struct Call: Sendable {
 
   /// Runs a write. If it fails as unavailable after the caller was denied a permission, the response reports that
   /// denial instead.
-  func writing(needsID: Bool, _ write: (Writer) async throws -> HTTPResponse) async throws -> HTTPResponse {
+  func writing(needsID: Bool, _ write: (FHIRWriter) async throws -> HTTPResponse) async throws -> HTTPResponse {
     let given = try requestID()
     guard given != nil || !needsID else {
       throw Problem.badRequest("'X-Request-ID' takes a new UUID. Send the same one again to repeat a request safely")
@@ -129,10 +129,10 @@ struct Call: Sendable {
       expecting: try EntityTags("if-match", of: request)?.single)
     order.isNew = given == nil
     order.ignoresMemberOrder = true
-    let ledger = Ledger(pass, pins: nil)
+    let ledger = ReadTracker(pass, pins: nil)
     var response: HTTPResponse
     do {
-      response = try await write(Writer(call: self, store: ledger.guarding(cluster), request: order))
+      response = try await write(FHIRWriter(call: self, store: ledger.guarding(cluster), request: order))
     } catch {
       var problem = Problem(error)
       if problem.status == .serviceUnavailable, var refusal = ledger.facts.withLock({ $0.refusal }) {
@@ -162,7 +162,7 @@ struct Call: Sendable {
 }
 
 /// Parses services, units and references from their text forms, such as `england/RX6`.
-enum Notation {
+enum ReferenceSyntax {
   static func service(_ text: String) -> Service? {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
     return parts.count == 2 ? Nation(parts[0]).flatMap { Service($0, parts[1]) } : nil

@@ -3,7 +3,7 @@ import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 
-extension Call {
+extension RequestContext {
   /// The operations that create each resource type. An error message suggests them when a plain write is refused.
   private static let makers: [String: [String]] = [
     "Task": [RequestAmbulance.name, RequestCallback.name], "ServiceRequest": [RequestAmbulance.name],
@@ -69,7 +69,7 @@ extension Call {
 
   private func answer(type: String) async throws -> HTTPResponse {
     if isGet { return try await search(type, try request.decodedQuery()) }
-    let isWritten = !LiveWork.unwritableTypes.contains(type)
+    let isWritten = !PlainWriteRules.unwritableTypes.contains(type)
     guard isWritten, request.method == .post || request.method == .put && request.query != nil else {
       throw needsOperation(type, allow: isWritten ? "GET, POST" : "GET")
     }
@@ -78,10 +78,10 @@ extension Call {
 
   private func answer(_ type: String, _ id: ResourceID) async throws -> HTTPResponse {
     try requireNoQuery()
-    let isUpdated = !LiveWork.unwritableTypes.contains(type)
+    let isUpdated = !PlainWriteRules.unwritableTypes.contains(type)
     let isDeleted = type == R4.Encounter.type
     switch request.method {
-    case .get, .head: return unlessKnown(try await reading { try await $0.read(type, storedID(type, id)) })
+    case .get, .head: return applyingIfNoneMatch(try await reading { try await $0.read(type, storedID(type, id)) })
     case .put where isUpdated: return try await writing(needsID: false) { try await update(type, id, by: $0) }
     case .delete where isDeleted: return try await writing(needsID: false) { try await $0.delete(encounter: id) }
     default: throw needsOperation(type, allow: "GET" + (isUpdated ? ", PUT" : "") + (isDeleted ? ", DELETE" : ""))
@@ -89,7 +89,7 @@ extension Call {
   }
 
   /// Runs a PUT. If that of a task, order or booking is refused, the error also names the operations to use instead.
-  private func update(_ type: String, _ id: ResourceID, by writer: Writer) async throws -> HTTPResponse {
+  private func update(_ type: String, _ id: ResourceID, by writer: FHIRWriter) async throws -> HTTPResponse {
     do { return try await writer.update(type, id) } catch {
       var problem = Problem(error)
       if Self.makers[type] != nil, [.badRequest, .methodNotAllowed, .conflict].contains(problem.status) {
@@ -117,7 +117,7 @@ extension Call {
 
   private func search(_ type: String, _ query: [QueryItem]) async throws -> HTTPResponse {
     var page = try Page(query, at: type)
-    let includes = try Includes(takenFrom: &page.criteria, of: type)
+    let includes = try SearchIncludes(takenFrom: &page.criteria, of: type)
     let search = try Search(of: type, answering: &page, isLenient: request.isLenient)
     return try await reading(page) { try await search.run(page, including: includes, by: $0) }
   }
@@ -152,13 +152,13 @@ extension Call {
 
   private func safetySummary(of type: String, _ id: ResourceID) async throws -> HTTPResponse {
     guard isGet || request.method == .post else {
-      throw Problem.notAllowed("$\(SafetyRead.name) takes only GET or POST", allow: "GET, POST")
+      throw Problem.notAllowed("$\(SafetySummaryEndpoint.name) takes only GET or POST", allow: "GET, POST")
     }
     try requireNoQuery()
     if !request.body.isEmpty, try body("Parameters")["parameter"] != nil {
-      throw Problem.notServed("$\(SafetyRead.name) takes no parameters")
+      throw Problem.notServed("$\(SafetySummaryEndpoint.name) takes no parameters")
     }
-    return try await reading { try await SafetyRead.answer(type, storedID(type, id), by: $0) }
+    return try await reading { try await SafetySummaryEndpoint.answer(type, storedID(type, id), by: $0) }
   }
 
   private func match() async throws -> HTTPResponse {
@@ -166,7 +166,7 @@ extension Call {
       throw Problem.notAllowed("$match takes only POST, with the patient in the body", allow: "POST")
     }
     let page = try page(at: "Patient/$match")
-    let question = try MatchQuestion(try body("Parameters"))
+    let question = try MatchParameters(try body("Parameters"))
     return try await reading(page) { try await $0.match(question) }
   }
 

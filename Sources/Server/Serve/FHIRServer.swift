@@ -24,7 +24,7 @@ package final class FHIRServer: Sendable {
     package var credentials: TLSCredentials?
     package var timeout: Interval = .seconds(5)
     /// The servers to which a board moves when this one fails. Their pages may call this server.
-    package var otherServers: [OtherServer] = []
+    package var otherServers: [FailoverServer] = []
     /// Whether a read of a restricted patient's resources needs a reason.
     package var guardsRestricted: Bool = false
 
@@ -50,11 +50,11 @@ package final class FHIRServer: Sendable {
 
   private let settings: Settings
   private let cluster: GuardedStore
-  private let callers: Callers?
-  private let restores: RestoreWatch
+  private let callers: Authenticator?
+  private let restores: RestoreDetector
   private let board: Board
-  private let oversight: Oversight
-  private let troubles: StoreTroubles
+  private let oversight: AccessRecorder
+  private let troubles: NationHealthCheck
   private let survey: @Sendable () async -> NodeSurvey
   private let log: @Sendable (LogLine) -> Void
   /// Operations, plain writes and reads have separate concurrency limits, so that a flood of one kind leaves room for
@@ -82,14 +82,14 @@ package final class FHIRServer: Sendable {
     self.log = log
     let store = EncounterStore(client, secrets: settings.indexKeys)
     cluster = store.erased
-    callers = settings.name.map { Callers(system: client.keyspace("system"), server: $0) }
-    restores = RestoreWatch(client)
+    callers = settings.name.map { Authenticator(system: client.keyspace("system"), server: $0) }
+    restores = RestoreDetector(client)
     queues = QueueCache { store.stores[Int($0.rawValue) - 1] }
     self.survey = survey
-    oversight = Oversight(cluster, guardsRestricted: settings.guardsRestricted, server: settings.name) {
+    oversight = AccessRecorder(cluster, guardsRestricted: settings.guardsRestricted, server: settings.name) {
       log(LogLine(.warning, $0))
     }
-    troubles = StoreTroubles(cluster: cluster)
+    troubles = NationHealthCheck(cluster: cluster)
     board = Board(cluster: store, isGuarded: settings.guardsRestricted, troubles: troubles, status: status) {
       [callers] in
       callers?.isolatedSuppliers ?? []
@@ -99,7 +99,7 @@ package final class FHIRServer: Sendable {
   /// Starts the server and its background tasks, and returns the address at which it listens.
   package func start() throws(NetworkError) -> Address {
     var limits = HTTPLimits()
-    limits.bodyBytesMax = Call.bodyLimits.bytesMax
+    limits.bodyBytesMax = RequestContext.bodyLimits.bytesMax
     limits.unfinishedBytesMax = Self.unfinishedBytesMax
     limits.unfinishedOfCaller.bytes = Self.unfinishedBytesMax / 16
     limits.stopTimeout = .seconds(2)
@@ -157,7 +157,7 @@ package final class FHIRServer: Sendable {
 
   /// Reloads the grants, tokens and revocations in a loop. Problems are not logged here: they make the server unready,
   /// which the readiness check logs.
-  private func keepRefreshing(_ callers: Callers) async {
+  private func keepRefreshing(_ callers: Authenticator) async {
     while !Task.isCancelled {
       await callers.refresh()
       try? await Task.sleep(for: .milliseconds(callers.problem == nil ? 1_000 : 250))
@@ -214,7 +214,7 @@ package final class FHIRServer: Sendable {
     if urgency.isRead, request.body.count <= Self.readBytesMax {
       return schedule(read: request, at: route, urgency, responder)
     }
-    let name = callers?.nameWithShare(of: request)
+    let name = callers?.quotaName(of: request)
     let places = name?.isEmpty == true ? Self.requestsOfUnprovenMax : nil
     let admission = urgency == .operation ? operations : writes
     guard let ticket = admission.enter(for: name, atMost: places, bytes: request.body.count) else {
@@ -259,7 +259,7 @@ package final class FHIRServer: Sendable {
   private func respond(_ response: HTTPResponse, to request: HTTPRequest, by responder: HTTPResponder) {
     var response = response
     settings.otherServers.share(&response, withPageOf: request)
-    response.echoNames(of: request)
+    response.echoRequestIDs(of: request)
     response.headers.set("cache-control", "no-store")
     response.headers.set("x-content-type-options", "nosniff")
     requests.record(request, status: response.status.code, took: Clock.now() - responder.arrival)
@@ -279,14 +279,14 @@ package final class FHIRServer: Sendable {
       return metrics()
     }
     let base = try settings.address(seenBy: request) + "/fhir/R4"
-    func call() throws -> Call {
+    func call() throws -> RequestContext {
       if let problem = restores.problem { throw problem }
-      return Call(
+      return RequestContext(
         request: request, pass: try callers?.admit(request), base: base, cluster: cluster,
         timeout: settings.timeout, oversight: oversight, queues: queues, scheduler: scheduler)
     }
     if let preflight = settings.otherServers.preflight(request) { return preflight }
-    let admit: @Sendable () throws -> Pass? = { [callers] in try callers?.admit(request) }
+    let admit: @Sendable () throws -> AuthenticatedCaller? = { [callers] in try callers?.admit(request) }
     switch route {
     case .redirect:
       return HTTPResponse(HTTPStatus(302), headers: ["location": path.first.map { "../\($0)" } ?? "board"])
@@ -306,12 +306,13 @@ package final class FHIRServer: Sendable {
   }
 
   private func answer(
-    fhir path: [String], _ request: HTTPRequest, base: String, from hit: QueueCache.Hit?, _ call: () throws -> Call
+    fhir path: [String], _ request: HTTPRequest, base: String, from hit: QueueCache.Hit?,
+    _ call: () throws -> RequestContext
   ) async throws
     -> HTTPResponse
   {
     let isGet = request.method == .get || request.method == .head
-    let presentation = try Presentation(request)
+    let presentation = try ResponseFormat(request)
     var response: HTTPResponse
     do {
       if let hit, let cached = try await call().answer(from: hit) {

@@ -6,7 +6,7 @@ import Synchronization
 /// Detects that the cluster id has changed, as it does in a restore. The server then needs a restart.
 ///
 /// The client library never switches to another cluster, because the restore may have undone what it has cached.
-final class RestoreWatch: Sendable {
+final class RestoreDetector: Sendable {
   private static let message: String =
     "this server needs a restart: the cluster id has changed, as it does in a restore"
 

@@ -45,7 +45,7 @@ enum FHIRRoute: CaseIterable, Sendable {
       case (2, "_search"): .searchByForm
       case (2, "$match") where path[0] == R4.Patient.type: .match
       case (3, "$everything") where hasParts: .everything
-      case (3, "$\(SafetyRead.name)") where SafetyRead.types.contains(path[0]): .safety
+      case (3, "$\(SafetySummaryEndpoint.name)") where SafetySummaryEndpoint.types.contains(path[0]): .safety
       case (2...3, let name) where name.hasPrefix("$"): .operation
       case (2, _): .resource
       case (3, "_history"): .history

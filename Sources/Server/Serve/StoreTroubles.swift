@@ -3,7 +3,7 @@ import QuartetEncounters
 import Synchronization
 
 /// Finds out why operations fail in a nation, for `/readyz` and the board.
-final class StoreTroubles: Sendable {
+final class NationHealthCheck: Sendable {
   private let cluster: GuardedStore
   /// The reason why each keyspace refuses writes for lack of space, by keyspace name.
   private let lackOfRoom = Mutex<[String: String]>([:])

@@ -106,7 +106,7 @@ struct MembershipPlan {
     ]
     var losses: Set<NamedLoss> = []
     for kind in kinds {
-      let (now, later) = (livingVotes(of: voters, by: kind), livingVotes(of: next, by: kind))
+      let (now, later) = (readyVoteCounts(of: voters, by: kind), readyVoteCounts(of: next, by: kind))
       let bearsAll = now.votes.values.allSatisfy { now.bears($0) }
       for (loss, votes) in later.votes where !later.bears(votes) {
         if now.votes[loss].map({ now.bears($0) }) ?? bearsAll { losses.insert(loss) }
@@ -116,15 +116,15 @@ struct MembershipPlan {
   }
 
   /// The number of ready voters, in total and in each failure domain.
-  private struct LivingVotes {
+  private struct ReadyVoteCounts {
     var votes: [NamedLoss: Int] = [:]
     var ready = 0
     var needed: Int
     func bears(_ lost: Int) -> Bool { ready - lost >= needed }
   }
 
-  private func livingVotes(of voters: Set<ReplicaID>, by kind: (Member) -> NamedLoss?) -> LivingVotes {
-    var living = LivingVotes(needed: voters.count / 2 + 1)
+  private func readyVoteCounts(of voters: Set<ReplicaID>, by kind: (Member) -> NamedLoss?) -> ReadyVoteCounts {
+    var living = ReadyVoteCounts(needed: voters.count / 2 + 1)
     for replica in voters where condition(of: replica).isReady {
       living.ready += 1
       if let loss = (present.member(replica) ?? goal.member(replica)).flatMap(kind) {

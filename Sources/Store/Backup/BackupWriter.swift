@@ -46,7 +46,7 @@ package final class BackupWriter {
     var lastNumber = 0
     /// Series with this number or lower were copied from a faulty state, and must not be continued.
     var lastWrongNumber = 0
-    var renewal: BackupPace.Renewal?
+    var renewal: BackupPace.FullBackupReason?
     var progress = BackupPace.Progress()
   }
 
@@ -68,9 +68,9 @@ package final class BackupWriter {
   /// True once some keyspace has reached the feature level that allows index files.
   private var writesIndexes = false
   /// The writer's persistent state. The node saves it in its data directory, and passes it to `init` after a restart.
-  package private(set) var memory: WriterMemory
+  package private(set) var memory: SavedBackupProgress
 
-  package init(_ setting: Setting, files: any Files, memory: WriterMemory = WriterMemory()) {
+  package init(_ setting: Setting, files: any Files, memory: SavedBackupProgress = SavedBackupProgress()) {
     self.setting = setting
     self.files = files
     self.memory = memory
@@ -155,7 +155,7 @@ package final class BackupWriter {
     keyspace.indexes = keyspace.indexes.filter { name, _ in series.contains { $0.name == name } }
     Self.update(&keyspace.progress, from: series)
     if let newest = series.last, newest.lastFile != nil {
-      memory.ends[task.source.keyspace] = WriterMemory.End(series: newest.name.number, revision: newest.position)
+      memory.ends[task.source.keyspace] = SavedBackupProgress.End(series: newest.name.number, revision: newest.position)
     }
   }
 
@@ -184,7 +184,7 @@ package final class BackupWriter {
   /// Throws if the last file written is listed but unreadable, so that an outage is not mistaken for lost backups. A
   /// mount may still list files while its server is down. It may also list a failed write, so one readable file that
   /// ends at that revision is enough.
-  private func requireReadable(_ end: WriterMemory.End?, in directory: String) throws {
+  private func requireReadable(_ end: SavedBackupProgress.End?, in directory: String) throws {
     guard let end else { return }
     let series = SeriesName(writer: setting.writer, number: end.series)
     var failure: ArchiveError?
@@ -223,7 +223,7 @@ package final class BackupWriter {
   }
 
   private func needsNewSeries(
-    after newest: SeriesWriter?, renewal: BackupPace.Renewal?, at now: WallTime
+    after newest: SeriesWriter?, renewal: BackupPace.FullBackupReason?, at now: WallTime
   ) -> Bool {
     guard let newest else { return true }
     // A full copy that is under way is finished first.
@@ -253,7 +253,7 @@ package final class BackupWriter {
         if let written, writesIndexes {
           indexes[name, default: LabelIndex.Writer()].add(written, in: setting.repository)
         }
-      } catch let reason as SeriesWriter.Break {
+      } catch let reason as SeriesWriter.EndReason {
         setting.note(
           "the backup series \(name) of '\(task.source.keyspace)' ends: \(reason.rawValue)")
         if index == series.count - 1 { hasNewestEnded = true }

@@ -57,7 +57,7 @@ package final class RowFile {
 
   static func write(
     _ batch: RowBatch, _ label: RowLabel, to file: LabelledFile, in repository: String,
-    for recipients: Recipients
+    for recipients: EncryptionRecipients
   ) throws -> LabelledFile.Written {
     try checkLibrary()
     let image = try image(of: batch, files: file.files)

@@ -24,7 +24,7 @@ package struct RowLabel: Sendable {
   package var swept: RowID
   /// Identifies the newest row at or before `through`. The writer compares it with the node's state to detect a
   /// divergent history.
-  package var anchor: RowExport.Anchor
+  package var anchor: RowExport.RowFingerprint
   /// The state's header when the last rows were read. It may be of a later revision.
   package var header: StateHeader
   /// When the series began, and when this file was written, by the writer's clock. That clock may be wrong, so a
@@ -99,7 +99,7 @@ package struct RowLabel: Sendable {
     through = Revision(try reader.u64("through"))
     rowCount = try reader.u64("rows")
     imageBytes = try reader.u64("image's size")
-    anchor = RowExport.Anchor()
+    anchor = RowExport.RowFingerprint()
     anchor.checksum = try reader.u64("anchor")
     swept = RowID(rawValue: try reader.i64("swept"))
     anchor.id = RowID(rawValue: try reader.i64("anchor"))

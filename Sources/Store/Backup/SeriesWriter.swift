@@ -7,7 +7,7 @@ import QuartetStorage
 /// Appends files to one backup series. After a restart it resumes from the label of the last intact file.
 struct SeriesWriter {
   /// Why a series cannot go on.
-  enum Break: String, Error {
+  enum EndReason: String, Error {
     case compacted = "compaction has deleted rows that were not backed up"
     case otherHistory = "the node's history has diverged from its backup. A restore will ask which is right"
   }
@@ -87,7 +87,7 @@ struct SeriesWriter {
     if isStateBehindBackup {
       // The state may be behind its backup for a while after a restart. If it is still behind once it is confirmed as
       // up to date, the histories have diverged.
-      if let confirmed = task.source.asOf, confirmed > knownSince { throw Break.otherHistory }
+      if let confirmed = task.source.asOf, confirmed > knownSince { throw EndReason.otherHistory }
       hasBacklog = false
       return nil
     }
@@ -108,7 +108,7 @@ struct SeriesWriter {
   }
 
   /// Checks that `export` goes on from the last file, with no rows lost and in the same history.
-  private func checkContinuity(_ export: RowExport) throws(Break) {
+  private func checkContinuity(_ export: RowExport) throws(EndReason) {
     guard let label = lastFile?.label else { return }
     guard !hasLostRows(export, sweptBefore: label.swept) else { throw .compacted }
 
@@ -149,7 +149,7 @@ struct SeriesWriter {
     _ export: RowExport, isAtEnd: Bool, _ task: BackupPace.Task, _ setting: BackupWriter.Setting
   ) throws -> LabelledFile.Written {
     let label = makeLabel(for: export, isAtEnd: isAtEnd, task, setting)
-    let recipients = try Recipients(paths: setting.certificates(label.keyspace))
+    let recipients = try EncryptionRecipients(paths: setting.certificates(label.keyspace))
 
     let fileName = SeriesName.path(ofFile: nextNumber, after: label.after, through: label.through)
     let file = LabelledFile("\(directory)/\(fileName)", files)

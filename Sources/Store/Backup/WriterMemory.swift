@@ -2,7 +2,7 @@ package import QuartetBase
 
 /// A backup writer's record of its progress, kept in the node's data directory. Without it, backup storage that was
 /// replaced while the node was down would look as if it had never been used.
-package struct WriterMemory: Hashable, Sendable {
+package struct SavedBackupProgress: Hashable, Sendable {
   /// How far the newest series of a keyspace goes.
   struct End: Hashable, Sendable {
     let series: Int
@@ -22,7 +22,7 @@ package struct WriterMemory: Hashable, Sendable {
   /// Loads the record. A missing or corrupt file gives an empty record, so that backups can continue.
   package init(readFrom directory: String, _ files: any Files) {
     let bytes = try? files.contents(of: "\(directory)/\(Self.fileName)", limit: Self.bytesMax)
-    guard let bytes, let memory = try? WriterMemory(bytes: bytes) else { return }
+    guard let bytes, let memory = try? SavedBackupProgress(bytes: bytes) else { return }
     self = memory
   }
 

@@ -52,7 +52,7 @@ struct Inquiry: Sendable {
   }
 
   /// How complete the set of answers is.
-  enum Reach: Int, Comparable {
+  enum AnswerCoverage: Int, Comparable {
     case tooFew
     /// A majority has answered, counting neither the asker nor other rejoining voters. For any entry that the asker
     /// helped to commit, one of them holds it or knows of it. This is also true if the configuration has changed by one
@@ -96,7 +96,7 @@ struct Inquiry: Sendable {
   var highestTerm: Term { answers.map(\.term).max() ?? .zero }
 
   /// The newest log end that may hold a committed entry.
-  func newestEnd(_ reach: Reach, without passedOver: [ReplicaID]) -> EntryID? {
+  func newestEnd(_ reach: AnswerCoverage, without passedOver: [ReplicaID]) -> EntryID? {
     // Once all reachable voters have answered, ignore second-hand reports (`mustReach`). Otherwise voters would keep
     // passing on the id of an entry that none of them holds.
     let voters = voters
@@ -149,14 +149,14 @@ struct Inquiry: Sendable {
   /// Returns how complete the answers are, taking the worst result among the configurations that may be in force.
   /// - Parameter patience: how long to wait for an unreachable voter, or nil to wait indefinitely. Unless it is nil,
   ///   isolated voters are not waited for.
-  func reach(for asker: ReplicaID, patience: Interval?, isolated: [NodeID], at now: Moment) -> Reach {
+  func reach(for asker: ReplicaID, patience: Interval?, isolated: [NodeID], at now: Moment) -> AnswerCoverage {
     let excused = patience == nil ? [] : voters(on: isolated)
     return halves.map { reach(of: $0, for: asker, patience: patience, excused: excused, at: now) }.min() ?? .everybody
   }
 
   private func reach(
     of voters: [ReplicaID], for asker: ReplicaID, patience: Interval?, excused: [ReplicaID], at now: Moment
-  ) -> Reach {
+  ) -> AnswerCoverage {
     let others = voters.filter { $0 != asker }
     let replies = answers.filter { others.contains($0.voter) }
     if replies.count == others.count { return .everybody }

@@ -4,7 +4,7 @@ import QuartetModel
 
 /// Tracks the cluster metadata during a restore, both at the recovery point and at the end of the sources. Later
 /// changes by principals that were named with `--distrust` are kept apart.
-struct ControlHistory {
+struct MetadataHistory {
   /// The metadata keys that one principal changed after the recovery point.
   struct Activity {
     var keys: Set<ControlKey> = []
@@ -12,11 +12,11 @@ struct ControlHistory {
   }
 
   let distrusted: [Principal]
-  private(set) var atPoint: RestoredControl.Rows = [:]
+  private(set) var atPoint: RestoredMetadata.Rows = [:]
   /// The metadata at the end of the sources, without distrusted writers' changes after the recovery point.
-  private(set) var newest: RestoredControl.Rows = [:]
+  private(set) var newest: RestoredMetadata.Rows = [:]
   /// The values that distrusted writers set after the recovery point. They are reported, but not restored.
-  private(set) var ignored: RestoredControl.Rows = [:]
+  private(set) var ignored: RestoredMetadata.Rows = [:]
   /// The last writer of each row that changed after the recovery point.
   private(set) var writers: [ControlKey: String] = [:]
   private(set) var activities: [String: Activity] = [:]
@@ -60,7 +60,7 @@ struct ControlHistory {
   /// writer who lacks that role in the trusted rows must have got it from the attacker.
   private func owesRoleToDistrusted(_ writer: String) -> Bool {
     guard activities.values.contains(where: \.isIgnored), Principal(writer) != nil else { return false }
-    let trusted = RestoredControl.parsed(newest)
+    let trusted = RestoredMetadata.parsed(newest)
     guard !trusted.grants.isEmpty else { return false }
     return !trusted.administrators.contains { $0 == writer || ($0.hasSuffix("/") && writer.hasPrefix($0)) }
   }

@@ -2,7 +2,7 @@ import QuartetBackup
 import QuartetBase
 
 /// The sources of a restore hold divergent histories of one keyspace. Only an administrator can decide which is right.
-struct Disagreement: Error {
+struct HistoryDivergence: Error {
   /// The sources that hold one of the histories.
   struct Side {
     /// The backup series, named as `--without` expects them.
@@ -50,7 +50,7 @@ struct Disagreement: Error {
   }
 
   /// Builds the error that lists the divergent histories of all keyspaces, and says how to proceed.
-  static func refusal(of all: [Disagreement], at now: WallTime) -> ArchiveError {
+  static func refusal(of all: [HistoryDivergence], at now: WallTime) -> ArchiveError {
     var lines = all.flatMap(\.lines)
     var advice = "Leave out the series of the wrong history with --without, or restore an earlier point."
     if all.contains(where: { $0.chosen.hasSurvivors || $0.other.hasSurvivors }) {

@@ -35,9 +35,9 @@ final class KeyspaceRestore {
   private var position = Revision.zero
   private var floor = Revision.zero
   /// The digests that are still to be compared, ascending by revision.
-  private var witnesses: ArraySlice<KeyspaceSources.Witness> = []
+  private var witnesses: ArraySlice<KeyspaceSources.RecordedDigest> = []
 
-  private var control: ControlHistory
+  private var control: MetadataHistory
   /// The number of rows that distrusted principals wrote up to the recovery point, and the time of the last. Cluster
   /// metadata is not counted.
   private var distrustedRows: (count: Int, last: WallTime) = (0, .zero)
@@ -49,7 +49,7 @@ final class KeyspaceRestore {
     self.sources = sources
     self.restoring = restoring
     file = try restoring.isPlan ? nil : RestoredStateFile(of: sources.keyspace, in: directory, files: restoring.files)
-    control = ControlHistory(distrusting: restoring.distrusted)
+    control = MetadataHistory(distrusting: restoring.distrusted)
     report = Restoring.Report(keyspace: sources.keyspace)
 
     ownRevision = try Self.newBase(above: sources.believed, of: sources.keyspace)
@@ -79,7 +79,7 @@ final class KeyspaceRestore {
   // MARK: Reading the sources
 
   /// Reads the chosen source to its end, and then every other source that goes further.
-  /// - Throws: ``Disagreement`` if a digest does not match. That happens before any request is reported as undone.
+  /// - Throws: ``HistoryDivergence`` if a digest does not match. That happens before any request is reported as undone.
   func restore(_ choice: KeyspaceSources.Choice) throws {
     prepare(for: choice)
     let rowsInAll = (choice.source as? FileChain)?.rowCount
@@ -283,7 +283,7 @@ final class KeyspaceRestore {
   /// Returns the writes that turn the cluster metadata at the recovery point into the new cluster's initial metadata.
   private func decideControlRows() throws(ArchiveError) -> [(key: Key, value: Value?)] {
     guard isSystem else { return [] }
-    let wanted = RestoredControl(control, administrators: restoring.administrators)
+    let wanted = RestoredMetadata(control, administrators: restoring.administrators)
     if let refusal = wanted.refusal { throw refusal }
     report.warnings += wanted.notes
     report.access = wanted.access

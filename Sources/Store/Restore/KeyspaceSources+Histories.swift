@@ -8,7 +8,7 @@ import QuartetStorage
 extension KeyspaceSources {
   /// Checks that `source` contains every other source's last row up to `limit`, which costs one file read for each.
   /// Returns nil if they all agree.
-  func disagreement(with source: any RowSource, through limit: Revision) throws -> Disagreement? {
+  func disagreement(with source: any RowSource, through limit: Revision) throws -> HistoryDivergence? {
     var differing: [Series] = []
     var first = limit
 
@@ -23,7 +23,7 @@ extension KeyspaceSources {
 
     var survivorsDiffer = false
     if source is FileChain, let last = survivors?.outline.lastCertainRow, last.revision <= limit {
-      survivorsDiffer = try !Self.hasRow(RowExport.Anchor(last), of: last.stamp?.time, in: source)
+      survivorsDiffer = try !Self.hasRow(RowExport.RowFingerprint(last), of: last.stamp?.time, in: source)
       if survivorsDiffer { first = min(first, last.revision) }
     }
 
@@ -33,22 +33,22 @@ extension KeyspaceSources {
 
   func disagreement(
     of differing: [Series], andSurvivors survivorsDiffer: Bool, with source: any RowSource, at revision: Revision
-  ) -> Disagreement {
+  ) -> HistoryDivergence {
     let agreeing = series.filter { candidate in
       candidate.end >= revision && !differing.contains { $0.isCopy(of: candidate) }
     }
     let isFromSurvivors = !(source is FileChain)
-    return Disagreement(
+    return HistoryDivergence(
       keyspace: keyspace, revision: revision,
       chosen: side(of: agreeing, withSurvivors: isFromSurvivors && !survivorsDiffer),
       other: side(of: differing, withSurvivors: survivorsDiffer))
   }
 
-  private func side(of members: [Series], withSurvivors: Bool) -> Disagreement.Side {
+  private func side(of members: [Series], withSurvivors: Bool) -> HistoryDivergence.Side {
     let outline = withSurvivors ? survivors?.outline : nil
     let times = members.compactMap { $0.lastRowTime(through: $0.end) } + [outline?.time].compactMap(\.self)
     let headers = members.compactMap(\.files.last?.label.header) + [outline?.header].compactMap(\.self)
-    return Disagreement.Side(
+    return HistoryDivergence.Side(
       series: Set(members.map { $0.title(among: series) }).sorted(),
       hasSurvivors: withSurvivors,
       end: (members.map(\.end) + [outline?.end ?? .zero]).max() ?? .zero,
@@ -58,7 +58,7 @@ extension KeyspaceSources {
 
   /// Returns true if a longer series contains `row`. It then continues the same history, so it is enough to compare the
   /// longer series.
-  private func isContinued(_ series: Series, after row: RowExport.Anchor) throws -> Bool {
+  private func isContinued(_ series: Series, after row: RowExport.RowFingerprint) throws -> Bool {
     for case let chain as FileChain in ranked where chain.series.reach > series.end && chain.hasKeys {
       let holdsRevision = chain.outline.floor < row.id.revision
       if holdsRevision, try Self.hasRow(row, of: nil, in: chain) { return true }
@@ -66,11 +66,13 @@ extension KeyspaceSources {
     return false
   }
 
-  private static func hasRow(_ row: RowExport.Anchor, of time: WallTime?, in source: any RowSource) throws -> Bool {
+  private static func hasRow(_ row: RowExport.RowFingerprint, of time: WallTime?, in source: any RowSource) throws
+    -> Bool
+  {
     let revision = row.id.revision
     let outline = source.outline
     if revision > outline.floor {
-      return try source.rows(at: revision).contains { RowExport.Anchor($0) == row }
+      return try source.rows(at: revision).contains { RowExport.RowFingerprint($0) == row }
     }
 
     // Compaction may have removed the row, so compare timestamps instead. Within one history, a lower revision has a

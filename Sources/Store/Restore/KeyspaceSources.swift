@@ -16,7 +16,7 @@ struct KeyspaceSources {
   }
 
   /// A state digest that a backup writer or a surviving node recorded. The restored rows must produce the same digest.
-  struct Witness {
+  struct RecordedDigest {
     let name: String
     let digest: StateDigest
     /// The series that recorded the digest, or nil if it comes from a surviving node.
@@ -197,12 +197,12 @@ struct KeyspaceSources {
 
   /// Returns the digests of all sources that the rows of `source` can be checked against, ascending
   /// by revision.
-  func witnesses(for source: any RowSource) -> [Witness] {
+  func witnesses(for source: any RowSource) -> [RecordedDigest] {
     var witnesses = series.flatMap { one in
-      one.digests.map { Witness(name: one.name.node, digest: $0, series: one) }
+      one.digests.map { RecordedDigest(name: one.name.node, digest: $0, series: one) }
     }
     if let outline = survivors?.outline {
-      witnesses += outline.digests.map { Witness(name: outline.name, digest: $0, series: nil) }
+      witnesses += outline.digests.map { RecordedDigest(name: outline.name, digest: $0, series: nil) }
     }
 
     // Below the floor compaction has removed rows, so no digest can match there.

@@ -70,7 +70,7 @@ package struct Repository {
   ///
   /// A mark is written after the rows that it covers, and those carry the cluster's time. So if the mark is dated later
   /// than its last row, the result is that row's time minus the backup lag that the writer measured.
-  private func provenTime(of marked: SeriesMarks.Marked?) -> WallTime? {
+  private func provenTime(of marked: SeriesMarks.EntryWithMark?) -> WallTime? {
     guard let marked, marked.entry.asOf != .zero else { return nil }
 
     let rowTimes = marked.mark.entries.flatMap { entry in

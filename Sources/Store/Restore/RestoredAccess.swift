@@ -8,7 +8,7 @@ import QuartetTopology
 /// A report of who has access to a restored cluster, and who has lost it.
 package struct RestoredAccess {
   /// Roles that a principal or token had at or after the recovery point, but lacks in the new cluster.
-  package struct Dropped {
+  package struct DroppedRoles {
     package enum Cause: String {
       case withdrawnLater = "withdrawn after the point"
       case givenLater = "given after the point"
@@ -23,14 +23,14 @@ package struct RestoredAccess {
   }
 
   /// A supplier that stays isolated, or a name or key that stays revoked.
-  package struct ShutOut {
+  package struct BlockedIdentity {
     package let name: String
     package let by: String
     package let isAfterPoint: Bool
   }
 
   /// A principal that changed the cluster metadata after the recovery point.
-  package struct Changer {
+  package struct MetadataAuthor {
     package let name: String
     /// The kinds of metadata that were changed, such as "grants" and "revocations".
     package let subjects: [String]
@@ -40,23 +40,23 @@ package struct RestoredAccess {
   /// True if there are no grants, in which case every certificate has full access.
   package let isOpen: Bool
   package let administrators: [String]
-  package private(set) var droppedGrants: [Dropped] = []
-  package private(set) var droppedTokens: [Dropped] = []
-  package private(set) var isolated: [ShutOut] = []
+  package private(set) var droppedGrants: [DroppedRoles] = []
+  package private(set) var droppedTokens: [DroppedRoles] = []
+  package private(set) var isolated: [BlockedIdentity] = []
   /// The names and keys that were revoked after the recovery point.
-  package private(set) var revoked: [ShutOut] = []
-  package private(set) var changers: [Changer] = []
+  package private(set) var revoked: [BlockedIdentity] = []
+  package private(set) var changers: [MetadataAuthor] = []
   /// The restored grants, tokens and roles that a distrusted principal wrote before the recovery point, the latest
   /// first.
   package private(set) var suspect: [String] = []
   /// The names of the isolated suppliers' nodes, keyed by data directory id.
   private(set) var isolatedNodes: [Identifier: String] = [:]
 
-  init(_ history: ControlHistory, kept keptRows: RestoredControl.Rows) {
-    let atPoint = RestoredControl.parsed(history.atPoint)
-    let newest = RestoredControl.parsed(history.newest)
-    let ignored = RestoredControl.parsed(history.ignored)
-    let kept = RestoredControl.parsed(keptRows)
+  init(_ history: MetadataHistory, kept keptRows: RestoredMetadata.Rows) {
+    let atPoint = RestoredMetadata.parsed(history.atPoint)
+    let newest = RestoredMetadata.parsed(history.newest)
+    let ignored = RestoredMetadata.parsed(history.ignored)
+    let kept = RestoredMetadata.parsed(keptRows)
     isOpen = kept.grants.isEmpty
     administrators = kept.administrators
 
@@ -81,7 +81,7 @@ package struct RestoredAccess {
       }
       for (cause, roles) in byCause.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
         let by = cause == .replaced ? nil : writers[.grant(grantee)]
-        droppedGrants.append(Dropped(name: grantee, roles: roles, cause: cause, by: by ?? ""))
+        droppedGrants.append(DroppedRoles(name: grantee, roles: roles, cause: cause, by: by ?? ""))
       }
     }
 
@@ -90,12 +90,13 @@ package struct RestoredAccess {
       let isUnchanged = atPoint.tokens[hash] == token
       let cause = Self.cause(wasAtPoint: isUnchanged, isNewest: newest.tokens[hash] != nil)
       droppedTokens.append(
-        Dropped(name: token.principal.description, roles: token.roles, cause: cause, by: writers[.token(hash)] ?? ""))
+        DroppedRoles(
+          name: token.principal.description, roles: token.roles, cause: cause, by: writers[.token(hash)] ?? ""))
     }
     droppedTokens.sort { ($0.name, $0.cause.rawValue) < ($1.name, $1.cause.rawValue) }
   }
 
-  private static func cause(wasAtPoint: Bool, isNewest: Bool) -> Dropped.Cause {
+  private static func cause(wasAtPoint: Bool, isNewest: Bool) -> DroppedRoles.Cause {
     guard wasAtPoint else { return .givenLater }
     return isNewest ? .replaced : .withdrawnLater
   }
@@ -103,14 +104,14 @@ package struct RestoredAccess {
   private mutating func listShutOut(atPoint: ControlRows, kept: ControlRows) {
     for (label, row) in kept.suppliers where row.state == .isolated {
       let isAfterPoint = atPoint.suppliers[label]?.state != .isolated
-      isolated.append(ShutOut(name: row.name, by: Self.shortName(row.by), isAfterPoint: isAfterPoint))
+      isolated.append(BlockedIdentity(name: row.name, by: Self.shortName(row.by), isAfterPoint: isAfterPoint))
     }
     for (name, row) in kept.revokedNames where atPoint.revokedNames[name] != row {
-      revoked.append(ShutOut(name: name.description, by: Self.shortName(row.by), isAfterPoint: true))
+      revoked.append(BlockedIdentity(name: name.description, by: Self.shortName(row.by), isAfterPoint: true))
     }
     for (hash, row) in kept.revoked where atPoint.revoked[hash] == nil {
       let name = "the key \(hash.short) of \(Self.shortName(row.name))"
-      revoked.append(ShutOut(name: name, by: Self.shortName(row.by), isAfterPoint: true))
+      revoked.append(BlockedIdentity(name: name, by: Self.shortName(row.by), isAfterPoint: true))
     }
     isolated.sort { $0.name < $1.name }
     revoked.sort { $0.name < $1.name }
@@ -119,10 +120,10 @@ package struct RestoredAccess {
   /// Shortens a certificate URI, as stored in a revocation, to the principal's name. Other text is returned unchanged.
   static func shortName(_ text: String) -> String { TLSName(uri: text)?.principal.description ?? text }
 
-  private mutating func listChangers(_ history: ControlHistory) {
+  private mutating func listChangers(_ history: MetadataHistory) {
     for (name, activity) in history.activities.sorted(by: { $0.key < $1.key }) where !name.isEmpty {
       let subjects = Set(activity.keys.map(Self.subject)).sorted()
-      changers.append(Changer(name: name, subjects: subjects, isIgnored: activity.isIgnored))
+      changers.append(MetadataAuthor(name: name, subjects: subjects, isIgnored: activity.isIgnored))
     }
   }
 
@@ -138,7 +139,7 @@ package struct RestoredAccess {
     }
   }
 
-  private mutating func listSuspect(_ history: ControlHistory, kept: ControlRows) {
+  private mutating func listSuspect(_ history: MetadataHistory, kept: ControlRows) {
     let latestFirst = history.suspect.sorted {
       ($0.value.time.milliseconds, $0.key.key) > ($1.value.time.milliseconds, $1.key.key)
     }

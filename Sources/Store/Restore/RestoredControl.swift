@@ -6,7 +6,7 @@ import QuartetRights
 
 /// Decides the initial metadata of a restored cluster, by merging the metadata at the recovery point with the newest in
 /// the sources. Revocations and withdrawn grants stay in force even if they came after the recovery point.
-struct RestoredControl {
+struct RestoredMetadata {
   typealias Rows = [ControlKey: Value]
 
   private(set) var rows: Rows = [:]
@@ -15,7 +15,7 @@ struct RestoredControl {
   /// The error to throw if a requested administrator would be locked out, or if none would remain.
   private(set) var refusal: ArchiveError?
 
-  private let history: ControlHistory
+  private let history: MetadataHistory
   private var atPoint: Rows { history.atPoint }
   private var newest: Rows { history.newest }
   private let parsedAtPoint: ControlRows
@@ -27,7 +27,7 @@ struct RestoredControl {
   private var isOpenAtEnd: Bool { parsedNewest.grants.isEmpty }
 
   /// - Parameter administrators: if not empty, only these principals get the administrator role.
-  init(_ history: ControlHistory, administrators: [Principal] = []) {
+  init(_ history: MetadataHistory, administrators: [Principal] = []) {
     self.history = history
     parsedAtPoint = Self.parsed(history.atPoint)
     parsedNewest = Self.parsed(history.newest)

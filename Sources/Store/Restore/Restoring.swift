@@ -123,8 +123,8 @@ package struct Restoring {
       let reports = try restoreAll(of: cluster, survivors, in: directory)
       let warnings = unread + warningsOfClusters(otherThan: cluster) + warningsOfIsolated(reports, survivors)
       return Outcome(cluster: cluster, reports: reports, warnings: warnings)
-    } catch let disagreement as Disagreement {
-      throw Disagreement.refusal(of: [disagreement], at: now)
+    } catch let disagreement as HistoryDivergence {
+      throw HistoryDivergence.refusal(of: [disagreement], at: now)
     } catch let error as ArchiveError where [.gap, .notThere].contains(error.code) {
       throw ArchiveError(error.code, ([error.description] + unread).joined(separator: "\n"))
     }
@@ -218,7 +218,7 @@ package struct Restoring {
   /// Fails early on an unavailable recovery point, a wrong key or divergent sources, before hours are spent on the
   /// first keyspace.
   private func checkSources(in cluster: Identifier) throws {
-    var disagreements: [Disagreement] = []
+    var disagreements: [HistoryDivergence] = []
     for (keyspace, point) in points.sorted(by: { $0.key < $1.key }) {
       let series = selectedSeries(of: keyspace, in: cluster)
       var sources = sources(of: keyspace, series, survivors: nil)
@@ -228,7 +228,7 @@ package struct Restoring {
       for link in chain.links { _ = try link.file.key(among: keys) }
       if let found = try sources.disagreement(with: chain, through: choice.revision) { disagreements.append(found) }
     }
-    guard disagreements.isEmpty else { throw Disagreement.refusal(of: disagreements, at: now) }
+    guard disagreements.isEmpty else { throw HistoryDivergence.refusal(of: disagreements, at: now) }
   }
 
   // MARK: Restoring one keyspace
@@ -246,7 +246,7 @@ package struct Restoring {
     var report: Report
     do {
       report = try attempt()
-    } catch let disagreement as Disagreement {
+    } catch let disagreement as HistoryDivergence {
       guard let history, disagreement.chosen.hasSurvivors else { throw disagreement }
       let isInUncertainTail = disagreement.revision > history.outline.certain
       guard isInUncertainTail else { throw disagreement }

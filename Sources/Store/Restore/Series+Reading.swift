@@ -9,7 +9,7 @@ extension Series {
   /// A writer that finds its storage empty may begin again under a name that it has used before. If
   /// the two storages are then copied together, one directory holds two series.
   static func all(
-    named name: SeriesName, of keyspace: String, in repository: Repository, mark: SeriesMarks.Marked?,
+    named name: SeriesName, of keyspace: String, in repository: Repository, mark: SeriesMarks.EntryWithMark?,
     _ walk: inout FolderWalk
   ) -> [Series] {
     let directory = "\(repository.directory)/\(keyspace)/\(name)"

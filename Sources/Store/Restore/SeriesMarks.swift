@@ -4,7 +4,7 @@ import QuartetBase
 /// Finds, for each backup series, the mark (progress file) with its highest revision. All marks are read, because their
 /// names come from the writer's clock and may be out of order.
 struct SeriesMarks {
-  struct Marked {
+  struct EntryWithMark {
     let entry: BackupMark.Entry
     let mark: BackupMark
 
@@ -17,7 +17,7 @@ struct SeriesMarks {
 
   static let fileSuffix: String = ".mark"
 
-  private var furthest: [String: [SeriesName: Marked]] = [:]
+  private var furthest: [String: [SeriesName: EntryWithMark]] = [:]
   private(set) var lastWritten = WallTime.zero
 
   init(in directory: String, _ walk: inout FolderWalk) {
@@ -25,12 +25,12 @@ struct SeriesMarks {
       walk.visitLabels(below: writer, suffix: Self.fileSuffix) { file in
         guard let mark = try? BackupMark(file) else { return }
         if mark.written.milliseconds > lastWritten.milliseconds { lastWritten = mark.written }
-        for entry in mark.entries { note(Marked(entry: entry, mark: mark)) }
+        for entry in mark.entries { note(EntryWithMark(entry: entry, mark: mark)) }
       }
     }
   }
 
-  private mutating func note(_ marked: Marked) {
+  private mutating func note(_ marked: EntryWithMark) {
     let entry = marked.entry
     if let known = self[entry.keyspace, entry.series], known.order >= marked.order { return }
     furthest[entry.keyspace, default: [:]][entry.series] = marked
@@ -38,7 +38,7 @@ struct SeriesMarks {
 
   var keyspaces: [String] { Array(furthest.keys) }
 
-  subscript(keyspace: String, series: SeriesName) -> Marked? { furthest[keyspace]?[series] }
+  subscript(keyspace: String, series: SeriesName) -> EntryWithMark? { furthest[keyspace]?[series] }
 
   func furthestFirst(of keyspace: String) -> [BackupMark.Entry] {
     let entries = (furthest[keyspace] ?? [:]).values.map(\.entry)

@@ -16,7 +16,7 @@ struct SurvivingStates {
     func discard() { replica.discard(state) }
   }
 
-  private struct Applied {
+  private struct ReplicaStateHeader {
     let replica: Survivor.Replica
     let header: StateHeader
   }
@@ -24,7 +24,7 @@ struct SurvivingStates {
   /// The state that has applied the most entries. It stays open, and the caller discards it.
   let furthest: OpenState
   private let keyspace: String
-  private let applied: [Applied]
+  private let applied: [ReplicaStateHeader]
 
   /// The digest of each state, as the survivor had it.
   var digests: [StateDigest] {
@@ -36,7 +36,7 @@ struct SurvivingStates {
   /// Returns nil if no replica has a state that can be used.
   init?(of keyspace: String, among replicas: [Survivor.Replica], warn: (String) -> Void) throws {
     var furthest: OpenState?
-    var applied: [Applied] = []
+    var applied: [ReplicaStateHeader] = []
 
     for replica in replicas {
       guard let opened = try Self.open(replica, of: keyspace, warn: warn) else { continue }
@@ -48,7 +48,7 @@ struct SurvivingStates {
         opened.discard()
         continue
       }
-      applied.append(Applied(replica: replica, header: header))
+      applied.append(ReplicaStateHeader(replica: replica, header: header))
 
       let furthestIndex = furthest?.state.header.applied ?? 0
       if header.applied > furthestIndex {

@@ -194,7 +194,7 @@ public struct AccessRules: Hashable, Sendable {
     toKeysOf act: Act, in keyspace: String, by caller: Caller, _ restoreRevisions: ClosedRange<Revision>?
   ) -> String? {
     var namesKeys = false
-    var missing: [Need] = []
+    var missing: [RequiredPermission] = []
     act.forEachNeed(restoreRevisions: restoreRevisions) { need in
       namesKeys = true
       let isCovered = hasRole(caller) { $0.covers(need, in: keyspace) }
@@ -209,7 +209,7 @@ public struct AccessRules: Hashable, Sendable {
     return "use '\(keyspace)': \(rolesText(caller)). An administrator runs 'quartet grant'"
   }
 
-  private func objection(toMissing needs: [Need], in keyspace: String, by caller: Caller) -> String {
+  private func objection(toMissing needs: [RequiredPermission], in keyspace: String, by caller: Caller) -> String {
     let access = needs[0].access
     let verb = access == .deleteRanges ? "delete a range of" : access.word
     var text = "\(verb) these keys in '\(keyspace)': \(rolesText(caller))"

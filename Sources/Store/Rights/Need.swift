@@ -3,7 +3,7 @@ import QuartetModel
 import QuartetWire
 
 /// A permission that one part of a request requires: an access level on a key or key range.
-struct Need {
+struct RequiredPermission {
   enum Keys {
     case one(Key)
     case range(KeyRange)
@@ -46,26 +46,28 @@ struct Need {
 extension AccessRules.Act {
   /// Calls `visit` for each permission that the action requires. Both branches of a transaction are included, whichever
   /// will run.
-  func forEachNeed(restoreRevisions: ClosedRange<Revision>?, _ visit: (Need) -> Void) {
+  func forEachNeed(restoreRevisions: ClosedRange<Revision>?, _ visit: (RequiredPermission) -> Void) {
     switch self {
     case .read(.range(let query)):
-      visit(Need(.read, query.range))
+      visit(RequiredPermission(.read, query.range))
     case .read(.history(let key, _, _)):
-      visit(Need(.read, key))
+      visit(RequiredPermission(.read, key))
     case .read(.rows(let keys, _)):
-      for key in keys { visit(Need(.read, key)) }
+      for key in keys { visit(RequiredPermission(.read, key)) }
     case .write(.transaction(let transaction)):
       for operation in [transaction.success, transaction.failure].joined() {
-        visit(Need(operation))
-        if let resource = operation.listedResource { visit(Need(.write, resource)) }
+        visit(RequiredPermission(operation))
+        if let resource = operation.listedResource { visit(RequiredPermission(.write, resource)) }
       }
-      for compare in transaction.compares { visit(Need(.read, compare.key)) }
-      for key in transaction.replacedWriteOnceKeys(restoreRevisions: restoreRevisions) { visit(Need(replacing: key)) }
+      for compare in transaction.compares { visit(RequiredPermission(.read, compare.key)) }
+      for key in transaction.replacedWriteOnceKeys(restoreRevisions: restoreRevisions) {
+        visit(RequiredPermission(replacing: key))
+      }
       // Attaching a lease requires delete permission, because the key is deleted when the lease ends.
-      for key in transaction.leases.keys { visit(Need(.delete, key)) }
+      for key in transaction.leases.keys { visit(RequiredPermission(.delete, key)) }
     case .see(.applied(_, _, _, let bytes)):
       guard case .transaction(let result)? = try? CommandResult(bytes: bytes) else { return }
-      for row in result.responses.flatMap(\.rows) { visit(Need(.read, row.key)) }
+      for row in result.responses.flatMap(\.rows) { visit(RequiredPermission(.read, row.key)) }
     case .read(.outcome), .read(.sessionOutcome), .see(.notRemembered), .write, .seeStatus,
       .transferLeadership, .steer:
       break

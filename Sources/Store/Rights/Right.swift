@@ -35,7 +35,7 @@ public struct Right: Hashable, Sendable {
     return keyspace == name
   }
 
-  func covers(_ need: Need, in name: String) -> Bool {
+  func covers(_ need: RequiredPermission, in name: String) -> Bool {
     guard access >= need.access else { return false }
     switch need.keys {
     case .one(let key):

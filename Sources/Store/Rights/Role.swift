@@ -17,7 +17,7 @@ public struct Role: Hashable, Sendable {
     self.share = share
   }
 
-  func covers(_ need: Need, in keyspace: String) -> Bool {
+  func covers(_ need: RequiredPermission, in keyspace: String) -> Bool {
     rights.contains { $0.covers(need, in: keyspace) }
   }
 }

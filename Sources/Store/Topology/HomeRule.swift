@@ -28,7 +28,7 @@ public struct HomeRule: Hashable, Sendable {
   /// Whether `voters` form a local quorum, and tolerate the loss of any supplier and the failures that `goals` name.
   /// They need not tolerate the loss of the nation itself.
   public func isMet(by voters: [NodeDescription], goals: [SurvivalGoal]) -> Bool {
-    guard voters.count(where: { $0.nation == nation }) >= fewestAtHome(of: voters.count) else { return false }
+    guard voters.count(where: { $0.nation == nation }) >= minimumLocalVoters(of: voters.count) else { return false }
     let electorate = Electorate(voters: voters.map { Voter($0) })
     return ([SurvivalGoal(.supplier)] + goals).allSatisfy { goal in
       electorate.shortfalls(of: goal).allSatisfy { $0.dimension == .nation && $0.value == nation.description }
@@ -50,11 +50,11 @@ public struct HomeRule: Hashable, Sendable {
     silent: Set<NodeID> = []
   ) -> [NodeDescription]? {
     let fit = candidates.filter { present.contains($0.id) || !silent.contains($0.id) }
-    func seats(_ nodes: [NodeDescription], avoiding avoided: Set<NodeID>) -> [Seat] {
+    func seats(_ nodes: [NodeDescription], avoiding avoided: Set<NodeID>) -> [VoterCandidate] {
       nodes.sorted { $0.id < $1.id }.map { node in
         // An unreachable voter costs 6, so that it is worse than replacing all five voters.
         let changes = (present.contains(node.id) ? 0 : 1) + (avoided.contains(node.id) ? 6 : 0)
-        return Seat(node: node, changes: changes, otherVotes: otherVotes[node.id] ?? 0)
+        return VoterCandidate(node: node, changes: changes, otherVotes: otherVotes[node.id] ?? 0)
       }
     }
     for nodes in fit.count < candidates.count ? [fit, candidates] : [candidates] {
@@ -66,7 +66,7 @@ public struct HomeRule: Hashable, Sendable {
     return nil
   }
 
-  private func cheapest(of seats: [Seat], goals: [SurvivalGoal]) -> [NodeDescription]? {
+  private func cheapest(of seats: [VoterCandidate], goals: [SurvivalGoal]) -> [NodeDescription]? {
     for count in [5, 3] {
       var search = Search(rule: self, goals: goals, count: count)
       search.extend([], with: seats[...], cost: (0, 0))
@@ -75,10 +75,10 @@ public struct HomeRule: Hashable, Sendable {
     return nil
   }
 
-  private func fewestAtHome(of count: Int) -> Int { Electorate.quorum(of: count) + (sparesNode ? 1 : 0) }
+  private func minimumLocalVoters(of count: Int) -> Int { Electorate.quorum(of: count) + (sparesNode ? 1 : 0) }
 
   /// A candidate voter, with the costs of choosing it.
-  private struct Seat {
+  private struct VoterCandidate {
     let node: NodeDescription
     let changes: Int
     let otherVotes: Int
@@ -92,9 +92,11 @@ public struct HomeRule: Hashable, Sendable {
     let count: Int
     var best: (voters: [NodeDescription], cost: (Int, Int))?
 
-    mutating func extend(_ chosen: [NodeDescription], with seats: ArraySlice<Seat>, cost: (Int, Int)) {
+    mutating func extend(_ chosen: [NodeDescription], with seats: ArraySlice<VoterCandidate>, cost: (Int, Int)) {
       if let best, best.cost <= cost { return }
-      guard chosen.count(where: { $0.nation != rule.nation }) <= count - rule.fewestAtHome(of: count) else { return }
+      guard chosen.count(where: { $0.nation != rule.nation }) <= count - rule.minimumLocalVoters(of: count) else {
+        return
+      }
       guard chosen.count < count else {
         if rule.isMet(by: chosen, goals: goals) { best = (chosen, cost) }
         return

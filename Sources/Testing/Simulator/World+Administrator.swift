@@ -53,7 +53,7 @@ extension World {
     case .restoreBackup where laggard != nil: break
     default: guard random.oneIn(laggard == nil ? 5 : 2) else { return false }
     }
-    if random.oneIn(3) { huntsChanges = true } else if random.oneIn(2) { huntEra() }
+    if random.oneIn(3) { huntsChanges = true } else if random.oneIn(2) { chooseEraStepToInterrupt() }
     let node = random.below(everyone.count)
     if random.oneIn(3), isolate(supplierOf: node) { return true }
     if random.oneIn(3) { dismiss(node) } else { renew(node) }

@@ -56,7 +56,7 @@ extension World {
     arrive(leader, .changeMembership(group, present.with(era: present.era + 1)))
   }
 
-  func huntEra() { huntedEraStep = EraStep.allCases[random.below(EraStep.allCases.count)] }
+  func chooseEraStepToInterrupt() { huntedEraStep = EraStep.allCases[random.below(EraStep.allCases.count)] }
 
   func aimAtEra(_ node: Int, _ slot: Int, _ replica: ReplicaInspection) {
     guard let step = huntedEraStep, EraStep(replica) == step else { return }
@@ -73,6 +73,6 @@ extension World {
     meet(step.probe)
     crash(node, restartAfter: random.interval(.milliseconds(1), plan.timing.electionMax * 4))
     // Sometimes kill the next leader too.
-    if random.oneIn(3) { huntEra() } else { huntedEraStep = nil }
+    if random.oneIn(3) { chooseEraStepToInterrupt() } else { huntedEraStep = nil }
   }
 }

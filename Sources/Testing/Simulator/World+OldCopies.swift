@@ -103,7 +103,7 @@ extension World {
       nodes[node].isUp && !isUnaware(node)
       && genesis.groups.allSatisfy { group in
         !(nodes[node].replicas?.isCatchingUp(group.group) ?? true) || !isMember(nodes[node], group.group)
-      } && hasWhatItMissed(node)
+      } && hasRecoveredCommits(node)
     guard isBack else { return queue.schedule(.copyIsLookedAt(node: node), at: now + .milliseconds(20)) }
     note("\(nodes[node].id) has caught up")
     returning.remove(node)
@@ -112,7 +112,7 @@ extension World {
 
   /// Returns true if the node has committed everything that was committed before its rollback. Its own view is not
   /// enough: a node that reaches no peer eventually assumes that it is up to date.
-  private func hasWhatItMissed(_ node: Int) -> Bool {
+  private func hasRecoveredCommits(_ node: Int) -> Bool {
     let status = nodes[node].replicas?.groupStatus(at: reading(node)) ?? []
     return zip(genesis.groups, missed[node] ?? []).allSatisfy { group, commit in
       !isMember(nodes[node], group.group) || status.contains { $0.group == group.group && $0.commit >= commit.rawValue }

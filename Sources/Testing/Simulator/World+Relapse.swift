@@ -15,8 +15,8 @@ struct Relapse {
     case shrinks
     /// Every node becomes a voter again.
     case grows
-    /// The optional `Shrinking` phase is in progress, at this step.
-    case waits(Shrinking)
+    /// The optional `StalledShrinkStep` phase is in progress, at this step.
+    case waits(StalledShrinkStep)
     /// This nation is being given a local quorum. Then its voters' disks are copied.
     case rules(Nation)
     /// The local quorum is being removed.
@@ -38,7 +38,7 @@ struct Relapse {
   let oldVoters: [Int]
   /// The voters after the cluster has grown.
   let grown: [Int]
-  /// True if the disks are copied later, while a change from `grown` back to `oldVoters` is stalled (see `Shrinking`).
+  /// True if the disks are copied later, while a change from `grown` back to `oldVoters` is stalled (see `StalledShrinkStep`).
   let isOfWaitingChange: Bool
   var stage = Stage.shrinks
   var stageEnds: Moment
@@ -100,19 +100,19 @@ extension World {
     case .rivals:
       // After a stalled change, only the first copy is still a member, and the other nodes accept no other. So move
       // leadership to that one.
-      stirRivals(known.restored, towards: known.isOfWaitingChange ? nodes[known.restored[0]].id.name : "")
+      driveDivergentCopies(known.restored, towards: known.isOfWaitingChange ? nodes[known.restored[0]].id.name : "")
       guard isOver else { return }
       if known.isOfWaitingChange { countChangeAmongCopies(known) }
-      if random.oneIn(2) { beginGlimpse(known) } else { beginMeeting() }
+      if random.oneIn(2) { healPartitionBriefly(known) } else { healPartitionForGood() }
     case .glimpses, .partedAgain:
       readFromRivals(known.restored)
-      if isOver { beginMeeting() }
+      if isOver { healPartitionForGood() }
     case .meets:
       readFromRivals(known.restored)
-      harmBesideRivals(known)
+      crashUpToDateNode(known)
       let members = known.restored.filter { !known.isOfWaitingChange || known.oldVoters.contains($0) }
-      guard let straggler = members.first(where: { !hasYielded($0) }) else { return endRelapse() }
-      guard !gainsGround(known), isOver else { return }
+      guard let straggler = members.first(where: { !hasAdoptedClusterHistory($0) }) else { return endRelapse() }
+      guard !extendDeadlineOnProgress(known), isOver else { return }
       violation = violation ?? "rivals: \(nodes[straggler].id) does not give up its old history"
     }
   }
@@ -123,7 +123,7 @@ extension World {
 
   /// Extends the copies' deadline, and returns true, if a snapshot transfer has got further than before. Transfers can
   /// be slow because the simulated network, unlike TCP, reorders chunks, so that each repeated offer delivers only one.
-  private func gainsGround(_ known: Relapse) -> Bool {
+  private func extendDeadlineOnProgress(_ known: Relapse) -> Bool {
     var received = known.received
     for node in known.restored {
       for group in nodes[node].replicas?.groupStatus(at: reading(node)) ?? []
@@ -217,7 +217,7 @@ extension World {
     enter(.rivals, for: plan.timing.patience + timeToChange + random.interval(.zero, plan.timing.electionMax * 8))
   }
 
-  private func beginGlimpse(_ known: Relapse) {
+  private func healPartitionBriefly(_ known: Relapse) {
     note("the copies hear the other nodes for a moment")
     network.heal()
     // Sometimes keep dropping the copies' outgoing messages. The other nodes then cannot refuse them, so only the ban
@@ -236,7 +236,7 @@ extension World {
     enter(.partedAgain, for: plan.timing.patience + plan.timing.electionMax * 2)
   }
 
-  private func beginMeeting() {
+  private func healPartitionForGood() {
     note("the copies meet the other nodes")
     network.heal()
     enter(.meets, for: timeToYield)
@@ -244,7 +244,7 @@ extension World {
 
   /// Sends writes and leadership transfers to the copies' leaders, so that their logs and terms may overtake the real
   /// cluster's.
-  private func stirRivals(_ rivals: [Int], towards successor: String) {
+  private func driveDivergentCopies(_ rivals: [Int], towards successor: String) {
     for node in rivals {
       for (group, pulse) in zip(genesis.groups, nodes[node].pulses) where pulse.role == .leader {
         let token = ClientToken(connection: World.noConnection, number: eventCount)
@@ -260,7 +260,7 @@ extension World {
   }
 
   /// At random, crashes an up-to-date node. Those nodes must keep their history through restarts and elections.
-  private func harmBesideRivals(_ known: Relapse) {
+  private func crashUpToDateNode(_ known: Relapse) {
     let sound = others(than: known.restored).filter { nodes[$0].isUp }
     guard known.crashesLeft > 0, !sound.isEmpty, random.oneIn(3) else { return }
     relapse?.crashesLeft -= 1

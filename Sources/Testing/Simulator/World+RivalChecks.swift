@@ -13,7 +13,7 @@ extension World {
   func isOfClusterEra(_ term: Term, in group: GroupID) -> Bool { relapse?.eras[group].map { term.era >= $0 } ?? false }
 
   /// Returns true if the node's entry at `index` is divergent, that is, not part of the real cluster's history.
-  private func isOwnEntry(_ index: LogIndex, of node: Int, in group: GroupID) -> Bool {
+  private func isDivergentEntry(_ index: LogIndex, of node: Int, in group: GroupID) -> Bool {
     guard index > .genesis, let term = nodes[node].replicas?.term(of: group, at: index),
       !isOfClusterEra(term, in: group)
     else { return false }
@@ -22,13 +22,13 @@ extension World {
   }
 
   /// Counts a coverage probe at most once per run, so that the report shows how many seeds reached it.
-  private func meetOnce(_ probe: Probe) { probes[probe.rawIndex] = 1 }
+  private func countProbeOnce(_ probe: Probe) { probes[probe.rawIndex] = 1 }
 
   func judgeRival(_ node: Int, slots: [Int]) {
     for slot in slots {
       guard let replica = nodes[node].inspection(of: slot) else { continue }
-      let hasOwnHistory = isOwnEntry(replica.commit, of: node, in: replica.group)
-      if hasOwnHistory { meetOnce(.splitBrain) }
+      let hasOwnHistory = isDivergentEntry(replica.commit, of: node, in: replica.group)
+      if hasOwnHistory { countProbeOnce(.splitBrain) }
       guard isOfClusterEra(replica.term, in: replica.group) else { continue }
       if case .rivals = relapse?.stage { fail(node, "reaches term \(replica.term) of \(replica.group) among copies") }
       let lacksStamp = replica.configuration.era < replica.term.era
@@ -38,10 +38,10 @@ extension World {
       guard hasOwnHistory else { continue }
       let last = checks.facts.committed(replica.group).last
       if replica.commit > last, nodes[node].replicas?.term(of: replica.group, at: last) == nil {
-        meetOnce(.rivalWithLongerCompactedLog)
+        countProbeOnce(.rivalWithLongerCompactedLog)
       }
       if case .glimpses = relapse?.stage {
-        meetOnce(.rivalPartitionedAgain)
+        countProbeOnce(.rivalPartitionedAgain)
         partitionRivalsAgain()
       }
     }
@@ -49,7 +49,7 @@ extension World {
 
   func judgeRival(_ node: Int, sending message: Message, in group: GroupID) {
     guard case .appendReply(let reply) = message.body, case .matched(let index) = reply.result,
-      isOfClusterEra(message.term, in: group), isOwnEntry(index, of: node, in: group)
+      isOfClusterEra(message.term, in: group), isDivergentEntry(index, of: node, in: group)
     else { return }
     fail(node, "acknowledges \(index) of \(group) in term \(message.term), where it has an entry of its own")
   }
@@ -61,7 +61,7 @@ extension World {
     let request = ReadRequest(consistency: .linearizable, query: .rows([Relapse.key], revision: .zero))
     for node in rivals {
       for (group, pulse) in zip(genesis.groups, nodes[node].pulses)
-      where isOfClusterEra(pulse.term, in: group.group) && isOwnEntry(pulse.commit, of: node, in: group.group) {
+      where isOfClusterEra(pulse.term, in: group.group) && isDivergentEntry(pulse.commit, of: node, in: group.group) {
         handle(node, .client(token, .read(keyspace: group.keyspace, request)))
       }
     }
@@ -75,7 +75,7 @@ extension World {
   }
 
   /// Returns true if the node has abandoned its divergent history, and serves the real cluster's state in every group.
-  func hasYielded(_ node: Int) -> Bool {
+  func hasAdoptedClusterHistory(_ node: Int) -> Bool {
     genesis.groups.enumerated().allSatisfy { slot, group in
       guard slot < nodes[node].pulses.count, let header = nodes[node].replicas?.stateInService(slot) else {
         return false

@@ -9,7 +9,7 @@ import QuartetWire
 /// Four nodes are later rolled back, one of which is among the three. Their metadata still requests the change, so they
 /// remove the seventh voter by themselves. Their configuration then includes all the real cluster's voters, possibly at
 /// a higher log index.
-enum Shrinking {
+enum StalledShrinkStep {
   /// The two remaining voters that will not be rolled back are partitioned, so that the change cannot complete.
   case isCutOff(cut: Int)
   /// The change has been requested, and the cluster metadata is reaching the other nodes.
@@ -27,7 +27,7 @@ extension World {
     enter(.waits(.isCutOff(cut: cut)), for: plan.timing.electionMax * 3)
   }
 
-  func continueShrinking(_ known: Relapse, _ step: Shrinking, isOver: Bool) {
+  func continueShrinking(_ known: Relapse, _ step: StalledShrinkStep, isOver: Bool) {
     switch step {
     case .goesOn where steer(to: known.oldVoters): enter(.waits(.isForgotten), for: .seconds(3))
     case _ where !isOver: break

@@ -22,12 +22,12 @@ struct BoardTests {
 
   /// Returns the permissions of a caller with this role. The test role `radio` is a dispatcher who may not read
   /// encounters, and `english` is one who is limited to England.
-  private func pass(_ role: String) throws -> Pass {
+  private func pass(_ role: String) throws -> AuthenticatedCaller {
     let rights = try #require(Role.builtIn.first { $0.name == "dispatch" }).rights
     let radio = Role("radio", rights.filter { !"\($0)".contains("Encounter/") })
     let english = Role("english", rights.map { Right($0.access, in: "england", $0.prefix) })
     let rules = AccessRules(grants: ["a/token/desk": [role]], roles: [radio, english])
-    return Pass(caller: Caller(try #require(Principal("a/token/desk"))), rules: rules)
+    return AuthenticatedCaller(caller: Caller(try #require(Principal("a/token/desk"))), rules: rules)
   }
 
   private func silence(_ nation: Nation) { keyspaces[Int(nation.rawValue) - 1].intercept { _ in .refused } }
@@ -43,7 +43,7 @@ struct BoardTests {
   }
 
   private func details(of task: ResourceID, as role: String = "dispatch") async throws -> JSONValue {
-    let call = Call(
+    let call = RequestContext(
       request: HTTPRequest(method: .get, path: "/board/call"), pass: try pass(role), base: "", cluster: store.erased,
       timeout: .seconds(60))
     return try await CallDetails(call).json(of: task, near: .england)

@@ -202,7 +202,7 @@ extension ClusterScenarios {
       for server in [crossing.plain, crossing.secure] { server.process.signal(SIGTERM) }
       for server in [crossing.plain, crossing.secure] { #expect(try await server.process.end() == 0) }
       let text = try await lab.does("patient", "accesses", "--since", "1h", "--all", "--json", "--index-keys", keys)
-      let entries = try JSONValue(parsing: Array(text.utf8), limits: Presentation.answerLimits).elements("accesses")
+      let entries = try JSONValue(parsing: Array(text.utf8), limits: ResponseFormat.answerLimits).elements("accesses")
       let logged = Set(entries.map { entry in ["purpose", "software", "patient"].map { entry[$0]?.string } })
       for (purpose, reader, records, path) in crossing.owed {
         let isLogged = records.contains { logged.contains([purpose, "a/token/\(reader)", $0]) }

@@ -22,13 +22,13 @@ struct FHIRCaller: Sendable {
 
   /// Returns a caller that has one role alone, and calls a server's routes in this process.
   static func with(
-    role: String, named name: String = "desk", on store: GuardedStore, oversight: Oversight? = nil,
+    role: String, named name: String = "desk", on store: GuardedStore, oversight: AccessRecorder? = nil,
     queues: QueueCache? = nil
   ) throws -> FHIRCaller {
     let caller = Caller(try #require(Principal("a/service/\(name)")))
-    let pass = Pass(caller: caller, rules: AccessRules(grants: ["a/service/\(name)": [role]]))
+    let pass = AuthenticatedCaller(caller: caller, rules: AccessRules(grants: ["a/service/\(name)": [role]]))
     return FHIRCaller(address: "") { request in
-      let call = Call(
+      let call = RequestContext(
         request: request, pass: pass, base: "", cluster: store, timeout: .seconds(600), oversight: oversight,
         queues: queues)
       if let queues, let poll = CachedQueue.Name(request) {

@@ -10,10 +10,10 @@ import Testing
 struct OtherServerTests {
   @Test("An address is written as a browser writes its origin")
   func spellings() {
-    #expect(OtherServer("B=HTTPS://Board.Example.org:443/")?.origin == "https://board.example.org")
-    #expect(OtherServer("B=https://board.example.org:8443")?.supplier == "b")
-    #expect(OtherServer("http://127.0.0.1:7413")?.isLoopback == true)
-    #expect(OtherServer("http://127.0.0.1.example.org")?.isLoopback == false)
+    #expect(FailoverServer("B=HTTPS://Board.Example.org:443/")?.origin == "https://board.example.org")
+    #expect(FailoverServer("B=https://board.example.org:8443")?.supplier == "b")
+    #expect(FailoverServer("http://127.0.0.1:7413")?.isLoopback == true)
+    #expect(FailoverServer("http://127.0.0.1.example.org")?.isLoopback == false)
   }
 
   @Test(
@@ -23,7 +23,7 @@ struct OtherServerTests {
       "https://user@a.example", "https://a.example:0", "https://a.example:70000", "ftp://a.example", "",
       "https://...", "http://127.999.0.1", "http://127.1",
     ])
-  func refused(text: String) { #expect(OtherServer(text) == nil) }
+  func refused(text: String) { #expect(FailoverServer(text) == nil) }
 
   @Test("Only the pages of the named servers may call a server")
   func origins() async throws {
@@ -31,7 +31,7 @@ struct OtherServerTests {
     defer { store.stop() }
     var settings = FHIRServer.Settings(address: .loopback(port: 0))
     let (named, foreign) = ("http://127.0.0.1:7413", "http://127.0.0.1:7414")
-    settings.otherServers = [try #require(OtherServer(named))]
+    settings.otherServers = [try #require(FailoverServer(named))]
     let server = FHIRServer(settings, client: store.client, status: { [:] }, log: { _ in })
     let caller = FHIRCaller(address: "\(try server.start())")
     defer { server.stop() }

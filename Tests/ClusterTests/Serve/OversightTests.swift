@@ -16,14 +16,14 @@ import Testing
 struct OversightTests {
   private let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
   private let store: GuardedStore
-  private let oversight: Oversight
+  private let oversight: AccessRecorder
   private let number = "9434765919"
 
   init() throws {
     store = EncounterStore(secrets: .encryptedDevelopment) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.erased
     let server = Caller(try #require(Principal("a/service/serve")))
-    let pass = Pass(caller: server, rules: AccessRules(grants: ["a/service/serve": ["serve"]]))
-    oversight = Oversight(Ledger(pass, pins: nil).guarding(store), guardsRestricted: true)
+    let pass = AuthenticatedCaller(caller: server, rules: AccessRules(grants: ["a/service/serve": ["serve"]]))
+    oversight = AccessRecorder(ReadTracker(pass, pins: nil).guarding(store), guardsRestricted: true)
   }
 
   private var caller: FHIRCaller { get throws { try .with(role: "records", on: store, oversight: oversight) } }
@@ -251,7 +251,7 @@ struct OversightTests {
     let other = IndexKeys(nations: (1...4).map { [UInt8](repeating: $0, count: 32) }, demographics: Array(0..<32))
     let ids = try [IndexKeys.development, other].map { secrets in
       let desk = EncounterStore(secrets: secrets) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.erased
-      return try Call(request: request, pass: nil, base: "", cluster: desk, timeout: .seconds(60)).requestID()
+      return try RequestContext(request: request, pass: nil, base: "", cluster: desk, timeout: .seconds(60)).requestID()
     }
     #expect(ids[0] != ids[1])
   }
@@ -261,7 +261,7 @@ struct OversightTests {
     let (patient, _, task, _) = try await call(isRestricted: true)
     func details(_ headers: HTTPHeaders) async throws -> JSONValue {
       let request = HTTPRequest(method: .get, path: "/board/call", headers: headers)
-      let call = Call(
+      let call = RequestContext(
         request: request, pass: nil, base: "", cluster: store, timeout: .seconds(60), oversight: oversight)
       return try await CallDetails(call).json(of: #require(ResourceID(String(task.dropFirst(5)))), near: .england)
     }

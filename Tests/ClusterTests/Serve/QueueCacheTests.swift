@@ -14,13 +14,13 @@ import Testing
 struct QueueCacheTests {
   private let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
   private let store: GuardedStore
-  private let oversight: Oversight
+  private let oversight: AccessRecorder
   private let cache: QueueCache
   private let queue = "Task?dispatch-queue=england/RX6"
 
   init() {
     store = EncounterStore(secrets: .encryptedDevelopment) { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }.erased
-    oversight = Oversight(store, guardsRestricted: true)
+    oversight = AccessRecorder(store, guardsRestricted: true)
     cache = QueueCache { [keyspaces] in keyspaces[Int($0.rawValue) - 1] }
   }
 

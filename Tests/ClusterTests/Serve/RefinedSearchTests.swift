@@ -65,7 +65,7 @@ struct RefinedSearchTests {
     for type in Capabilities.types {
       let elements = ResourceValidator.elements(of: type)
       let resource = JSONValue.object(elements.keys.map { JSONMember($0, .string($0)) })
-      for filter in Refinement.Filter.all(of: type) where filter.kind == .date {
+      for filter in SearchRefinement.Filter.all(of: type) where filter.kind == .date {
         let seen: [String] = filter.values(resource).compactMap(\.string)
         let choices: [String] = ["Date", "DateTime", "Instant", "Period", "Timing"].map {
           (elements[seen[0]]?.name ?? "") + $0
@@ -102,7 +102,7 @@ struct RefinedSearchTests {
     for type in Capabilities.types {
       let resource = JSONValue.object(ResourceValidator.elements(of: type).keys.map { JSONMember($0, "x") })
         .with("resourceType", .string(type))
-      for filter in Refinement.Filter.all(of: type) {
+      for filter in SearchRefinement.Filter.all(of: type) {
         #expect(!filter.values(resource).isEmpty, "\(type) \(filter.name)")
       }
     }

@@ -156,7 +156,7 @@ struct RouteExpectations {
         method: "POST", body: OperationExamples.example(of: operation), ofOrdinary: [.allergy], ofRestricted: [.allergy]
       )
     }
-    probes += Writer.updatedTypes.map { type in
+    probes += FHIRWriter.updatedTypes.map { type in
       let blind = OperationExamples.resources[type]?.with("id", .string(String(target(type).dropFirst(type.count + 1))))
       return RouteProbe(
         path: Self.base + target(type), method: "PUT", body: blind?.with("meta", ["versionId": "1"]), ofRestricted: [])

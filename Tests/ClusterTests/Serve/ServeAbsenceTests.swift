@@ -66,7 +66,7 @@ struct ServeAbsenceTests {
 
   private func answer(_ request: HTTPRequest, isAway: Bool) async -> (status: Int, text: String) {
     let store = EncounterStore { [keyspaces] in LateKeyspace(keyspaces[$0]!, isLate: $0 == .wales, isAway: isAway) }
-    let call = Call(request: request, pass: nil, base: "", cluster: store.erased, timeout: .seconds(10))
+    let call = RequestContext(request: request, pass: nil, base: "", cluster: store.erased, timeout: .seconds(10))
     let response: HTTPResponse
     do { response = try await call.answer(request.pathSegments ?? []) } catch {
       response = Problem(error).response(to: request)
@@ -111,7 +111,7 @@ struct ServeAbsenceTests {
   func laterPage() async throws {
     let moment = try await #require(keyspaces[.wales]).get("any").revision
     let store = EncounterStore { [keyspaces] in LateKeyspace(keyspaces[$0]!, isLate: $0 == .wales, isAway: true) }
-    let ledger = Ledger(nil, pins: ["wales": moment])
+    let ledger = ReadTracker(nil, pins: ["wales": moment])
     let refusal = await #expect(throws: Problem.self) {
       try await ledger.whole {
         try await ledger.guarding(store.erased).current([(R4.Patient.type, visitor)], timeout: .seconds(10))
@@ -160,9 +160,9 @@ struct ServeAbsenceTests {
     let narrow = Role("english", rights.map { Right($0.access, in: "england", $0.prefix) })
     for role in ["dispatch", "english"] {
       let rules = AccessRules(grants: ["a/token/desk": [role]], roles: [narrow])
-      let pass = Pass(caller: Caller(try #require(Principal("a/token/desk"))), rules: rules)
+      let pass = AuthenticatedCaller(caller: Caller(try #require(Principal("a/token/desk"))), rules: rules)
       let lists = String(decoding: try view.event(for: pass), as: UTF8.self)
-      let call = Call(
+      let call = RequestContext(
         request: HTTPRequest(method: .get, path: "/board/call"), pass: pass, base: "", cluster: store.erased,
         timeout: .seconds(10))
       let place = try await CallDetails(call).json(of: task, near: .england)["place"]

@@ -32,7 +32,7 @@ private struct Nations {
       headers: ["content-type": "application/json"],
       body: body?.serialized() ?? [])
     if let id { request.headers.set("x-request-id", "\(id)") }
-    let call = Call(request: request, pass: nil, base: "", cluster: store.erased, timeout: .milliseconds(300))
+    let call = RequestContext(request: request, pass: nil, base: "", cluster: store.erased, timeout: .milliseconds(300))
     let response: HTTPResponse
     do { response = try await call.answer(request.pathSegments ?? []) } catch {
       response = Problem(error).response(to: request)
@@ -92,20 +92,20 @@ struct ServeSilenceTests {
   @Test("The board's menu tells a silent nation from one that the caller may not read")
   func menu() async throws {
     nations.silence(.wales)
-    func menu(for pass: Pass?) async -> JSONValue {
-      let call = Call(
+    func menu(for pass: AuthenticatedCaller?) async -> JSONValue {
+      let call = RequestContext(
         request: HTTPRequest(method: .get, path: "/board/queues"), pass: pass, base: "", cluster: nations.store.erased,
         timeout: .seconds(1))
       return await Board.queues(call)
     }
     #expect(await menu(for: nil) == ["queues": [], "silent": ["wales"], "refused": []])
-    let stranger = Pass(caller: Caller(try #require(Principal("a/token/desk"))), rules: AccessRules())
+    let stranger = AuthenticatedCaller(caller: Caller(try #require(Principal("a/token/desk"))), rules: AccessRules())
     #expect(await menu(for: stranger)["refused"]?.array?.count == 4)
   }
 
   @Test("Readiness and the board name a false seal and full disks, and the server is ready while any nation works")
   func troubles() async throws {
-    let troubles = StoreTroubles(cluster: nations.store.erased)
+    let troubles = NationHealthCheck(cluster: nations.store.erased)
     func readiness() async throws -> String {
       let response = try await troubles.readiness().response
       return "\(response.status.code) \(String(decoding: response.body, as: UTF8.self))"

@@ -287,7 +287,8 @@ extension ClusterScenarios {
             #expect(try await (caller.send(method, path).status != 405) == claimed.contains(code), "\(code) \(type)")
           }
         }
-        let filters = Capabilities.types.flatMap { type in Refinement.Filter.all(of: type).map { "\(type) \($0.name)" }
+        let filters = Capabilities.types.flatMap { type in
+          SearchRefinement.Filter.all(of: type).map { "\(type) \($0.name)" }
         }
         // OversightTests covers the search `AuditEvent purpose`, because break-glass access needs the confidentiality
         // guard.

@@ -39,14 +39,14 @@ struct TaskFeedTests {
     keyspaces[Int(nation.rawValue) - 1].intercept { _ in isSilent ? .refused : .normal }
   }
 
-  private func feed(after id: String? = nil, pass: Pass? = nil) async throws -> TaskFeed {
+  private func feed(after id: String? = nil, pass: AuthenticatedCaller? = nil) async throws -> TaskFeed {
     var request = HTTPRequest(method: .get, path: "/", query: "dispatch-queue=england/RX6&_include=Task:location")
     if let id { request.headers.set("last-event-id", id) }
     return try await TaskFeed(
-      Call(request: request, pass: pass, base: "", cluster: store.erased, timeout: .seconds(60)))
+      RequestContext(request: request, pass: pass, base: "", cluster: store.erased, timeout: .seconds(60)))
   }
 
-  private func next(_ feed: inout TaskFeed, as pass: Pass? = nil) async throws -> Event {
+  private func next(_ feed: inout TaskFeed, as pass: AuthenticatedCaller? = nil) async throws -> Event {
     var view = BoardView()
     await view.refresh(service, from: store)
     let lines = String(decoding: try await feed.event(for: view, as: pass), as: UTF8.self).split(separator: "\n")
@@ -113,7 +113,7 @@ struct TaskFeedTests {
     #expect(behind.name == "behind" && behind.id == nil)
     silence(.england, false)
     #expect(try await next(&feed).name == "change")
-    let nobody = Pass(
+    let nobody = AuthenticatedCaller(
       caller: Caller(try #require(Principal("a/token/desk"))),
       rules: AccessRules(grants: ["a/token/other": ["dispatch"]]))
     await #expect(throws: Problem.self) { _ = try await next(&feed, as: nobody) }

@@ -163,7 +163,7 @@ struct DamagedListTests {
     let ofItems = await #expect(throws: EncounterError.self) { try await store.prescription("P1", .paper) }
     let ofCall = await #expect(throws: EncounterError.self) { try await store.everything(of: call) }
     #expect(ofItems?.code == .damaged && ofCall?.code == .damaged)
-    let log = DamageLog()
+    let log = CorruptRowLog()
     let telling = store.reportingDamage { log.note($0) }
     #expect(try await telling.prescription("P1", .paper).count == 1)
     #expect(try await telling.everything(of: call).count { $0.type == R4.MedicationRequest.type } == 1)

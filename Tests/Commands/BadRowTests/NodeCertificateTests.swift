@@ -22,7 +22,7 @@ struct NodeCertificateTests {
   func refused(hasGrant: Bool) async throws {
     let system = MemoryKeyspace("system")
     if hasGrant { try await system.put("c/grant/a/", #"{"roles":["records"]}"#) }
-    let callers = Callers(system: system, server: try #require(Principal("a/service/serve")))
+    let callers = Authenticator(system: system, server: try #require(Principal("a/service/serve")))
     await callers.refresh()
 
     let node = try request(by: "node/england/england-1")

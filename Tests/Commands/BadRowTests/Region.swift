@@ -95,7 +95,7 @@ final class Region: Sendable {
   func get(_ target: String) async -> (status: Int, text: String) {
     let parts = target.split(separator: "?").map(String.init)
     let request = HTTPRequest(method: .get, path: "/" + parts[0], query: parts.dropFirst().first)
-    let call = Call(request: request, pass: nil, base: "", cluster: store.erased, timeout: .seconds(600))
+    let call = RequestContext(request: request, pass: nil, base: "", cluster: store.erased, timeout: .seconds(600))
     let response: HTTPResponse
     do { response = try await call.answer(request.pathSegments ?? []) } catch { response = Problem(error).response }
     return (response.status.code, String(decoding: response.body, as: UTF8.self))

@@ -22,8 +22,8 @@ struct SecretTests {
     // Fetch the cluster time first. A server does so once a minute, on behalf of whichever caller comes next.
     _ = try await server.clusterTime(of: .england)
     func refusal(of name: String) async throws -> EncounterError? {
-      let pass = Pass(caller: Caller(try #require(Principal(name))), rules: rules)
-      let store = Ledger(pass, pins: nil).guarding(server.erased)
+      let pass = AuthenticatedCaller(caller: Caller(try #require(Principal(name))), rules: rules)
+      let store = ReadTracker(pass, pins: nil).guarding(server.erased)
       return await #expect(throws: EncounterError.self) {
         try await store.perform(
           UpgradePriority(of: task, to: Priority(.england, "C1")!, reason: "x"), as: region.request)

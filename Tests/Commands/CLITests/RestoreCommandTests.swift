@@ -70,8 +70,8 @@ struct RestoreCommandTests {
   func times() async throws {
     // The UK's clocks show 00:30 on 1 July 2026.
     let now = WallTime(milliseconds: 1_782_862_200_000)
-    #expect(WrittenMoment.withDates("Yesterday at 23:50", now: now) == "2026-06-30 23:50")
-    #expect(WrittenMoment.withDates("00:10 today", now: now) == "00:10 2026-07-01")
+    #expect(TimeArgument.withDates("Yesterday at 23:50", now: now) == "2026-06-30 23:50")
+    #expect(TimeArgument.withDates("00:10 today", now: now) == "00:10 2026-07-01")
 
     func failure(_ time: String) async throws -> String {
       try await run("restore", "/no/such/repository", "--plan", "--time", time).errors
@@ -84,7 +84,8 @@ struct RestoreCommandTests {
 
   @Test("A user's text stays one cell of text")
   func cells() {
-    #expect(["a b", "=1+1", " @x", "a,\"b\""].map(UndoneList.cell) == ["a b", "'=1+1", "' @x", "\"a,\"\"b\"\"\""])
-    #expect(!UndoneList.cell("a\nb\u{1B}").unicodeScalars.contains { $0.value < 32 })
+    #expect(
+      ["a b", "=1+1", " @x", "a,\"b\""].map(UndoneRequestsFile.cell) == ["a b", "'=1+1", "' @x", "\"a,\"\"b\"\"\""])
+    #expect(!UndoneRequestsFile.cell("a\nb\u{1B}").unicodeScalars.contains { $0.value < 32 })
   }
 }

@@ -123,8 +123,8 @@ struct RevertLedgerTests {
   func operations() {
     var past = Past()
     let id = String(repeating: "0a", count: 16)
-    func trace(_ keys: Key...) -> OperationTrace? {
-      OperationTrace(past.write(Dictionary(uniqueKeysWithValues: keys.map { ($0, Value([1])) }), isChosen: true))
+    func trace(_ keys: Key...) -> LibraryWriteKind? {
+      LibraryWriteKind(past.write(Dictionary(uniqueKeysWithValues: keys.map { ($0, Value([1])) }), isChosen: true))
     }
     #expect(trace("r/Task/1", Key("rq/" + id)) == .request(id) && trace("un/pid/x", "un/fence/x") == .beside)
     let others = [

@@ -73,7 +73,7 @@ struct StatusDoubtTests {
     func waits(for down: Set<String>, mayBeSlow: Bool = true, silence: Interval = .seconds(75)) -> Bool {
       var nodes = MadeUpCluster(down: down, silence: silence).view.nodes
       for place in nodes.indices where down.contains(nodes[place].name) { nodes[place].mayBeSlow = mayBeSlow }
-      return ClusterView(nodes: nodes).missesSlowNode
+      return ClusterView(nodes: nodes).needsLongerTimeout
     }
     let majority: Set = ["england-2", "scotland-1", "northern-ireland-1"]
     #expect(waits(for: majority) && !waits(for: majority, mayBeSlow: false))
@@ -120,7 +120,7 @@ struct StatusDoubtTests {
     let view = MadeUpCluster().view { status, _ in
       for place in status.groups.indices { status.groups[place].voters = voters }
     }
-    let watch = ChangeWatch(members: members, voters: members, revision: .zero)
+    let watch = MembershipChangeWatcher(members: members, voters: members, revision: .zero)
     #expect(watch.waitsOnlyForOthers(than: ["northern-ireland-1"], in: view) == haveLeft)
   }
 }

@@ -207,7 +207,7 @@ extension MadeUpCluster {
   func oneOfTwo() throws {
     let leaders = ["england": "wales-1", "wales": "wales-1"]
     let blank = Identifier(high: 9, low: 9)
-    let outlook = ChangeOutlook(
+    let outlook = FaultToleranceForecast(
       view: MadeUpCluster(down: ["england-1", "england-2"], leaders: leaders).view,
       members: try MadeUpCluster.rows(stores: ["england-1": blank]), arriving: [blank])
     #expect(outlook.margin?.text == MadeUpCluster(down: ["england-2"], leaders: leaders).view.marginLine)
@@ -216,7 +216,7 @@ extension MadeUpCluster {
 
   @Test("Nodes that answer the command and are cut off are not ready for a change")
   func cutOff() throws {
-    let outlook = ChangeOutlook(view: MadeUpCluster.withRevokedSupplier, members: try MadeUpCluster.rows())
+    let outlook = FaultToleranceForecast(view: MadeUpCluster.withRevokedSupplier, members: try MadeUpCluster.rows())
     #expect(outlook.ready(in: outlook.view.keyspaces[0]).count == 3)
     #expect(outlook.lost == ["scotland-1", "wales-1"])
   }
@@ -224,7 +224,8 @@ extension MadeUpCluster {
   @Test("Nodes that are low on space can still carry a change out")
   func lowOnSpace() throws {
     let view = MadeUpCluster(lowOnSpace: Set(MadeUpCluster.names)).view
-    #expect(ChangeOutlook(view: view, members: try MadeUpCluster.rows()).ready(in: view.keyspaces[0]).count == 5)
+    #expect(
+      FaultToleranceForecast(view: view, members: try MadeUpCluster.rows()).ready(in: view.keyspaces[0]).count == 5)
   }
 
   @Test("Only a removal or a lower goal needs a confirmation")
@@ -243,7 +244,7 @@ extension MadeUpCluster {
   @Test("A change that waits for five minutes prints a few lines, and one that is quick prints none")
   func pace() {
     let start = Moment(nanoseconds: 1)
-    var pace = ReportPace(at: start)
+    var pace = ProgressThrottle(at: start)
     let reports = (0..<1_500).map { step in
       pace.report(
         waits: ["england: \(step) entries", "wales: \(step) entries"], causes: ["supplier B is revoked"],

@@ -4,12 +4,12 @@ import Testing
 @testable import QuartetCLI
 
 @Suite("Rights as people type them")
-struct TypedRightTests {
+struct PermissionArgumentTests {
   @Test(
     "The end of a line, and blanks around the first two parts, do not count",
     arguments: ["read:wales:rota/", "read:wales:rota/\r", "read:wales:rota/\r\n", "\tRead: Wales :rota/\n"])
   func understood(word: String) throws {
-    let typed = try TypedRight(word)
+    let typed = try PermissionArgument(word)
     #expect(typed.right == Right(.read, in: "wales", "rota/") && typed.warning == nil)
   }
 
@@ -27,7 +27,7 @@ struct TypedRightTests {
       ("read:rota/", "lacks a part"),
     ])
   func refused(word: String, cause: String) {
-    let failure = #expect(throws: CommandFailure.self) { try TypedRight(word) }
+    let failure = #expect(throws: CommandFailure.self) { try PermissionArgument(word) }
     #expect(failure?.exit == .usage && failure?.message.contains(cause) == true, "\(failure?.message ?? "")")
   }
 
@@ -37,14 +37,14 @@ struct TypedRightTests {
       "rota/,desks/", "rota/*/day/", "rota/%", "{a,b}/", "\"rota/\"", "/rota/", "rota/...", "$NAME/", "a # b",
     ])
   func doubtful(prefix: String) throws {
-    let typed = try TypedRight("write:*:\(prefix)")
+    let typed = try PermissionArgument("write:*:\(prefix)")
     #expect(typed.right == Right(.write, prefix) && typed.warning?.contains("no special meaning") == true)
   }
 
   @Test("What 'role show' prints is taken back without a word", arguments: Role.builtIn)
   func shown(role: Role) throws {
     for right in role.rights {
-      let typed = try TypedRight("\(right.access.word):\(right.keyspace ?? "*"):\(right.prefix)")
+      let typed = try PermissionArgument("\(right.access.word):\(right.keyspace ?? "*"):\(right.prefix)")
       #expect(typed.right == right && typed.warning == nil)
     }
   }

@@ -14,7 +14,7 @@ import Testing
 @testable import QuartetCLI
 
 @Suite("A control room can act on the list of what was undone")
-struct UndoneListTests {
+struct UndoneRequestsFileTests {
   private let shift = Shift()
 
   private func point() -> [[KeyValue]] { shift.nations.map(\.rows) }
@@ -23,8 +23,8 @@ struct UndoneListTests {
   @discardableResult
   private func restore(to point: [[KeyValue]]) async throws -> [[String: String]] {
     let directory = try TemporaryDirectory()
-    let list = try UndoneList(in: directory.path)
-    let tally = UndoneTally(list: list)
+    let list = try UndoneRequestsFile(in: directory.path)
+    let tally = UndoneRequestCounter(list: list)
 
     for (keyspace, (nation, rows)) in zip(shift.nations, zip(Nation.allCases, point)) {
       let query = ChangeQuery(after: rows.map(\.modRevision).max() ?? .zero)
@@ -40,7 +40,7 @@ struct UndoneListTests {
       point[Int(Nation(keyspace)!.rawValue) - 1].first { $0.key == key }?.value
     })
 
-    let path = "\(directory.path)/\(UndoneList.name)"
+    let path = "\(directory.path)/\(UndoneRequestsFile.name)"
     var status = stat()
     #expect(stat(path, &status) == 0 && status.st_mode & 0o777 == 0o600)
     let lines = try LocalFiles.text(of: path).split(separator: "\n").map(Self.cells)

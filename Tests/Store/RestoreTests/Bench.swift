@@ -33,7 +33,7 @@ final class Bench {
 
   init() throws {
     directory = try TemporaryDirectory()
-    let pair = try Recipients.makePair()
+    let pair = try EncryptionRecipients.makePair()
     key = pair.key
     try LocalFiles.replace(directory.path + "/backup.pem", with: pair.certificate.pem)
     try disk.createDirectory(Self.repository)
@@ -57,7 +57,7 @@ final class Bench {
     /// How far the backup writer's clock is ahead, in milliseconds.
     var clockError: Int64 = 0
     /// The saved state with which the next backup writer starts.
-    private var memory = WriterMemory()
+    private var memory = SavedBackupProgress()
     /// The set hash at each revision.
     var hashes: [Revision: Digest] = [:]
 
@@ -83,7 +83,7 @@ final class Bench {
     }
 
     /// Runs the backup writer until it has no backlog, or a step fails.
-    func backUp(_ renewal: BackupPace.Renewal? = nil, steps: Int = .max, isDue: Bool = true) {
+    func backUp(_ renewal: BackupPace.FullBackupReason? = nil, steps: Int = .max, isDue: Bool = true) {
       var setting = BackupWriter.Setting(repository: Bench.repository, cluster: Bench.cluster, writer: "\(name).0") {
         [path = bench.directory.path] _ in [path + "/backup.pem"]
       }
@@ -93,7 +93,7 @@ final class Bench {
       }
       setting.note = { [unowned bench] in bench.notes.append($0) }
       let writer = writer ?? BackupWriter(setting, files: bench.mount, memory: memory)
-      memory = WriterMemory()
+      memory = SavedBackupProgress()
       self.writer = writer
       var task = BackupPace.Task(BackupPace.Source(group: Bench.group, keyspace: "wales"))
       (task.renewal, task.isDue) = (renewal, isDue)
@@ -115,7 +115,7 @@ final class Bench {
         try disk.createDirectory("/data")
         try writer.memory.write(to: "/data", disk)
       }
-      memory = WriterMemory(readFrom: "/data", disk)
+      memory = SavedBackupProgress(readFrom: "/data", disk)
       self.writer = nil
     }
 

@@ -41,13 +41,13 @@ import Testing
   private struct Generator {
     let storage = CountingStorage()
     private let steps: Int
-    private let recipients: Recipients
+    private let recipients: EncryptionRecipients
     private let export: RowExport
     private let renewal = 30 * stepsPerDay
 
     init(_ bench: Bench, steps: Int) throws {
       self.steps = steps
-      recipients = try Recipients(paths: [bench.directory.path + "/backup.pem"])
+      recipients = try EncryptionRecipients(paths: [bench.directory.path + "/backup.pem"])
       let node = try Bench.Node("wales-1", level: 4, bench)
       try bench.write(.put("k"), on: node)
       export = try node.reader.export(after: .zero)
@@ -92,7 +92,7 @@ import Testing
       var export = export
       export.batch = RowBatch(after: Revision(number == 0 ? 0 : UInt64(step - 1)), through: Revision(UInt64(step)))
       export.batch.rows = (first...step).map(row)
-      export.end = RowExport.Anchor(row(step))
+      export.end = RowExport.RowFingerprint(row(step))
       export.header.applied = UInt64(step)
 
       var label = RowLabel(cluster: Bench.cluster, keyspace: nation, export)

@@ -304,13 +304,13 @@ struct RealStorageTests {
     // rejected.
     #expect(key.decrypt(try LocalFiles.contents(of: folder + "/other-cipher.der")) == nil)
 
-    let sound = try Recipients(paths: [bench.directory.path + "/backup.pem"]).encrypt([1, 2, 3])
+    let sound = try EncryptionRecipients(paths: [bench.directory.path + "/backup.pem"]).encrypt([1, 2, 3])
     #expect(bench.key.decrypt(sound) == [1, 2, 3])
     let nonceLength = try #require(sound.firstRange(of: [0x01, 0x2E, 0x30, 0x11, 0x04, 0x0C])).upperBound - 1
     var forged = sound
     forged[nonceLength] = 15
-    #expect(!EnvelopeCheck.hasExpectedCipher(forged))
-    #expect(!sound.indices.contains { EnvelopeCheck.hasExpectedCipher(Array(sound[..<$0])) })
+    #expect(!CMSCipherCheck.hasExpectedCipher(forged))
+    #expect(!sound.indices.contains { CMSCipherCheck.hasExpectedCipher(Array(sound[..<$0])) })
   }
 
   @Test("A SQLite that is too old for backups is named")
@@ -325,7 +325,7 @@ struct RealStorageTests {
     let second = try Bench.Node("wales-2", bench)
     try bench.write(.put("a"), on: node, second)
     for writer in [node, second] { writer.backUp() }
-    let pair = try Recipients.makePair()
+    let pair = try EncryptionRecipients.makePair()
     try LocalFiles.replace(bench.directory.path + "/backup.pem", with: pair.certificate.pem)
     node.backUp(.wanted)
     #expect(try bench.restore { $0.keys = [pair.key] }.report.source == "wales-1")

@@ -98,8 +98,9 @@ struct RepositoryTests {
   }
 
   @Test(
-    "A new full copy is not forgotten when its first file fails", arguments: [.wanted, .needed] as [BackupPace.Renewal])
-  func failedRenewal(_ renewal: BackupPace.Renewal) throws {
+    "A new full copy is not forgotten when its first file fails",
+    arguments: [.wanted, .needed] as [BackupPace.FullBackupReason])
+  func failedRenewal(_ renewal: BackupPace.FullBackupReason) throws {
     let bench = try Bench()
     let node = try Bench.Node("wales-1", bench)
     try threeFiles(bench, node)

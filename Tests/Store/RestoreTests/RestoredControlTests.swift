@@ -7,7 +7,7 @@ import Testing
 
 @testable import QuartetRestore
 
-extension RestoredControl {
+extension RestoredMetadata {
   /// - Parameter writer: the caller that made all changes after the recovery point.
   fileprivate init(
     atPoint: Rows, newest: Rows, by writer: String = "", administrators: [String] = [], distrusting: [String] = []
@@ -19,7 +19,7 @@ extension RestoredControl {
           stamp: Stamp(time: .zero, writer: ProvenWriter(name: writer)))
       }
     }
-    var history = ControlHistory(distrusting: distrusting.compactMap { Principal($0) })
+    var history = MetadataHistory(distrusting: distrusting.compactMap { Principal($0) })
     history.takeThroughPoint(rows(atPoint.keys, atPoint))
     history.takeAfterPoint(rows(Set(atPoint.keys).union(newest.keys).filter { atPoint[$0] != newest[$0] }, newest))
     self.init(history, administrators: administrators.compactMap { Principal($0) })
@@ -28,7 +28,7 @@ extension RestoredControl {
 
 @Suite("Nobody who was shut out comes back by a restore")
 struct RestoredControlTests {
-  private func grants(_ roles: [String: [String]]) -> RestoredControl.Rows {
+  private func grants(_ roles: [String: [String]]) -> RestoredMetadata.Rows {
     Dictionary(
       uniqueKeysWithValues: roles.map { name, roles in
         (.grant(name), Value(Array("{\"roles\":[\(roles.map { "\"\($0)\"" }.joined(separator: ","))]}".utf8)))
@@ -38,22 +38,22 @@ struct RestoredControlTests {
   @Test("Members go, revocations of both times stay, and a token needs both")
   func kinds() throws {
     let (old, new, node) = (Digest(of: [1]), Digest(of: [2]), try #require(NodeID("wales-1")))
-    let atPoint: RestoredControl.Rows = [
+    let atPoint: RestoredMetadata.Rows = [
       .node(node): "n", .level: "l", .goals: "then", .revoked(old): "r", .token(old): "t", .supplier("b"): "readmitted",
     ]
-    let newest: RestoredControl.Rows = [
+    let newest: RestoredMetadata.Rows = [
       .node(node): "n", .goals: "now", .revoked(new): "r", .token(new): "t", .supplier("b"): "isolated",
     ]
     #expect(
-      RestoredControl(atPoint: atPoint, newest: newest).rows == [
+      RestoredMetadata(atPoint: atPoint, newest: newest).rows == [
         .goals: "then", .revoked(old): "r", .revoked(new): "r", .supplier("b"): "isolated",
       ])
   }
 
   @Test("A drain is dropped with the members, and the report says so")
   func drain() {
-    let rows: RestoredControl.Rows = [.drain(.supplier("b")): #"{"name":"B","by":"","at_ms":1,"nodes":[]}"#]
-    let control = RestoredControl(atPoint: rows, newest: rows)
+    let rows: RestoredMetadata.Rows = [.drain(.supplier("b")): #"{"name":"B","by":"","at_ms":1,"nodes":[]}"#]
+    let control = RestoredMetadata(atPoint: rows, newest: rows)
     #expect(control.rows.isEmpty)
     #expect(control.notes.contains { $0.hasPrefix("the drain of B") })
   }
@@ -65,16 +65,16 @@ struct RestoredControlTests {
     }
     let name = ControlKey.revokedName(try #require(Principal("c/service/x")))
     var row = RevokedRow(name: "x", by: "", at: "", reason: "")
-    let atPoint: RestoredControl.Rows = [.supplier("b"): supplier("isolated"), name: Value(row.bytes)]
+    let atPoint: RestoredMetadata.Rows = [.supplier("b"): supplier("isolated"), name: Value(row.bytes)]
     row.accepted = [Digest(of: [1])]
-    let control = RestoredControl(
+    let control = RestoredMetadata(
       atPoint: atPoint, newest: [.supplier("b"): supplier("readmitted"), name: Value(row.bytes)])
     #expect(control.rows == atPoint && control.notes.count == 1)
   }
 
   @Test("A role holds if it was granted at the point and still is")
   func withdrawn() {
-    let control = RestoredControl(
+    let control = RestoredMetadata(
       atPoint: grants(["h/person/a": ["administrator"], "b/": ["booking", "dispatch"], "c/": ["records"]]),
       newest: grants(["h/person/a": ["administrator"], "b/": ["booking", "records"], "x/": ["administrator"]]))
     #expect(control.rows == grants(["h/person/a": ["administrator"], "b/": ["booking"]]) && control.notes.isEmpty)
@@ -83,13 +83,13 @@ struct RestoredControlTests {
   @Test("The cluster is neither opened to everybody nor left without an administrator")
   func neverOpen() throws {
     let newest = grants(["h/person/new": ["administrator"], "b/": ["booking"]])
-    #expect(RestoredControl(atPoint: [:], newest: newest).rows == newest)
-    let replaced = RestoredControl(atPoint: grants(["h/person/old": ["administrator"]]), newest: newest)
+    #expect(RestoredMetadata(atPoint: [:], newest: newest).rows == newest)
+    let replaced = RestoredMetadata(atPoint: grants(["h/person/old": ["administrator"]]), newest: newest)
     #expect(replaced.rows == grants(["h/person/new": ["administrator"]]) && replaced.notes.count == 2)
     var revoked = grants(["h/person/old": ["administrator"], "h/person/new": ["administrator"]])
     revoked[.revokedName(try #require(Principal("h/person/old")))] = Value(
       RevokedRow(name: "", by: "", at: "", reason: "").bytes)
-    #expect(RestoredControl(atPoint: grants(["h/person/old": ["administrator"]]), newest: revoked).rows == revoked)
+    #expect(RestoredMetadata(atPoint: grants(["h/person/old": ["administrator"]]), newest: revoked).rows == revoked)
   }
 
   @Test("What is dropped is named, with who has changed it")
@@ -102,7 +102,7 @@ struct RestoredControlTests {
     }
     let atPoint = grants(["h/person/a": ["administrator"], "h/person/thief": ["administrator"]])
 
-    let access = RestoredControl(atPoint: atPoint, newest: newest, by: "h/person/thief").access
+    let access = RestoredMetadata(atPoint: atPoint, newest: newest, by: "h/person/thief").access
     #expect(access.administrators == ["h/person/thief"] && access.droppedTokens.map(\.name) == ["h/token/board"])
     #expect(
       access.droppedGrants.map { "\($0.name) \($0.cause) \($0.by)" } == [
@@ -113,25 +113,25 @@ struct RestoredControlTests {
   @Test("The named administrators are the only ones, and others keep their other roles")
   func appointed() {
     let rows = grants(["h/person/": ["administrator", "auditor"], "h/person/thief": ["administrator"]])
-    let control = RestoredControl(atPoint: rows, newest: rows, administrators: ["h/person/a"])
+    let control = RestoredMetadata(atPoint: rows, newest: rows, administrators: ["h/person/a"])
     #expect(control.rows == grants(["h/person/": ["auditor"], "h/person/a": ["administrator"]]))
     #expect(control.refusal == nil && control.access.droppedGrants.map(\.cause) == [.replaced, .replaced])
   }
 
   @Test("Whom a thief has made an administrator is ignored too, and the thief's earlier grants are named")
   func accomplice() throws {
-    func rows(_ values: RestoredControl.Rows, by writer: String) -> [StateRow] {
+    func rows(_ values: RestoredMetadata.Rows, by writer: String) -> [StateRow] {
       values.map {
         StateRow(
           revision: Revision(1), ordinal: 0, key: $0.key.key, value: $0.value, createRevision: .zero, version: 1,
           stamp: Stamp(time: .zero, writer: ProvenWriter(name: writer)))
       }
     }
-    func revocation(of name: String) -> RestoredControl.Rows {
+    func revocation(of name: String) -> RestoredMetadata.Rows {
       let row = RevokedRow(name: "spiffe://h.encounters.example/person/\(name)", by: "", at: "", reason: "")
       return [.revoked(Digest(of: Array(name.utf8))): Value(row.bytes)]
     }
-    var history = ControlHistory(distrusting: [try #require(Principal("h/person/thief"))])
+    var history = MetadataHistory(distrusting: [try #require(Principal("h/person/thief"))])
     let administrators = ["a", "b", "thief"].map { ("h/person/\($0)", ["administrator"]) }
     history.takeThroughPoint(rows(grants(Dictionary(uniqueKeysWithValues: administrators)), by: "h/person/a"))
     history.takeThroughPoint(rows(grants(["x/": ["records"]]), by: "h/person/thief"))
@@ -139,7 +139,7 @@ struct RestoredControlTests {
     history.takeAfterPoint(rows(revocation(of: "a"), by: "h/person/evil"))
     history.takeAfterPoint(rows(revocation(of: "b"), by: "h/person/a"))
 
-    let control = RestoredControl(history)
+    let control = RestoredMetadata(history)
     let access = control.access
     #expect(access.changers.filter(\.isIgnored).map(\.name) == ["h/person/evil", "h/person/thief"])
     #expect(access.droppedGrants.map(\.name) == ["h/person/evil"] && access.revoked.count == 2)
@@ -153,12 +153,12 @@ struct RestoredControlTests {
     var newest = grants(["h/person/thief": ["administrator"]])
     let revocation = Value(RevokedRow(name: "", by: "", at: "", reason: "").bytes)
     newest[.revokedName(try #require(Principal("h/person/a")))] = revocation
-    #expect(RestoredControl(atPoint: atPoint, newest: newest, administrators: ["h/person/a"]).refusal != nil)
+    #expect(RestoredMetadata(atPoint: atPoint, newest: newest, administrators: ["h/person/a"]).refusal != nil)
 
-    let control = RestoredControl(
+    let control = RestoredMetadata(
       atPoint: atPoint, newest: newest, by: "h/person/thief", distrusting: ["h/person/thief"])
     #expect(control.refusal == nil && control.access.administrators == ["h/person/a"])
     #expect(control.access.droppedGrants.isEmpty && control.access.revoked.map(\.name) == ["h/person/thief"])
-    #expect(RestoredControl(atPoint: newest, newest: newest, distrusting: ["h/person/thief"]).refusal != nil)
+    #expect(RestoredMetadata(atPoint: newest, newest: newest, distrusting: ["h/person/thief"]).refusal != nil)
   }
 }

@@ -7,7 +7,7 @@ import QuartetWire
 /// All tokens, and the certificates that nodes have seen.
 package struct CredentialList: Sendable {
   /// Whether one node reported the certificates that it has seen.
-  package enum Contribution: Hashable, Sendable {
+  package enum NodeCoverage: Hashable, Sendable {
     /// The node reported what it has seen since it started. It keeps this list only in memory.
     case seen(since: WallTime)
     case missing(reason: String)
@@ -15,7 +15,7 @@ package struct CredentialList: Sendable {
 
   /// The soonest to expire comes first.
   package let credentials: [Credential]
-  package let nodes: [(name: String, contribution: Contribution)]
+  package let nodes: [(name: String, contribution: NodeCoverage)]
   /// The name prefixes for which the list is incomplete, because a node saw more certificate holders than it can track.
   package let overflowed: [String]
 
@@ -30,7 +30,7 @@ package struct CredentialList: Sendable {
     overflowed = Set(view.nodes.flatMap { $0.status?.detail?.facts?.certificates?.overflowed ?? [] }).sorted()
   }
 
-  private static func contribution(of node: NodeAnswer, at now: WallTime) -> Contribution {
+  private static func contribution(of node: NodeAnswer, at now: WallTime) -> NodeCoverage {
     guard let status = node.status else { return .missing(reason: "it does not answer: \(node.failure)") }
     guard status.detail?.facts?.certificates != nil else {
       let cause =

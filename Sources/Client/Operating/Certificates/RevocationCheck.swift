@@ -22,7 +22,7 @@ package struct RevocationCheck {
     self.caller = caller
   }
 
-  package func sparesCaller() throws(OperatingError) {
+  package func checkCallerKeepsAccess() throws(OperatingError) {
     if caller.context.roots.certificates.contains(where: { added.keys.contains($0.keyHash) }) {
       throw OperatingError(.notApplied, "root", "a root cannot be revoked: take it out of the nodes' root files")
     }

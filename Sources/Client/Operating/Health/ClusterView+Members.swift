@@ -15,8 +15,8 @@ extension ClusterView {
   /// Collects the status, and retries briefly if an election or a slow node could be mistaken for an outage.
   package static func askUntilSure(_ client: QuartetClient, _ cluster: ClusterFile) async -> ClusterView {
     var view = await ask(client, cluster)
-    let timeout = view.missesSlowNode ? patientTimeout : quickTimeout
-    if view.missesSlowNode { view = await ask(client, cluster, timeout: timeout) }
+    let timeout = view.needsLongerTimeout ? patientTimeout : quickTimeout
+    if view.needsLongerTimeout { view = await ask(client, cluster, timeout: timeout) }
     let deadline = Clock.now() + electionWait
     while view.isElecting, Clock.now() < deadline, (try? await Task.sleep(nanoseconds: 200_000_000)) != nil {
       view = await ask(client, cluster, timeout: timeout)
@@ -26,7 +26,7 @@ extension ClusterView {
 
   /// True if a node timed out and deserves a longer timeout: either writes seem impossible, or a leader has just had
   /// contact with that node.
-  var missesSlowNode: Bool {
+  var needsLongerTimeout: Bool {
     nodes.contains { node in
       let heard = keyspaces.compactMap { $0.leader?.group.followers.first { $0.node == node.name }?.lastContact }
       return node.mayBeSlow && (!writesPossible || heard.contains { $0 <= KeyspaceHealth.doubleSilenceMax })
@@ -88,7 +88,7 @@ extension ClusterView {
 
   /// Returns the keyspaces that refuse writes for lack of disk space, with the reasons. A FHIR server calls this every
   /// few seconds, so it queries the whole cluster only if `answers` shows a low disk or an unlisted member.
-  package static func askForLackOfRoom(_ client: QuartetClient, _ cluster: ClusterFile, given answers: [NodeAnswer])
+  package static func diskSpaceRefusals(_ client: QuartetClient, _ cluster: ClusterFile, given answers: [NodeAnswer])
     async -> [String: String]
   {
     let addresses = cluster.nodes.map(\.client)

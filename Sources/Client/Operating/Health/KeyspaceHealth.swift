@@ -237,12 +237,12 @@ package struct KeyspaceHealth {
     return voting.map { candidate in voting.filter { areLinked(candidate, $0) } }.max { $0.count < $1.count } ?? []
   }
 
-  private func shortage(of half: [String], able: [String]) -> WriteProblem.Shortage {
+  private func shortage(of half: [String], able: [String]) -> WriteProblem.QuorumShortfall {
     let missing = half.filter { !able.contains($0) }
     let running = missing.filter { node($0)?.status != nil }
     let whole = half.count { able.contains($0) || replica($0)?.facts.hasLostEntries == false }
     let needsAbsent = whole < Electorate.quorum(of: half.count) && half.contains { replica($0) == nil }
-    return WriteProblem.Shortage(
+    return WriteProblem.QuorumShortfall(
       able: able.count, voters: half.count, absent: missing.filter { !running.contains($0) },
       isolated: missing.filter(isolated.contains), idle: running.count,
       waitsWithoutEnd: needsAbsent && running.contains { replica($0)?.facts.hasLostEntries ?? true })

@@ -3,7 +3,7 @@ import QuartetTopology
 /// Why callers cannot write to a keyspace now.
 package enum WriteProblem: Hashable {
   /// Too few voters can accept log entries to form a quorum.
-  case noMajority(Shortage)
+  case noMajority(QuorumShortfall)
   /// Enough voters are running, but none is the leader.
   case noLeader
   /// The named leader is in contact with its followers, but answers this command neither directly nor through a relay.
@@ -16,7 +16,7 @@ package enum WriteProblem: Hashable {
   case refusedByLeader(String)
 
   /// The details of a lost quorum.
-  package struct Shortage: Hashable {
+  package struct QuorumShortfall: Hashable {
     var able: Int
     package var voters: Int
     /// The voters that do not answer.

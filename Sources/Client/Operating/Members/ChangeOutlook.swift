@@ -4,7 +4,7 @@ import QuartetTopology
 import QuartetWire
 
 /// Predicts the cluster's fault tolerance after a membership change, assuming that no node fails or recovers meanwhile.
-struct ChangeOutlook {
+struct FaultToleranceForecast {
   let view: ClusterView
   let members: [NodeRow]
   /// The data directories of nodes that the change adds or gives new addresses. They are assumed to work, because no

@@ -6,14 +6,14 @@ import QuartetWire
 
 /// Assesses the risks of a membership change: survival goals that it breaks, and failures that the cluster tolerates
 /// before it but not afterwards. The operator must accept each risk with `--accept-loss-of`.
-package struct ChangeVerdict {
+package struct MembershipRiskAssessment {
   /// An explanation of each risk, keyed by the name that `--accept-loss-of` takes, such as "supplier B".
   private var costs: [String: String] = [:]
   /// Failures that would stop writes even before the change. They are recorded as accepted without asking the operator,
   /// because leaders would otherwise wait.
   private var existingLosses: Set<NamedLoss> = []
   private let members: [NodeDescription]
-  private let outlook: ChangeOutlook
+  private let outlook: FaultToleranceForecast
 
   package init(_ change: MembershipChange) throws {
     members = change.roster.voters.map(\.node)
@@ -21,7 +21,7 @@ package struct ChangeVerdict {
       let old = change.before.nodes[row.node.id]?.node
       return old?.peerAddress != row.node.peerAddress || old?.clientAddress != row.node.clientAddress
     }
-    outlook = ChangeOutlook(
+    outlook = FaultToleranceForecast(
       view: change.record.view, members: change.roster.voters, arriving: Set((change.admitted + moved).map(\.store)),
       placed: change.placedVoters)
     if let problem = ClusterDescription(nodes: members).problems.first { throw OperatingError.refused(problem) }

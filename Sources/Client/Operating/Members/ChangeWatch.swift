@@ -6,7 +6,7 @@ import QuartetTopology
 import QuartetWire
 
 /// Waits until every keyspace has completed a recorded membership change, and reports the progress meanwhile.
-struct ChangeWatch {
+struct MembershipChangeWatcher {
   let members: [NodeRow]
   let voters: [NodeRow]
   /// The revision at which the change was written to the cluster metadata.
@@ -40,7 +40,7 @@ struct ChangeWatch {
     _ client: QuartetClient, _ first: ClusterView, say: (String) -> Void, until isEnough: (ClusterView) -> Bool
   ) async throws -> ClusterView {
     var view = first
-    var pace = ReportPace(at: Clock.now())
+    var pace = ProgressThrottle(at: Clock.now())
     while true {
       view = await ClusterView.ask(client, ClusterFile(nodes: view.nodes.map(\.file)))
       let lines = waits(view)

@@ -23,14 +23,14 @@ package struct MembershipChange {
   package static func plan(
     _ client: QuartetClient, _ file: ClusterFile, credentials: () throws -> TLSCredentials?,
     edit: (inout MembershipChange) async throws -> Void
-  ) async throws -> (change: MembershipChange, verdict: ChangeVerdict) {
+  ) async throws -> (change: MembershipChange, verdict: MembershipRiskAssessment) {
     do {
       var change = try MembershipChange(client, try await ClusterRecord(client, file))
       try await edit(&change)
       try change.refuseNamesForOlderNodes()
       try change.refuseUnmetRules()
-      try await Newcomer.refuseRevoked(change.admitted.map(\.node), change.record.rows.revocations, credentials)
-      return (change, try ChangeVerdict(change))
+      try await JoiningNode.refuseRevoked(change.admitted.map(\.node), change.record.rows.revocations, credentials)
+      return (change, try MembershipRiskAssessment(change))
     } catch {
       throw refusal(error)
     }
@@ -70,7 +70,7 @@ package struct MembershipChange {
     if roster.nodes[old]?.state ?? .member != .member, let address { return try await add(at: address) }
     let row = try roster.member(old)
     let listed = record.view.nodes.first { $0.file.name == old.name }?.file.client ?? row.node.clientAddress
-    let new = try await Newcomer(at: address ?? listed, client)
+    let new = try await JoiningNode(at: address ?? listed, client)
     guard new.node.id == old else {
       guard address != nil else {
         throw OperatingError.refused(
@@ -93,7 +93,7 @@ package struct MembershipChange {
   }
 
   package mutating func add(at address: String) async throws {
-    let new = try await Newcomer(at: address, client)
+    let new = try await JoiningNode(at: address, client)
     guard let row = roster.nodes[new.node.id], row.state == .member else { return try admit(new, as: new.node) }
     guard row.store == new.store, row.node.clientAddress == address else {
       throw OperatingError.refused(
@@ -108,12 +108,12 @@ package struct MembershipChange {
   package mutating func apply(_ file: TopologyFile) async throws {
     for node in file.cluster.nodes {
       guard let row = roster.nodes[node.id], row.state == .member else {
-        try admit(try await Newcomer(at: node.clientAddress, client), as: node)
+        try admit(try await JoiningNode(at: node.clientAddress, client), as: node)
         continue
       }
       // A member that does not answer stays a member, provided that its addresses are unchanged.
       let isMoved = node.clientAddress != row.node.clientAddress || node.peerAddress != row.node.peerAddress
-      let new = try? await Newcomer(at: node.clientAddress, client)
+      let new = try? await JoiningNode(at: node.clientAddress, client)
       if let new, new.store != row.store {
         try admit(new, as: node)
       } else if isMoved, new?.node.peerAddress != node.peerAddress {
@@ -130,7 +130,7 @@ package struct MembershipChange {
 
   /// Validates a blank node and adds it to the desired members.
   /// - Parameter isReturning: true if the node's supplier is being readmitted. The node then starts as a learner.
-  mutating func admit(_ new: Newcomer, as node: NodeDescription, isReturning: Bool = false) throws {
+  mutating func admit(_ new: JoiningNode, as node: NodeDescription, isReturning: Bool = false) throws {
     guard new.matches(node) else {
       throw OperatingError.refused(
         "the node at \(node.clientAddress) is \(Self.text(new.node)), not \(Self.text(node)): "
@@ -225,7 +225,7 @@ package struct MembershipChange {
     try await watcher(of: revision).run(client, record.view, say: say)
   }
 
-  func watcher(of revision: Revision) -> ChangeWatch {
-    ChangeWatch(members: roster.members, voters: roster.voters, revision: revision, placed: placedVoters)
+  func watcher(of revision: Revision) -> MembershipChangeWatcher {
+    MembershipChangeWatcher(members: roster.members, voters: roster.voters, revision: revision, placed: placedVoters)
   }
 }

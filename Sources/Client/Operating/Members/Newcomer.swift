@@ -6,7 +6,7 @@ import QuartetTopology
 import QuartetWire
 
 /// A node that is about to join the cluster, as described by its own status.
-struct Newcomer {
+struct JoiningNode {
   let node: NodeDescription
   let store: Identifier
   let isBlank: Bool

@@ -2,7 +2,7 @@ import QuartetBase
 
 /// Throttles the progress output of a command that waits for a membership change. The progress text contains counters
 /// that change constantly, so it prints one line at a time, at intervals that double up to a minute.
-struct ReportPace {
+struct ProgressThrottle {
   private var due: Moment
   private var pause = Interval.seconds(5)
   private var lastReported: Set<String> = []

@@ -74,7 +74,7 @@ package struct Drill {
   /// Runs the drill, records the longest write pause in the cluster metadata, and returns that pause.
   /// - Parameter length: how long the partition lasts once writes have resumed.
   package func run(for length: Interval, say: (String) -> Void) async throws -> Interval {
-    let pause = try await PauseMeter.during(client, view.keyspaces.map(\.name)) { meter in
+    let pause = try await WritePauseMeter.during(client, view.keyspaces.map(\.name)) { meter in
       if case let stuck = try await meter.keyspacesWithoutWrites(within: .seconds(10)), !stuck.isEmpty {
         throw OperatingError(
           .unavailable, "unavailable", "the drill was not started: \(WriteProblem.list(stuck)) took no write")

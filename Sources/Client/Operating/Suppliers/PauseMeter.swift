@@ -5,7 +5,7 @@ import QuartetNetwork
 import Synchronization
 
 /// Measures how long writes pause, as a service would see it. Its writes go through the log and change no row.
-final class PauseMeter: Sendable {
+final class WritePauseMeter: Sendable {
   private struct Reading {
     var answered: Moment
     /// When the last write that succeeded was sent.
@@ -21,9 +21,9 @@ final class PauseMeter: Sendable {
 
   /// Writes to every keyspace for as long as `body` runs.
   static func during<Result>(
-    _ client: QuartetClient, _ keyspaces: [String], _ body: (PauseMeter) async throws -> Result
+    _ client: QuartetClient, _ keyspaces: [String], _ body: (WritePauseMeter) async throws -> Result
   ) async throws -> Result {
-    let meter = PauseMeter(keyspaces)
+    let meter = WritePauseMeter(keyspaces)
     let writers = keyspaces.map { name in Task { await meter.write(to: client.keyspace(name)) } }
     defer { for writer in writers { writer.cancel() } }
     return try await body(meter)

@@ -171,7 +171,7 @@ package struct SupplierIsolation {
 
   /// - Parameter trusting: a client that still talks to the supplier's nodes, as services do.
   package func run(reason: String, trusting: QuartetClient, say: (String) -> Void) async throws -> Outcome {
-    try await PauseMeter.during(trusting, view.keyspaces.map(\.name).filter { !cutOff.contains($0) }) { meter in
+    try await WritePauseMeter.during(trusting, view.keyspaces.map(\.name).filter { !cutOff.contains($0) }) { meter in
       await askForLeadership(trusting)
       let keys = try await cut()
       say("the other nodes have cut supplier \(supplier) off")

@@ -12,7 +12,7 @@ import QuartetWire
 package struct SupplierReadmission {
   package private(set) var row: SupplierRow
   /// The cluster's fault tolerance and risks once the supplier's nodes vote again.
-  package let verdict: ChangeVerdict
+  package let verdict: MembershipRiskAssessment
   private let label: String
   private let file: ClusterFile
   private let learning: MembershipChange
@@ -42,7 +42,7 @@ package struct SupplierReadmission {
       var revocations = record.rows.revocations
       revocations.names[label] = row.accepted
       for address in wanted {
-        let new = try await Newcomer(at: address, client)
+        let new = try await JoiningNode(at: address, client)
         guard new.node.supplier.label == label else {
           throw OperatingError.refused(
             "\(new.node.id) at \(address) is run by \(new.node.supplier), not by \(row.name)")
@@ -54,7 +54,7 @@ package struct SupplierReadmission {
       }
       learning = change
       try change.roster.promote(supplier: label)
-      verdict = try ChangeVerdict(change)
+      verdict = try MembershipRiskAssessment(change)
     } catch {
       throw MembershipChange.refusal(error)
     }
@@ -156,7 +156,7 @@ package struct SupplierReadmission {
   }
 
   private func untilCaughtUp(say: (String) -> Void) async throws {
-    var pace = ReportPace(at: Clock.now())
+    var pace = ProgressThrottle(at: Clock.now())
     let nodes = ClusterFile(nodes: learning.record.view.nodes.map(\.file))
     while true {
       let view = await ClusterView.ask(learning.client, nodes)

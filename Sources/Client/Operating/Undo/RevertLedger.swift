@@ -53,7 +53,7 @@ package struct RevertLedger {
   }
 
   /// The history of one key, starting at the first selected change to it.
-  private struct Trail {
+  private struct KeyDigestHistory {
     /// The digest of the key's value now. It is nil if the key is absent or leased.
     var digest: Digest?
     /// The revision of the key's row now. It is zero if the key is absent.
@@ -99,8 +99,8 @@ package struct RevertLedger {
   }
 
   /// A working copy of the key histories, on which planning simulates reverting the units, newest first.
-  private struct Rewind {
-    var trails: [Key: Trail]
+  private struct SimulatedRevert {
+    var trails: [Key: KeyDigestHistory]
     /// Maps each key to revert to a revision. The key gets the value that it had just before that revision.
     var targets: [Key: Revision] = [:]
 
@@ -126,7 +126,7 @@ package struct RevertLedger {
   }
 
   private var units: [Unit] = []
-  private var trails: [Key: Trail] = [:]
+  private var trails: [Key: KeyDigestHistory] = [:]
   /// The keys whose original value the caller must still fetch, grouped by the revision of their first selected change.
   package private(set) var unread: [Revision: [Key]] = [:]
 
@@ -161,7 +161,7 @@ package struct RevertLedger {
       if isFirstUnit, !row.createsKey { unread[row.revision, default: []].append(row.key) }
 
       // The trail is taken out so that appending to it does not copy its array.
-      var trail = trails.removeValue(forKey: row.key) ?? Trail()
+      var trail = trails.removeValue(forKey: row.key) ?? KeyDigestHistory()
       trail.earlier.append(trail.digest)
       trail.advance(to: row)
       trails[row.key] = trail
@@ -187,7 +187,7 @@ package struct RevertLedger {
   package func plan() -> Plan {
     precondition(unread.isEmpty, "earlier values are unread")
     var plan = Plan()
-    var rewind = Rewind(trails: trails)
+    var rewind = SimulatedRevert(trails: trails)
 
     for unit in units.reversed() {
       guard unit.operation == nil else {
@@ -210,7 +210,7 @@ package struct RevertLedger {
   }
 
   /// Returns the steps that lead from the present values to the rewound ones.
-  private func steps(undoing units: [Unit], to rewind: Rewind) -> [Step] {
+  private func steps(undoing units: [Unit], to rewind: SimulatedRevert) -> [Step] {
     var steps: [Step] = []
     for (unit, family) in zip(units, Self.families(of: units)) {
       var step = Step(revision: unit.revision, family: family)

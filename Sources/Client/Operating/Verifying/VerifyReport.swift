@@ -6,13 +6,13 @@ import QuartetModel
 package struct VerifyReport: Sendable {
   /// A replica that was found corrupt since its node started, and was rebuilt automatically from the others. The
   /// replica is healthy again, but its disk may be faulty.
-  package struct Mended: Hashable, Sendable {
+  package struct RebuiltReplica: Hashable, Sendable {
     package var node: String
     package var keyspace: String
   }
 
   package var keyspaces: [DigestComparison.Report]
-  package var mended: [Mended] = []
+  package var mended: [RebuiltReplica] = []
   /// The keyspaces that were not compared, because no leader answered with their current revision.
   package var silent: [String] = []
 
@@ -68,7 +68,7 @@ package struct VerifyReport: Sendable {
     }
     let mended = await ClusterView.askDirectly(client, cluster).nodes.flatMap { node in
       (node.status?.groups ?? []).filter { $0.rebuilds > 0 && names.contains($0.keyspace) }
-        .map { Mended(node: node.file.name, keyspace: $0.keyspace) }
+        .map { RebuiltReplica(node: node.file.name, keyspace: $0.keyspace) }
     }
     return VerifyReport(keyspaces: reports, mended: mended, silent: silent)
   }

@@ -72,10 +72,10 @@ enum AuditCommand {
     } catch {
       if Quantities.hasAmbiguousUnit(length) { throw .usage("\(option) \(error.text)") }
     }
-    let text = WrittenMoment.withDates(typed, now: Clock.wall())
+    let text = TimeArgument.withDates(typed, now: Clock.wall())
     // A date alone means the start of that day for `--since`, and its end for `--until`. The `--time` of a restore must
     // include the time of day.
-    let wholeDay = (option == "--time" ? nil : try? WrittenDay(text)).map {
+    let wholeDay = (option == "--time" ? nil : try? DateArgument(text)).map {
       "\($0) \(option == "--since" ? "00:00" : "23:59:59")"
     }
     do {

@@ -57,7 +57,7 @@ enum GrantCommand {
       for grantee in Set(pairs.map(\.grantee)).sorted() {
         let covering = access.grants(covering: grantee)
         if !covering.contains(where: { $0.grantee == grantee }) { strangers.append(grantee) }
-        if let holder = Principal(grantee) { invocation.tellOfNamesakes(of: holder, access) }
+        if let holder = Principal(grantee) { invocation.warnOfSimilarNames(of: holder, access) }
         remaining += covering.filter { grant in !(pairs + remaining).contains { $0 == grant } }
       }
       return try access.takeBack(pairs)

@@ -56,7 +56,7 @@ extension Invocation {
 
   /// After `holder` has lost access, lists the commands that would also revoke principals whose names end in the same
   /// component, since they may belong to the same person or service.
-  func tellOfNamesakes(of holder: Principal, _ access: AccessChange) {
+  func warnOfSimilarNames(of holder: Principal, _ access: AccessChange) {
     for command in access.commandsForNamesakes(of: holder) {
       console.say("Access remains under a similar name. If it is the same holder's, run '\(command)'")
     }

@@ -38,7 +38,7 @@ enum RoleCommands {
       let access = AccessChange(try await invocation.controlRows())
       let role = try access.role(try roleName(invocation))
       let rights = role.rights.map { "\($0.access.word):\($0.keyspace ?? "*"):\($0.prefix)" }
-      return invocation.report(json(role, access), rights + TypedShare.lines(of: role.share))
+      return invocation.report(json(role, access), rights + QuotaOptions.lines(of: role.share))
     })
 
   private static let set = CommandSpec(
@@ -54,16 +54,16 @@ enum RoleCommands {
       quota of a principal with a built-in role, grant it a second role with a quota and no permissions.
       """,
     arguments: [name, ArgumentSpec("RIGHT", "A permission, as ACCESS:KEYSPACE:PREFIX.", .any)],
-    options: TypedShare.options + options,
+    options: QuotaOptions.options + options,
     examples: [
       .init("quartet role set rota delete:wales:rota/ 'read:*:config/'", "For your own application."),
       .init("quartet role set bulk --kib-per-second 20480", "A higher write quota."),
     ],
     action: .asynchronous { invocation in
       let name = try roleName(invocation)
-      let typed = try invocation.command.arguments.dropFirst().map(TypedRight.init)
+      let typed = try invocation.command.arguments.dropFirst().map(PermissionArgument.init)
       for warning in typed.compactMap(\.warning) { invocation.console.say("warning: \(warning)") }
-      let amounts = try TypedShare.read(from: invocation)
+      let amounts = try QuotaOptions.read(from: invocation)
       guard !typed.isEmpty || !amounts.isEmpty else {
         throw CommandFailure.usage("give at least one permission, such as write:wales:rota/, or a quota option")
       }

@@ -84,7 +84,7 @@ enum TokenCommands {
       _ = try await invocation.changeAccess { access in
         let (principal, changes) = try access.revokeToken(name)
         name = principal.description
-        invocation.tellOfNamesakes(of: principal, access)
+        invocation.warnOfSimilarNames(of: principal, access)
         return changes
       }
       return invocation.report(["name": .string(name), "revoked": true], ["\(name) is revoked"])

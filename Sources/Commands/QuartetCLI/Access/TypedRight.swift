@@ -6,7 +6,7 @@ import QuartetTopology
 ///
 /// Any text is a valid key prefix, so a typing mistake would silently give a permission that matches no key. The parser
 /// therefore refuses likely mistakes, or warns of them.
-struct TypedRight {
+struct PermissionArgument {
   private static let form: String = "a permission is ACCESS:KEYSPACE:PREFIX, as in write:wales:rota/"
   private static let keyspaces: [String] = ["*"] + ClusterDescription.standardKeyspaces
   /// Characters that cause a warning. They are legal in keys, but are more often meant as a wildcard, list separator,
@@ -21,7 +21,7 @@ struct TypedRight {
     // Strip trailing newlines, which an argument read from a file may have.
     var word = typed
     while word.last?.isNewline == true { word.removeLast() }
-    try Self.requireOneRight(word)
+    try Self.requireOnePermission(word)
 
     let parts = word.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false).map(String.init)
     try Self.requireVisible(parts.dropLast().map(\.trimmed).joined() + (parts.last ?? ""), in: word)
@@ -39,7 +39,7 @@ struct TypedRight {
     warning = Self.warning(about: prefix)
   }
 
-  private static func requireOneRight(_ word: String) throws(CommandFailure) {
+  private static func requireOnePermission(_ word: String) throws(CommandFailure) {
     let pieces = word.lowercased().split { $0.isWhitespace || ",;|+&".contains($0) }
     let rights = pieces.filter { piece in
       let beginsWithAccess = Right.Access.allCases.contains { piece.hasPrefix("\($0.word):") }

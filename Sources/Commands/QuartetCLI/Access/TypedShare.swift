@@ -3,7 +3,7 @@ import QuartetRights
 import QuartetWire
 
 /// The quota options of `quartet role set`.
-enum TypedShare {
+enum QuotaOptions {
   private static let kibibyte: Int = 1 << 10
 
   static let options: [OptionSpec] =

@@ -56,8 +56,8 @@ public enum ValueKind: Hashable, Sendable {
         throw Problem("takes a duration such as 250ms, 1.5s, 10s, 5m, 4h, 7d, 5w, 6mo or 1y: a number with its unit")
       }
       return read
-    case .day: return try WrittenDay(trimmed).description
-    case .moment: return try WrittenMoment.reading(trimmed)
+    case .day: return try DateArgument(trimmed).description
+    case .moment: return try TimeArgument.reading(trimmed)
     case .word(let words):
       guard let word = Self.word(trimmed, of: words) else {
         throw Self.noneOf(words)

@@ -2,7 +2,7 @@ import QuartetBase
 
 /// A date as people in the UK type it: the day before the month, and the year in four digits. It may also be only a
 /// month or a year.
-struct WrittenDay: Hashable, CustomStringConvertible {
+struct DateArgument: Hashable, CustomStringConvertible {
   var year: Int
   var month: Int?
   var day: Int?

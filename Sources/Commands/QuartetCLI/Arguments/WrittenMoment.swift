@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetEncounters
 
 /// A day and a time as people write them. Without a zone it is the time that clocks show in the United Kingdom.
-enum WrittenMoment {
+enum TimeArgument {
   private typealias Problem = ValueKind.Problem
   private static let form = "such as 10/1/2026 09:30 or 2026-01-10T09:30:00Z"
 
@@ -32,7 +32,7 @@ enum WrittenMoment {
     var half: String?
     if words.indices.contains(place), ["AM", "PM"].contains(words[place]) { half = words.remove(at: place) }
     guard !words.isEmpty, let time = time(clock, half) else { throw Problem("takes a day and the time, \(form)") }
-    let day = try WrittenDay(words.joined(separator: " "))
+    let day = try DateArgument(words.joined(separator: " "))
     if zone == nil { zone = try offset(day, time) }
     guard day.day != nil, let moment = Instant("\(day)T\(time)\(zone ?? "")") else {
       throw Problem("takes a day from 1970 on and the time, \(form)")
@@ -60,7 +60,7 @@ enum WrittenMoment {
   private static func fourDigits(_ words: [String]) -> Int? {
     guard words.count > 1, let last = words.last, last.utf8.count == 4,
       last.utf8.allSatisfy({ (0x30...0x39).contains($0) }),
-      let day = try? WrittenDay(words.dropLast().joined(separator: " ")), day.day != nil
+      let day = try? DateArgument(words.dropLast().joined(separator: " ")), day.day != nil
     else { return nil }
     return words.count - 1
   }
@@ -99,7 +99,7 @@ enum WrittenMoment {
   }
 
   /// Returns the British zone of a time. It refuses the hour that clocks skip in March, and the one they repeat in October.
-  private static func offset(_ day: WrittenDay, _ time: String) throws(ValueKind.Problem) -> String {
+  private static func offset(_ day: DateArgument, _ time: String) throws(ValueKind.Problem) -> String {
     guard !(1970..<1996).contains(day.year) else {
       throw Problem("names a time before 1996, when summer time had other dates: write GMT or BST after it")
     }

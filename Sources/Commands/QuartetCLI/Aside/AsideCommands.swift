@@ -107,7 +107,8 @@ enum AsideCommands {
     guard !LocalFiles.exists(path) else {
       throw CommandFailure.usage("'\(path)' already exists, and an export never overwrites a file: name another file")
     }
-    let values = ExportedValues(cipher: invocation.has("--index-keys") ? try invocation.cipher(of: item.keyspace) : nil)
+    let values = ExportValueEncoder(
+      cipher: invocation.has("--index-keys") ? try invocation.cipher(of: item.keyspace) : nil)
     let file = try OutputFile(path)
     var (digest, count) = (SHA256(), 0)
     try item.lines(values) { value in
@@ -174,7 +175,7 @@ enum AsideCommands {
   }
 
   /// Data to export or discard: either a divergent history, or the commands removed by one truncation of the Raft log.
-  private struct Item {
+  private struct SetAsideItem {
     let id: String
     let keyspace: String
     let text: String
@@ -182,18 +183,18 @@ enum AsideCommands {
     let unit: String
     let export: String?
     var isDamaged = false
-    let lines: (ExportedValues, (JSONValue) throws -> Void) throws -> Void
+    let lines: (ExportValueEncoder, (JSONValue) throws -> Void) throws -> Void
     let noteExport: (String) throws -> Void
     let discard: (String) throws -> Void
   }
 
-  private static func find(_ invocation: Invocation) throws -> Item {
+  private static func find(_ invocation: Invocation) throws -> SetAsideItem {
     let (engine, directory) = try place(invocation)
     let id = invocation.required(0)
     let files = TruncatedFiles(directory, PosixFiles())
     let names = try files.list()
     if let name = names.first(where: { $0.id == id }), let commands = try TruncatedCommands(name, in: files) {
-      return Item(
+      return SetAsideItem(
         id: id, keyspace: name.keyspace, text: commands.text, unit: "command", export: commands.export,
         isDamaged: commands.isDamaged,
         lines: { values, write in for record in commands.records { try write(TruncatedCommands.line(record, values)) }
@@ -206,7 +207,7 @@ enum AsideCommands {
       let hint = names.isEmpty ? others : "see 'quartet aside list --all'"
       throw CommandFailure(.notApplied, "notFound", "this node has no writes with the id '\(id)': \(hint)")
     }
-    return Item(
+    return SetAsideItem(
       id: id, keyspace: history.keyspace, text: text(history), unit: "change", export: history.export,
       lines: { values, write in
         do {
@@ -245,7 +246,7 @@ enum AsideCommands {
     ]
   }
 
-  private static func json(_ row: StateRow, _ values: ExportedValues) -> JSONValue {
+  private static func json(_ row: StateRow, _ values: ExportValueEncoder) -> JSONValue {
     var members = [
       JSONMember("revision", .integer(row.revision.rawValue)), ByteForm.automatic.member("key", row.key.bytes),
     ]

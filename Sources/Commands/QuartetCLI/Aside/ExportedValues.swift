@@ -4,7 +4,7 @@ import QuartetJSON
 import QuartetModel
 
 /// Converts stored values to JSON fields for `quartet aside export`, and counts those that could not be decrypted.
-final class ExportedValues {
+final class ExportValueEncoder {
   private let cipher: RowCipher?
   private var encryptedCount = 0
 

@@ -40,7 +40,7 @@ struct TruncatedCommands {
 
   // MARK: Export
 
-  static func line(_ record: TruncatedFiles.Record, _ values: ExportedValues) -> JSONValue {
+  static func line(_ record: TruncatedFiles.Record, _ values: ExportValueEncoder) -> JSONValue {
     var members = [
       JSONMember("index", .integer(record.index)), JSONMember("term", .integer(record.term)),
       JSONMember("proposed", .string(UTCText.time(record.time))), JSONMember("status", .string(mark)),
@@ -59,7 +59,7 @@ struct TruncatedCommands {
 
   private static func kind(_ name: String) -> JSONMember { JSONMember("command", .string(name)) }
 
-  private static func describe(_ body: CommandBody, _ values: ExportedValues) -> [JSONMember] {
+  private static func describe(_ body: CommandBody, _ values: ExportValueEncoder) -> [JSONMember] {
     switch body {
     case .openSession: return [kind("open-session")]
     case .closeSession: return [kind("close-session")]
@@ -103,7 +103,9 @@ struct TruncatedCommands {
   }
 
   /// Returns a put or delete as JSON, with the same field names as the export of a divergent history. Nil for a read.
-  private static func change(_ operation: Operation, _ leases: [Key: LeaseID], _ values: ExportedValues) -> JSONValue? {
+  private static func change(_ operation: Operation, _ leases: [Key: LeaseID], _ values: ExportValueEncoder)
+    -> JSONValue?
+  {
     let form = ByteForm.automatic
     switch operation {
     case .range: return nil

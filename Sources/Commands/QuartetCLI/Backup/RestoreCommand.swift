@@ -101,12 +101,12 @@ enum RestoreCommand {
     let work = try WorkDirectory(for: target)
     try removeOnSignal(work.leftovers)
 
-    let list = try UndoneList(in: work.path)
+    let list = try UndoneRequestsFile(in: work.path)
     let begun = Clock.now()
-    let undone = UndoneTally(list: list, keys: keys)
+    let undone = UndoneRequestCounter(list: list, keys: keys)
     var report = try run(restoring, in: work.path, undone, target: target)
     let states = try RestoredStates(in: work.path)
-    try list.finish(progress: { restoring.progress(UndoneList.name, $0, $1) }) { key, keyspace in
+    try list.finish(progress: { restoring.progress(UndoneRequestsFile.name, $0, $1) }) { key, keyspace in
       guard let value = try states.value(of: key, in: keyspace), let nation = Nation(keyspace) else { return nil }
       return undone.opened(value, at: key, of: nation)
     }
@@ -114,7 +114,7 @@ enum RestoreCommand {
     report.took = Clock.now() - begun
 
     try LocalFiles.replace("\(work.path)/\(reportName)", with: Array(report.text.utf8))
-    try work.publish([UndoneList.name, reportName] + Restoring.keyspaces.map(Restoring.fileName))
+    try work.publish([UndoneRequestsFile.name, reportName] + Restoring.keyspaces.map(Restoring.fileName))
     return report
   }
 
@@ -128,12 +128,12 @@ enum RestoreCommand {
       try removeOnSignal(scratch)
     }
     return try withExtendedLifetime(work) {
-      try run(restoring, in: work?.path ?? scratch, UndoneTally(list: nil, keys: keys), target: nil)
+      try run(restoring, in: work?.path ?? scratch, UndoneRequestCounter(list: nil, keys: keys), target: nil)
     }
   }
 
   private static func run(
-    _ restoring: Restoring, in directory: String, _ undone: UndoneTally, target: String?
+    _ restoring: Restoring, in directory: String, _ undone: UndoneRequestCounter, target: String?
   ) throws -> RestoreReport {
     var restoring = restoring
     restoring.undoRows = undone.add

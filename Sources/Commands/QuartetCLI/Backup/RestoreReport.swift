@@ -7,7 +7,7 @@ import QuartetRestore
 struct RestoreReport {
   let outcome: Restoring.Outcome
   let points: [String: Restoring.Point]
-  let undone: UndoneTally
+  let undone: UndoneRequestCounter
   /// The output directory (`--into`), or nil with `--plan`.
   let directory: String?
   var took: Interval
@@ -151,7 +151,7 @@ struct RestoreReport {
     if let directory {
       lines = [
         "",
-        "\(count); \(directory)/\(UndoneList.name) is the list, with the most urgent first.",
+        "\(count); \(directory)/\(UndoneRequestsFile.name) is the list, with the most urgent first.",
         "That file holds patients' data. Only its owner can read it: share it only over a secure channel.",
       ]
     }

@@ -35,7 +35,7 @@ extension RestoredAccess {
   }
 }
 
-extension RestoredAccess.Dropped {
+extension RestoredAccess.DroppedRoles {
   fileprivate var text: String {
     "\(name) as \(roles.joined(separator: " and ")), \(cause.rawValue)" + (by.isEmpty ? "" : " by \(by)")
   }
@@ -48,7 +48,7 @@ extension RestoredAccess.Dropped {
   }
 }
 
-extension RestoredAccess.ShutOut {
+extension RestoredAccess.BlockedIdentity {
   fileprivate var text: String {
     name + (isAfterPoint ? ", after the recovery point" : ", before the recovery point")
       + (by.isEmpty ? "" : " by \(by)")
@@ -57,7 +57,7 @@ extension RestoredAccess.ShutOut {
   fileprivate var json: JSONValue { ["name": .string(name), "by": .string(by), "after_point": .bool(isAfterPoint)] }
 }
 
-extension RestoredAccess.Changer {
+extension RestoredAccess.MetadataAuthor {
   fileprivate var text: String {
     "after the recovery point, \(name) has changed \(subjects.joined(separator: ", "))"
       + (isIgnored ? ". That is ignored" : "")

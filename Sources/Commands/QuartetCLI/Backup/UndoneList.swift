@@ -10,7 +10,7 @@ import QuartetSystem
 ///
 /// The details of a request may be in later rows or in another nation's keyspace, so they are looked up at the end.
 /// Until then the lines are kept in a temporary table on disk, because a day's requests would not fit in memory.
-final class UndoneList {
+final class UndoneRequestsFile {
   static let name = "undone.csv"
   /// The CSV header. Scripts may read the first eleven columns by position, so keep their order.
   private static let columns = [
@@ -22,12 +22,12 @@ final class UndoneList {
   private static let recentDetailsMax: Int = 4_096
 
   /// The sections of the file, in order: requests to follow up, finished ones, and those with no real-world effect.
-  private enum Part: UInt8 {
+  private enum FollowUpSection: UInt8 {
     case toFollowUp, over, withoutEffect
   }
 
   /// Sort ranks for requests that have no clinical priority. They start at 100, to sort after those that have one.
-  private enum Unranked: UInt8 {
+  private enum FallbackRank: UInt8 {
     case cancellation = 100
     case other, call
 
@@ -79,14 +79,14 @@ final class UndoneList {
       operation.change,
       operation.unitsOnTask.joined(separator: " "),
     ]
-    try wait(cells, subjects: operation.subjects, unranked: Unranked(operation.effects))
+    try wait(cells, subjects: operation.subjects, unranked: FallbackRank(operation.effects))
   }
 
   func add(plainWrite request: Identifier, in keyspace: String, at revision: Revision) throws {
     try wait(["", keyspace, "\(revision)", "", "kv", request.hex], subjects: [], unranked: .other)
   }
 
-  private func wait(_ cells: [String], subjects: [String], unranked: Unranked) throws {
+  private func wait(_ cells: [String], subjects: [String], unranked: FallbackRank) throws {
     let line: JSONValue = [
       "cells": .array(cells.map { .string($0) }), "subjects": .array(subjects.map { .string($0) }),
       "unranked": .integer(unranked.rawValue),
@@ -125,11 +125,11 @@ final class UndoneList {
 
   private func complete(
     _ line: JSONValue, atPoint: @escaping UndoneDetails.Lookup, atEnd: @escaping UndoneDetails.Lookup
-  ) throws -> (cells: [String], part: Part, rank: UInt8) {
+  ) throws -> (cells: [String], part: FollowUpSection, rank: UInt8) {
     var cells = (line["cells"]?.array ?? []).compactMap(\.string)
     let subjects = (line["subjects"]?.array ?? []).compactMap(\.string)
     let hasEffect = !cells[0].isEmpty
-    var part: Part = hasEffect ? .toFollowUp : .withoutEffect
+    var part: FollowUpSection = hasEffect ? .toFollowUp : .withoutEffect
     var rank = UInt8(clamping: line["unranked"]?.uint64 ?? .max)
 
     if !subjects.isEmpty, let nation = Nation(cells[1]) {

@@ -4,9 +4,9 @@ import QuartetModel
 import QuartetRetention
 
 /// Counts the requests that ran after a restore's recovery point, and adds them to `undone.csv`.
-final class UndoneTally {
+final class UndoneRequestCounter {
   /// The writer of `undone.csv`, or nil with `--plan`.
-  private let list: UndoneList?
+  private let list: UndoneRequestsFile?
   private(set) var requests: Int = 0
   /// The number of undone requests for each kind of real-world effect, such as a call or a cancellation.
   private(set) var effects: [UndoneOperation.Effect: Int] = [:]
@@ -20,7 +20,7 @@ final class UndoneTally {
   private let keys: IndexKeys
   private let hasKeyFile: Bool
 
-  init(list: UndoneList?, keys: IndexKeyFile? = nil) {
+  init(list: UndoneRequestsFile?, keys: IndexKeyFile? = nil) {
     self.list = list
     self.keys = keys?.keys ?? .development
     hasKeyFile = keys?.path != nil

@@ -113,10 +113,11 @@ enum IssueCommands {
   }
 
   private static func issue(
-    into directory: String, _ stem: String, _ invocation: Invocation, _ make: (Issuing) throws -> Issuing.Issued
+    into directory: String, _ stem: String, _ invocation: Invocation,
+    _ make: (CertificateIssuance) throws -> CertificateIssuance.Issued
   ) throws -> ExitCode {
     let directory = invocation.has("--out") ? try need("--out", invocation) : directory
-    var issuing = Issuing(into: CertificateFolder(directory, stem: stem))
+    var issuing = CertificateIssuance(into: CertificateFolder(directory, stem: stem))
     issuing.days = try invocation.integer("--days", in: 1...36_500)
     issuing.wantsNewKey = invocation.has("--new-key")
     issuing.allowsAnyName = invocation.has("--any-name")

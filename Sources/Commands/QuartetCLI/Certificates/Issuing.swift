@@ -3,7 +3,7 @@ import QuartetNetwork
 import QuartetSystem
 
 /// Issues or renews the certificate in one `CertificateFolder`.
-struct Issuing {
+struct CertificateIssuance {
   let folder: CertificateFolder
   /// The lifetime in days, or nil for the default of that kind of certificate.
   var days: Int?

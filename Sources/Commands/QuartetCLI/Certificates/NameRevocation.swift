@@ -32,7 +32,7 @@ enum NameRevocation {
         if let key = successor?.keyHash, row?.accepted.contains(key) == false { row?.accepted.append(key) }
         let check = RevocationCheck(
           Revocations(names: [name.description: Set(row?.accepted ?? [])]), kind: name.kind, caller: caller)
-        try check.sparesCaller()
+        try check.checkCallerKeepsAccess()
         out = try await check.nodesTakenOut(of: cluster, revoked: editor.rows.revocations, client)
       }
       if row != old {
@@ -48,7 +48,7 @@ enum NameRevocation {
       }
       if row != nil, successor == nil {
         if old == nil { await warnIfUnknown(name, editor, cluster, invocation) }
-        if name.kind != .node { await tellWhatRemains(of: name, editor, invocation) }
+        if name.kind != .node { await reportRemainingAccess(of: name, editor, invocation) }
       }
       let text = row.map { "\(name) is revoked\($0.accepted.isEmpty ? "" : ", except for its new key")" }
       return invocation.report(
@@ -71,8 +71,9 @@ enum NameRevocation {
 
   /// Reports the access that the revoked principal may still have, through similar names or tokens that it issued. The
   /// revocation is already committed, so a failure to read the tokens is only a warning.
-  private static func tellWhatRemains(of name: Principal, _ editor: ControlEditor, _ invocation: Invocation) async {
-    invocation.tellOfNamesakes(of: name, AccessChange(editor.rows))
+  private static func reportRemainingAccess(of name: Principal, _ editor: ControlEditor, _ invocation: Invocation) async
+  {
+    invocation.warnOfSimilarNames(of: name, AccessChange(editor.rows))
     guard let issuers = try? await editor.tokenIssuers() else {
       return invocation.console.say("warning: see 'quartet token list' for any tokens that \(name) has issued")
     }

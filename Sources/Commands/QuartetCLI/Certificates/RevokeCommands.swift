@@ -68,7 +68,7 @@ enum RevokeCommands {
     }
     let check = RevocationCheck(
       Revocations(keys: [hash]), kind: certificate?.name?.principal.kind, caller: try TLSCredentials(files))
-    try check.sparesCaller()
+    try check.checkCallerKeepsAccess()
     return try await invocation.withClient { client, cluster in
       let editor = try await ControlEditor(client)
       let before = editor.rows

@@ -54,7 +54,7 @@ struct DevBackups: Sendable {
     guard let repository else { return }
     try LocalFiles.makeDirectory(repository)
     guard !LocalFiles.exists(key) || !LocalFiles.exists(certificate) else { return }
-    let pair = try Recipients.makePair(key: LocalFiles.exists(key) ? try PrivateKey(path: key) : nil)
+    let pair = try EncryptionRecipients.makePair(key: LocalFiles.exists(key) ? try PrivateKey(path: key) : nil)
     if !LocalFiles.exists(key) { try LocalFiles.createSecret(key, with: pair.key.pem) }
     try LocalFiles.replace(certificate, with: pair.certificate.pem)
   }

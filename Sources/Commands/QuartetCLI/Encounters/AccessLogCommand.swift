@@ -24,7 +24,7 @@ extension PatientCommands {
       OptionSpec("--refused", nil, "Only refusals."),
       OptionSpec(
         "--group", "BY", "Count all entries by patient, reader (the token or certificate) or user.",
-        .word(AccessTally.Grouping.allCases.map(\.rawValue))),
+        .word(AccessLogTally.Grouping.allCases.map(\.rawValue))),
       OptionSpec("--all", nil, "List all pages."), DeskWords.limit,
       OptionSpec("--after", "CURSOR", "Continue where a page has ended."), DeskWords.maxAge,
     ] + DeskWords.reading,
@@ -72,7 +72,7 @@ extension EncounterDesk {
 
   fileprivate func searchAccessLog() async throws -> ExitCode {
     let (query, timeout) = (try await accessQuery(), try invocation.timeout())
-    var tally = invocation.text("--group").flatMap(AccessTally.Grouping.init).map { AccessTally(grouping: $0) }
+    var tally = invocation.text("--group").flatMap(AccessLogTally.Grouping.init).map { AccessLogTally(grouping: $0) }
     let limit = invocation.has("--all") || tally != nil ? .max : try limit()
     let silent = try await store.silentNations(within: min(timeout / 2, .seconds(3)))
     var (next, count) = (invocation.text("--after"), 0)
@@ -148,7 +148,7 @@ extension EncounterDesk {
 }
 
 /// Counts access log entries by patient, reader or user, for `--group`.
-private struct AccessTally {
+private struct AccessLogTally {
   struct Counts {
     var reads: Int = 0
     var writes: Int = 0

@@ -5,7 +5,7 @@ import QuartetNetwork
 import QuartetSystem
 
 /// The progress file of `quartet encounters check --record`, from which an interrupted check resumes.
-final class CheckFile {
+final class CheckProgressFile {
   private let path: String
   /// The position at which the check resumes.
   let mark: CheckMark

@@ -36,7 +36,7 @@ extension EncounterCommands {
 
 extension EncounterDesk {
   func check() async throws -> ExitCode {
-    let file = try invocation.text("--record").map { try CheckFile($0) }
+    let file = try invocation.text("--record").map { try CheckProgressFile($0) }
     let (timeout, agent, console) = (try invocation.timeout(), try agent(), console)
     if let start = file?.start { console.progress("resuming after \(start)", isMilestone: true) }
     let report: CheckReport

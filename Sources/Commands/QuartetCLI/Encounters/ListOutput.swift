@@ -85,7 +85,7 @@ extension EncounterDesk {
 extension Invocation {
   /// Returns a callback that prints one warning for each corrupt row, however often the row is read.
   func damageWarning() -> @Sendable (DamagedRow) -> Void {
-    let log = DamageLog()
+    let log = CorruptRowLog()
     return { [console, isJSON] row in
       guard log.note(row) else { return }
       if isJSON {
@@ -116,7 +116,7 @@ extension JSONValue {
 
 extension Instant {
   /// This instant in UK local time, for text output. JSON output uses UTC.
-  var shown: String { WrittenMoment.ukText(self) }
+  var shown: String { TimeArgument.ukText(self) }
 
   /// Returns the UK local time if it is known exactly, else the record's partial time, else "unknown".
   func shown(isKnown: Bool, _ partial: String?) -> String { isKnown ? shown : partial ?? EncounterDesk.unknown }

@@ -11,7 +11,7 @@ import QuartetWire
 /// Runs `quartet fhir export`.
 struct FHIRExport {
   /// The result of exporting one keyspace.
-  private struct Part {
+  private struct KeyspaceExport {
     var keyspace: String
     var revision: Revision
     var count: Int
@@ -24,7 +24,7 @@ struct FHIRExport {
   }
 
   /// Data that the export may be missing, and the export's entries in the access log.
-  private struct Gaps {
+  private struct ExportCoverage {
     var archived: [EncounterWarning] = []
     var doubtful: [String] = []
     var silent: [Nation] = []
@@ -54,7 +54,7 @@ struct FHIRExport {
   func run() async throws -> ExitCode {
     let file = try OutputFile(invocation.text("--out"))
     let keys = try IndexKeyFile(invocation).keys
-    let (parts, gaps): ([Part], Gaps)
+    let (parts, gaps): ([KeyspaceExport], ExportCoverage)
     do {
       (parts, gaps) = try await invocation.withClient { client, _ in
         try await export(from: client, keys, to: file)
@@ -71,10 +71,11 @@ struct FHIRExport {
     return gaps.silent.isEmpty && parts.allSatisfy(\.isWhole) ? .ok : .partly
   }
 
-  private func export(from client: QuartetClient, _ keys: IndexKeys, to file: OutputFile) async throws -> ([Part], Gaps)
-  {
+  private func export(from client: QuartetClient, _ keys: IndexKeys, to file: OutputFile) async throws -> (
+    [KeyspaceExport], ExportCoverage
+  ) {
     let nations = nation.map { [$0] } ?? Nation.allCases
-    var parts: [Part] = []
+    var parts: [KeyspaceExport] = []
     guard let maxAge else {
       var (selection, gaps) = try await selection(in: EncounterStore(client, secrets: keys))
       gaps.isRecorded = try await record(gaps.subjects, of: nations, client, keys)
@@ -137,8 +138,8 @@ struct FHIRExport {
 
   private func write<Store>(
     _ keyspace: (Nation) -> Store, of nation: Nation, _ keys: IndexKeys, asOf revision: Revision,
-    _ selection: Exporter<EncryptedKeyspace<Store>>.Selection, to file: OutputFile, after parts: [Part]
-  ) async throws -> Part {
+    _ selection: Exporter<EncryptedKeyspace<Store>>.Selection, to file: OutputFile, after parts: [KeyspaceExport]
+  ) async throws -> KeyspaceExport {
     let before = parts.reduce(0) { $0 + $1.count }
     var exporter = Exporter<EncryptedKeyspace<Store>>(
       selection: selection, timeout: timeout, write: { try file.write($0) },
@@ -154,21 +155,21 @@ struct FHIRExport {
       warn(DamagedRow(key, of: nation))
     }
     let exported = try await exporter.export(store.store(of: nation), asOf: revision)
-    return Part(
+    return KeyspaceExport(
       keyspace: exported.keyspace, revision: exported.revision, count: exported.count, isWhole: isWhole,
       unchecked: unchecked)
   }
 
   private func selection<Store>(
     in store: EncounterStore<Store>
-  ) async throws -> (Exporter<EncryptedKeyspace<Store>>.Selection, Gaps) {
+  ) async throws -> (Exporter<EncryptedKeyspace<Store>>.Selection, ExportCoverage) {
     var selection = Exporter<EncryptedKeyspace<Store>>.Selection()
     selection.types = types
     let encounter = try await id(R4.Encounter.type, "--encounter", in: store)
     selection.encounter = encounter.map { "\(R4.Encounter.type)/\($0)" }
     let subjects: [Access.Subject] = encounter.map { [.encounter($0, near: .england)] } ?? []
     guard let patient = try await id(R4.Patient.type, "--patient", in: store) else {
-      var gaps = Gaps(subjects: subjects)
+      var gaps = ExportCoverage(subjects: subjects)
       if let encounter {
         gaps.archived = try await store.archiveWarnings(about: [encounter], timeout: timeout)
       } else if types == nil || !ArchivedParts.types.union([R4.Encounter.type]).isDisjoint(with: types ?? []) {
@@ -185,7 +186,7 @@ struct FHIRExport {
     }
     let all = subjects + [.patient(patient, near: .england)]
     let allergies = found.value.warnings.filter { $0.code != .archived }.compactMap(\.about.first)
-    var gaps = Gaps(doubtful: found.value.doubtful + allergies, silent: found.silent, subjects: all)
+    var gaps = ExportCoverage(doubtful: found.value.doubtful + allergies, silent: found.silent, subjects: all)
     gaps.archived = found.value.warnings.filter { $0.code == .archived }
     return (selection, gaps)
   }
@@ -209,7 +210,7 @@ struct FHIRExport {
   }
 
   /// Prints the summary to standard error. With both `--json` and `--out`, it goes to standard output instead.
-  private func report(_ parts: [Part], _ gaps: Gaps) {
+  private func report(_ parts: [KeyspaceExport], _ gaps: ExportCoverage) {
     let count = parts.reduce(0) { $0 + $1.count }
     let unchecked = parts.flatMap(\.unchecked)
     guard invocation.isJSON else {
@@ -238,14 +239,14 @@ struct FHIRExport {
     if invocation.text("--out") == nil { invocation.console.say(json: json) } else { invocation.console.json(json) }
   }
 
-  private static func text(_ part: Part) -> String {
+  private static func text(_ part: KeyspaceExport) -> String {
     let age = part.stale.map {
       " (\($0.node), as of \($0.isAgeLeast ? "at least" : "at most") \(Quantities.text($0.age)) ago)"
     }
     return "\(part.keyspace) \(part.count) at revision \(part.revision)\(age ?? "")"
   }
 
-  private static func json(_ part: Part) -> JSONValue {
+  private static func json(_ part: KeyspaceExport) -> JSONValue {
     .object(present: [
       "name": .string(part.keyspace), "exported": .integer(part.count), "revision": .integer(part.revision.rawValue),
       "node": part.stale.map { .string($0.node) }, "age_ms": part.stale.map { .integer($0.age.milliseconds) },

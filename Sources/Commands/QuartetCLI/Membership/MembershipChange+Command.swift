@@ -20,7 +20,9 @@ extension MembershipChange {
     }
   }
 
-  private func carryOut(_ verdict: ChangeVerdict, _ invocation: Invocation, _ file: ClusterFile, asksFirst: Bool)
+  private func carryOut(
+    _ verdict: MembershipRiskAssessment, _ invocation: Invocation, _ file: ClusterFile, asksFirst: Bool
+  )
     async throws -> ExitCode
   {
     let steps = steps

@@ -97,7 +97,7 @@ enum ServeCommand {
       throw CommandFailure(
         .notApplied, "portBusy", "cannot listen at \(settings.address): \(error). Choose another --listen address")
     }
-    try ServerFiles(server, settings, invocation, log: log).keepReloading()
+    try ServerFileReloader(server, settings, invocation, log: log).keepReloading()
     let url = settings.url ?? "\(settings.https == nil ? "http" : "https")://\(address)"
     _ = invocation.report(
       ["fhir": .string("\(url)/fhir/R4"), "board": .string("\(url)/board"), "cluster": .string("\(url)/cluster")],
@@ -137,7 +137,7 @@ enum ServeCommand {
     let answers: [NodeAnswer] = await ClusterView.answers(client, cluster.nodes)
     var survey = FHIRServer.NodeSurvey()
     survey.nodes = answers.map { ($0.name, $0.file.supplier, $0.status == nil ? $0.failure : nil) }
-    survey.lackOfRoom = await ClusterView.askForLackOfRoom(client, cluster, given: answers)
+    survey.lackOfRoom = await ClusterView.diskSpaceRefusals(client, cluster, given: answers)
     return survey
   }
 
@@ -173,7 +173,7 @@ enum ServeCommand {
       settings.url = "\(parts[0])//" + parts.dropFirst().joined(separator: "/")
     }
     for text in invocation.command.repeatedOptions["--other-server"] ?? [] {
-      guard let other = OtherServer(text.trimmed) else {
+      guard let other = FailoverServer(text.trimmed) else {
         throw .usage(
           "--other-server takes a host name or an IPv4 address, without a path, such as B=https://board.example.org:8443"
         )

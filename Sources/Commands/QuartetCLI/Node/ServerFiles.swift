@@ -7,7 +7,7 @@ import QuartetServe
 import QuartetSystem
 
 /// Reloads the certificates and key file of `quartet serve` when they change, and logs any problems with them.
-struct ServerFiles: Sendable {
+struct ServerFileReloader: Sendable {
   private let server: FHIRServer
   private let settings: FHIRServer.Settings
   private let invocation: Invocation

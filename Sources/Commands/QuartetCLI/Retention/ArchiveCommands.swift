@@ -22,12 +22,12 @@ enum ArchiveCommands {
       that names its file. Patients, allergies and alerts stay. A call waits until the history that has it is compacted. \
       You can interrupt it at any time, and the next run resumes. The first run asks for confirmation.
       """,
-    arguments: RetentionWords.directories(.one),
+    arguments: RetentionOptions.directories(.one),
     options: [
-      RetentionWords.key,
+      RetentionOptions.key,
       OptionSpec("--after", "TIME", "How long a call stays after its last change; 7d at least.", .duration),
-      OptionSpec("--rate", "N", "Maximum calls per second. Default 50.", .wholeNumber), RetentionWords.plan,
-      RetentionWords.yes,
+      OptionSpec("--rate", "N", "Maximum calls per second. Default 50.", .wholeNumber), RetentionOptions.plan,
+      RetentionOptions.yes,
     ] + DeskWords.reading,
     examples: [.init("quartet archive run /mnt/a /mnt/b --key archive.key --after 35d", "What the timer runs.")],
     work: { try await $0.runArchive() })
@@ -36,7 +36,7 @@ enum ArchiveCommands {
     "verify", "Check one copy of the archive against the cluster",
     discussion:
       "It decrypts every file, and checks that each archived call is in its file. Exit code 1: it found a problem.",
-    arguments: [directory], options: [RetentionWords.key] + DeskWords.reading,
+    arguments: [directory], options: [RetentionOptions.key] + DeskWords.reading,
     examples: [.init("quartet archive verify /mnt/a --key archive.key", "Do the same for the other copy.")],
     work: { try await $0.verifyArchive() })
 
@@ -48,7 +48,7 @@ enum ArchiveCommands {
       """,
     arguments: [directory],
     options: [
-      RetentionWords.key, OptionSpec("--patient", "ID", "All calls of this patient and of merged records."),
+      RetentionOptions.key, OptionSpec("--patient", "ID", "All calls of this patient and of merged records."),
       OptionSpec("--encounter", "ID", "This call."),
       OptionSpec("--file", "NAME", "The call's file, if 'archive verify' says to give it."), DeskWords.purpose,
       DeskWords.reader,
@@ -66,7 +66,7 @@ extension EncounterDesk {
     options.callsPerSecond = try invocation.integer("--rate", in: 1...10_000) ?? options.callsPerSecond
     options.isPlan = invocation.has("--plan")
     let storage: ArchiveStorage = try archiveStorage(invocation.command.arguments)
-    let cluster: Cluster<AnyKeyspace> = try retention()
+    let cluster: RetentionCluster<AnyKeyspace> = try retention()
     if !options.isPlan, try await !cluster.hasArchive() {
       try confirm(
         "This starts archiving. Programs up to 0.4.0 silently omit archived tasks, medicines and accesses. "

@@ -14,7 +14,9 @@ extension ArchiveReport {
     "\(counted(calls, "call")), \(counted(slots, "free slot")) and \(counted(listReads, "read")) of lists"
   }
 
-  private var sortedKept: [(key: KeptReason, value: Kept)] { kept.sorted { $0.key.name < $1.key.name } }
+  private var sortedKept: [(key: NotArchivedReason, value: NotArchivedCalls)] {
+    kept.sorted { $0.key.name < $1.key.name }
+  }
 
   private var warnings: [String] {
     restoredCopies.map { "'\($0)' was missing, and was copied from the other directory" }

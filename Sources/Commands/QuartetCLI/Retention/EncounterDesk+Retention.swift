@@ -6,7 +6,7 @@ import QuartetRetention
 import QuartetStorage
 
 /// Options and arguments shared by the commands that archive and erase.
-enum RetentionWords {
+enum RetentionOptions {
   static let key: OptionSpec = OptionSpec(
     "--key", "FILE[,FILE]", "The archive's private key. Earlier keys follow it after commas.")
   static let plan: OptionSpec = OptionSpec("--plan", nil, "Show what it would do, and change nothing.")
@@ -33,8 +33,8 @@ extension EncounterDesk {
     return agent
   }
 
-  func retention() throws -> Cluster<AnyKeyspace> {
-    Cluster(store, as: try retentionAgent(), timeout: try invocation.timeout())
+  func retention() throws -> RetentionCluster<AnyKeyspace> {
+    RetentionCluster(store, as: try retentionAgent(), timeout: try invocation.timeout())
   }
 
   func archiveStorage(_ directories: [String]) throws -> ArchiveStorage {

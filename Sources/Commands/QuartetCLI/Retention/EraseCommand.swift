@@ -15,10 +15,10 @@ extension PatientCommands {
       The access log keeps the id, the reason and who erased it. If it is interrupted, run it again. Exit code 75: \
       something may remain. cluster/ERASURE.md says what history and backups still hold.
       """,
-    arguments: [patient] + RetentionWords.directories(.optional),
+    arguments: [patient] + RetentionOptions.directories(.optional),
     options: [
-      RetentionWords.key, OptionSpec("--reason", "TEXT", "The decision's reference. It is kept, so give no name."),
-      RetentionWords.plan, RetentionWords.yes, RetentionWords.user,
+      RetentionOptions.key, OptionSpec("--reason", "TEXT", "The decision's reference. It is kept, so give no name."),
+      RetentionOptions.plan, RetentionOptions.yes, RetentionOptions.user,
     ] + DeskWords.reading,
     examples: [
       .init(
@@ -31,11 +31,12 @@ extension EncounterDesk {
     let isPlan: Bool = invocation.has("--plan")
     let reason: String = isPlan ? "" : try reference("the reference of the decision to erase")
     let storage: ArchiveStorage = try archiveStorage(Array(invocation.command.arguments.dropFirst()))
-    let cluster: Cluster<AnyKeyspace> = try retention()
+    let cluster: RetentionCluster<AnyKeyspace> = try retention()
     let holds: LegalHolds = try legalHolds()
     try await cluster.requireErasable(with: storage, holds: holds)
     let plan: ErasurePlan = try await cluster.planErasure(of: patientToErase(in: cluster), holds: holds)
-    let remains: Remains = Remains(historySeconds: plan.historySeconds, now: try await clusterTime(.england))
+    let remains: ErasedDataExpiry = ErasedDataExpiry(
+      historySeconds: plan.historySeconds, now: try await clusterTime(.england))
     if plan.details != nil {
       try noteAccess(to: plan.patient.id)
       await invocation.store(accesses)
@@ -68,7 +69,7 @@ extension EncounterDesk {
 
   /// Resolves the PATIENT argument. An imported id is no longer found once its patient is erased, so this also looks
   /// among the erased patients: copies of archive files may still hold their data.
-  private func patientToErase(in cluster: Cluster<AnyKeyspace>) async throws -> ResourceAddress {
+  private func patientToErase(in cluster: RetentionCluster<AnyKeyspace>) async throws -> ResourceAddress {
     do { return try await patientAddress() } catch {
       guard error.code == EncounterError.Code.notFound.name,
         let id = ResourceID(String(invocation.required(0).trimmingPrefix("\(R4.Patient.type)/")))
@@ -83,7 +84,7 @@ extension EncounterDesk {
 }
 
 /// Estimates the dates until which erased data remains in the cluster's history and in backups.
-private struct Remains {
+private struct ErasedDataExpiry {
   /// A series of backups runs for 30 days, and is kept for 35 more.
   private static let backupSeconds: Int64 = 65 * 86_400
   /// The minimum history length that the estimate assumes. Just after a manual compaction, the measured history is

@@ -15,7 +15,7 @@ extension PatientCommands {
     options: [
       OptionSpec("--reason", "TEXT", "The case's reference."),
       OptionSpec("--release", nil, "Release the hold with this reason."),
-      RetentionWords.user,
+      RetentionOptions.user,
     ] + DeskWords.reading,
     examples: [.init("quartet patient hold ID --reason 'inquest 2027/114'", "Until it is released.")],
     work: { try await $0.changeHold() })

@@ -29,13 +29,13 @@ enum DiffCommand {
     action: .asynchronous { try await run($0) })
 
   /// A keyspace at one revision, written as KEYSPACE@REVISION.
-  private struct Point {
+  private struct KeyspaceAtRevision {
     let keyspace: String
     let revision: Revision
   }
 
   private struct Arguments {
-    let from: Point
+    let from: KeyspaceAtRevision
     /// The revision to compare with `from`, or nil for the newest.
     let through: Revision?
     let range: KeyRange
@@ -82,19 +82,19 @@ enum DiffCommand {
     return Arguments(from: from, through: to.revision, range: range)
   }
 
-  private static func point(_ word: String) throws(CommandFailure) -> Point {
+  private static func point(_ word: String) throws(CommandFailure) -> KeyspaceAtRevision {
     let parts = word.trimmed.split(separator: "@", omittingEmptySubsequences: false).map(String.init)
     guard parts.count == 2,
       let keyspace = try? ValueKind.keyspace.reading(parts[0]),
       let digits = try? ValueKind.wholeNumber.reading(parts[1]),
       let number = UInt64(digits)
     else { throw .usage("write FROM and TO as KEYSPACE@REVISION, such as england@412000") }
-    return Point(keyspace: keyspace, revision: Revision(number))
+    return KeyspaceAtRevision(keyspace: keyspace, revision: Revision(number))
   }
 
   // MARK: Output
 
-  private static func show(_ diff: RevisionDiff, from: Point, on console: Console) {
+  private static func show(_ diff: RevisionDiff, from: KeyspaceAtRevision, on console: Console) {
     for difference in diff.differences {
       let row = difference.last
       var line = "\(difference.kind)  \(ByteText.oneLine(row.key.bytes))  @\(row.revision)"
@@ -106,7 +106,7 @@ enum DiffCommand {
     console.say("keys that differ between revisions \(from.revision) and \(diff.through): \(count)")
   }
 
-  private static func json(_ diff: RevisionDiff, from: Point) -> JSONValue {
+  private static func json(_ diff: RevisionDiff, from: KeyspaceAtRevision) -> JSONValue {
     let keys = diff.differences.map { difference -> JSONValue in
       let row = difference.last
       let members = [

@@ -6,7 +6,7 @@ import QuartetOperating
 /// The encounter operations that `quartet kv revert --operations` selects for reverting. Others are only listed.
 ///
 /// An operation is named by its request id, or by its revision if it has no request record.
-struct NamedOperations {
+struct OperationsToRevert {
   private static let all = "all"
 
   private let names: Set<String>
@@ -29,7 +29,7 @@ struct NamedOperations {
   /// be legitimate work, so they are reverted only if `--operations` covers them.
   /// - Parameter isPassedOn: true if the selected writer only forwarded the transaction for another caller.
   mutating func treatment(of rows: [StateRow], isPassedOn: Bool) -> Revert.Treatment {
-    let trace = OperationTrace(rows)
+    let trace = LibraryWriteKind(rows)
     let mayBeRealWork = trace != nil || isPassedOn
     guard mayBeRealWork else { return .plain }
 

@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetJSON
 
-extension OperationAccount {
+extension OperationSummary {
   /// The most effects listed on one line. An import can write dozens of resources in one request.
   private static let effectsShown: Int = 6
 

@@ -48,7 +48,7 @@ enum RevertCommand {
   private static func run(_ invocation: Invocation) async throws -> ExitCode {
     var selection = try selection(invocation)
     let keyspaces = try keyspaces(invocation)
-    var operations = try NamedOperations(invocation)
+    var operations = try OperationsToRevert(invocation)
     selection.treatment = { rows, isPassedOn in
       operations.treatment(of: rows, isPassedOn: isPassedOn)
     }
@@ -87,21 +87,21 @@ enum RevertCommand {
   }
 
   /// Reads the rows of each encounter operation in the plan, and returns a description of each, by revision.
-  private static func accounts(of revert: Revert, _ invocation: Invocation) async throws -> [Revision: OperationAccount]
+  private static func accounts(of revert: Revert, _ invocation: Invocation) async throws -> [Revision: OperationSummary]
   {
     let (console, cipher) = (invocation.console, try invocation.cipher(of: revert.keyspace))
     let plan = revert.plan
     let units = plan.operations + plan.undone + plan.conflicts.map(\.unit)
-    let operations = units.filter { OperationAccount.mayApply(to: $0.keys) }
+    let operations = units.filter { OperationSummary.mayApply(to: $0.keys) }
 
-    var accounts: [Revision: OperationAccount] = [:]
+    var accounts: [Revision: OperationSummary] = [:]
     for start in stride(from: 0, to: operations.count, by: operationsReadAtOnce) {
       console.progress("\(revert.keyspace): operation \(start) of \(operations.count)", isMilestone: false)
       let batch = Array(operations[start...].prefix(operationsReadAtOnce))
       let rows = try await revert.rows(of: batch)
-      let earlier = try await revert.earlierValues(of: batch, where: OperationAccount.needsEarlierValue(of:))
+      let earlier = try await revert.earlierValues(of: batch, where: OperationSummary.needsEarlierValue(of:))
       for (place, unit) in batch.enumerated() {
-        accounts[unit.revision] = OperationAccount(rows[place], earlier: earlier[place], cipher: cipher)
+        accounts[unit.revision] = OperationSummary(rows[place], earlier: earlier[place], cipher: cipher)
       }
     }
     console.clearProgress()

@@ -13,9 +13,9 @@ struct RevertReport {
 
   let invocation: Invocation
   /// A description of each selected encounter operation, by keyspace and revision.
-  var accounts: [String: [Revision: OperationAccount]] = [:]
+  var accounts: [String: [Revision: OperationSummary]] = [:]
 
-  private func account(of unit: RevertLedger.Unit, in revert: Revert) -> OperationAccount? {
+  private func account(of unit: RevertLedger.Unit, in revert: Revert) -> OperationSummary? {
     accounts[revert.keyspace]?[unit.revision]
   }
 
@@ -83,7 +83,7 @@ struct RevertReport {
     let hasConflicts = reverts.contains { !$0.plan.conflicts.isEmpty }
     let needsMending = isDone && hasConflicts
 
-    var lines = reverts.flatMap(leftLines)
+    var lines = reverts.flatMap(skippedTransactionLines)
     if keyCount == 0 {
       lines.append(nothingWrittenLine(reverts))
     } else if isDone {
@@ -113,18 +113,18 @@ struct RevertReport {
   }
 
   /// Lists the transactions that are not reverted: skipped operations, and those that conflict with later writes.
-  private func leftLines(_ revert: Revert) -> [String] {
+  private func skippedTransactionLines(_ revert: Revert) -> [String] {
     var lines = operationLines(revert.plan.operations, of: revert, heading: "Skipped")
     for conflict in revert.plan.conflicts {
       let keys = conflict.keys.map { ByteText.oneLine($0.bytes) }.joined(separator: ", ")
       lines.append("Skipped: \(place(of: conflict.unit, in: revert))changed since: \(keys)")
-      lines += remainsLines(conflict, of: revert)
+      lines += remainingEffectLines(conflict, of: revert)
     }
     return lines
   }
 
   /// Describes the changes that stay in place because a conflicting transaction is not reverted, with any remedies.
-  private func remainsLines(_ conflict: RevertLedger.Conflict, of revert: Revert) -> [String] {
+  private func remainingEffectLines(_ conflict: RevertLedger.Conflict, of revert: Revert) -> [String] {
     guard let account = account(of: conflict.unit, in: revert) else {
       let kept = conflict.unit.keys.filter { !conflict.keys.contains($0) }
       return kept.isEmpty ? [] : ["  These keys are not put back either: \(text(of: kept))"]

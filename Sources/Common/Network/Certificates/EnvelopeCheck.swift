@@ -3,7 +3,7 @@
 /// Anybody who can write to a backup repository can forge a file. Before 3.0.19, an oversized nonce overflows a stack
 /// buffer in OpenSSL (CVE-2025-15467). OpenSSL has no function that returns the nonce's length, so this code parses the
 /// RFC 5083 structure itself.
-enum EnvelopeCheck {
+enum CMSCipherCheck {
   private static let integer: UInt8 = 0x02
   private static let objectIdentifier: UInt8 = 0x06
   private static let sequence: UInt8 = 0x30
@@ -21,7 +21,7 @@ enum EnvelopeCheck {
   /// The expected bytes after the nonce: a DER integer that sets the authentication tag's length to 16 bytes.
   private static let afterNonce: [UInt8] = [0x02, 0x01, 0x10]
 
-  /// Returns true only if the message uses the same cipher, nonce length and tag length as ``Recipients``.
+  /// Returns true only if the message uses the same cipher, nonce length and tag length as ``EncryptionRecipients``.
   static func hasExpectedCipher(_ message: [UInt8]) -> Bool {
     var rest = message[...]
     guard var contentInfo = take(sequence, from: &rest),

@@ -2,7 +2,7 @@ import CQuartetTLS
 package import QuartetBase
 
 /// The certificates that files are encrypted to. The form is CMS with AES-256-GCM (RFC 5083), which `openssl cms` reads.
-package struct Recipients: Sendable {
+package struct EncryptionRecipients: Sendable {
   private var certificates: [Certificate] = []
 
   package init(paths: [String]) throws(TLSError) {
@@ -74,7 +74,7 @@ extension PrivateKey {
   /// Decrypts a CMS message, or returns nil on failure. OpenSSL outputs plaintext before it has authenticated the whole
   /// message, so that output is discarded if authentication fails.
   package func decrypt(_ encrypted: [UInt8]) -> [UInt8]? {
-    guard EnvelopeCheck.hasExpectedCipher(encrypted) else { return nil }
+    guard CMSCipherCheck.hasExpectedCipher(encrypted) else { return nil }
     let message = OpenSSL.reading(encrypted) { d2i_CMS_bio($0, nil) }
     defer {
       CMS_ContentInfo_free(message)

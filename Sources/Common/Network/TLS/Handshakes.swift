@@ -6,7 +6,7 @@ import Synchronization
 /// Each handshake takes milliseconds. On the reactor, a few hundred clients that connect at once would delay heartbeats
 /// beyond the Raft election timeout.
 final class Handshakes {
-  enum News: Sendable {
+  enum HandshakeEvent: Sendable {
     /// A step was computed; true if it completed the handshake.
     case stepped(ConnectionID, Result<Bool, TLSError>)
     /// The set of revoked keys has changed.
@@ -24,7 +24,7 @@ final class Handshakes {
     var isGone: Bool { link.isGone.load(ordering: .relaxed) }
   }
 
-  private final class Waiting: Sendable {
+  private final class PendingSteps: Sendable {
     /// The queued steps, at most one per connection.
     let steps = Mutex(HandshakeQueue<Step>())
     /// Wakes the thread.
@@ -40,8 +40,8 @@ final class Handshakes {
     }
   }
 
-  let news: Mailbox<News>
-  private let waiting = Waiting()
+  let news: Mailbox<HandshakeEvent>
+  private let waiting = PendingSteps()
 
   init(waking waker: Waker) throws(NetworkError) {
     news = Mailbox(waking: waker)

@@ -20,7 +20,7 @@ extension Reactor {
   func prepareHandshakes(_ options: TLSOptions) throws(NetworkError) {
     let thread = if let handshakes { handshakes } else { try Handshakes(waking: waker) }
     handshakes = thread
-    options.credentials.tellRevocations(to: thread.news)
+    options.credentials.reportRevocations(to: thread.news)
   }
 
   func beginHandshake(_ connection: Connection, _ link: TLSLink) {

@@ -16,7 +16,7 @@ public final class TLSCredentials: Sendable {
   }
 
   private struct Watcher {
-    weak var mailbox: Mailbox<Handshakes.News>?
+    weak var mailbox: Mailbox<Handshakes.HandshakeEvent>?
   }
 
   private struct Contents: Equatable {
@@ -113,7 +113,7 @@ public final class TLSCredentials: Sendable {
     }
   }
 
-  func tellRevocations(to mailbox: Mailbox<Handshakes.News>) {
+  func reportRevocations(to mailbox: Mailbox<Handshakes.HandshakeEvent>) {
     state.withLock { state in
       state.watchers.removeAll { $0.mailbox == nil || $0.mailbox === mailbox }
       state.watchers.append(Watcher(mailbox: mailbox))

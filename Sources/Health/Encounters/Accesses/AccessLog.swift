@@ -5,14 +5,14 @@ import QuartetModel
 import Synchronization
 
 /// An access that is waiting to be written, with the time at which it happened.
-private struct Waiting {
+private struct PendingAccess {
   let access: Access
   let at: ContinuousClock.Instant
 }
 
 /// The accesses that have not yet been written to one nation's keyspace.
 private struct Queue {
-  var waiting: ArraySlice<Waiting> = []
+  var waiting: ArraySlice<PendingAccess> = []
   var unreportedDrops: Int = 0
   /// The number of accesses that were removed from `waiting` and are being converted to records.
   var takenCount: Int = 0
@@ -90,7 +90,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
         state.dropped += 1
       }
       queue.waiting.insert(
-        Waiting(access: access, at: now), at: isUrgent ? queue.waiting.startIndex : queue.waiting.endIndex)
+        PendingAccess(access: access, at: now), at: isUrgent ? queue.waiting.startIndex : queue.waiting.endIndex)
       state.queues[access.subject.nation] = queue
       return true
     }
@@ -177,16 +177,16 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     return true
   }
 
-  private func take(from nation: Nation) -> [Waiting] {
+  private func take(from nation: Nation) -> [PendingAccess] {
     state.withLock { state in
       var queue = state.queues.removeValue(forKey: nation) ?? Queue()
       defer { state.queues[nation] = queue }
-      var taken: [Waiting] = []
+      var taken: [PendingAccess] = []
       if queue.unreportedDrops > 0 {
         let writer = Agent(user: "", role: "", organisation: "", software: "quartet \(Versions.program)")
         let text =
           "\(exchange(&queue.unreportedDrops, with: 0)) earlier accesses were dropped, because they could not be stored"
-        taken.append(Waiting(access: Access(to: .everybody(nation), by: writer, shown: text), at: .now))
+        taken.append(PendingAccess(access: Access(to: .everybody(nation), by: writer, shown: text), at: .now))
       }
       while taken.count < Self.batchMax, let next = queue.waiting.popFirst() { taken.append(next) }
       if queue.waiting.isEmpty { queue.waiting = [] }
@@ -195,7 +195,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     }
   }
 
-  private func records(of taken: [Waiting], in nation: Nation, now: Instant?, _ clock: Deadline)
+  private func records(of taken: [PendingAccess], in nation: Nation, now: Instant?, _ clock: Deadline)
     async throws(EncounterError) -> [RequestRecord]
   {
     let moment = ContinuousClock.now
@@ -204,7 +204,9 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     // Give all ids of the batch a common prefix, so that their rows share a page of the database index.
     let beginning = Identifier.random().high
     var seen: Set<Access> = []
-    func isOfCall(_ waiting: Waiting) -> Bool { if case .encounter = waiting.access.subject { true } else { false } }
+    func isOfCall(_ waiting: PendingAccess) -> Bool {
+      if case .encounter = waiting.access.subject { true } else { false }
+    }
     return (taken.filter(isOfCall) + taken.filter { !isOfCall($0) }).compactMap { waiting in
       let at = (now ?? store.clock()).adding(milliseconds: -Int64((moment - waiting.at) / .milliseconds(1)))
       var record = RequestRecord(waiting.access, id: Identifier(high: beginning, low: .random(in: 0 ... .max)), at: at)

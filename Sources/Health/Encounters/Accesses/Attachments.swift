@@ -46,7 +46,7 @@ extension EncounterStore {
     let id: ResourceID = binary.name.id
     let unknown: Access.Subject = .everybody(id.home ?? .england)
     let silent: [Nation] = try await silentNations(within: min(clock.rest / 2, .seconds(1)))
-    let damage = DamageLog()
+    let damage = CorruptRowLog()
     let copies = without(silent, lastKnown: silent).reportingDamage { damage.note($0) }
     var reader = RecordReader(copies) { clock.rest }
     var ranges: [Nation: [KeyRange]] = [:]

@@ -70,7 +70,7 @@ extension EncounterStore {
   // MARK: By patient
 
   /// The Patient records and calls whose access log entries belong to one person.
-  private struct LoggedPerson {
+  private struct PersonLogScope {
     var records: Set<ResourceID> = []
     var possible: [ResourceID] = []
     var calls: Set<ResourceID> = []
@@ -84,11 +84,11 @@ extension EncounterStore {
     }
   }
 
-  private func loggedPerson(_ patient: ResourceID, _ timeout: Interval) async throws(EncounterError) -> LoggedPerson {
-    guard patient.text != Access.everybody else { return LoggedPerson(records: [patient]) }
+  private func loggedPerson(_ patient: ResourceID, _ timeout: Interval) async throws(EncounterError) -> PersonLogScope {
+    guard patient.text != Access.everybody else { return PersonLogScope(records: [patient]) }
     let located = try await read(R4.Patient.self, patient, includingHidden: true, timeout: timeout).id
     let related = try await RecordSearch(self, located, withRelated: true, scanning: []) { timeout }.related
-    var person = LoggedPerson(possible: related.filter { !$0.isCertain && !$0.isCaller }.map(\.record.id))
+    var person = PersonLogScope(possible: related.filter { !$0.isCertain && !$0.isCaller }.map(\.record.id))
     for id in [located] + related.filter(\.isCertain).map(\.record.id) {
       var search = try await RecordSearch(self, id, scanning: []) { timeout }
       // Include the Patient record that was created with each call, because linking the call may have left it unmerged.

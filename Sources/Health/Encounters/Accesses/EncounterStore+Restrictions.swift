@@ -73,7 +73,7 @@ extension EncounterStore {
   private func checking(_ search: (Self) async throws(EncounterError) -> [ResourceID]) async
     -> (records: [ResourceID], doubt: Restriction)
   {
-    let damage = DamageLog()
+    let damage = CorruptRowLog()
     do {
       let records = try await search(reportingDamage { damage.note($0) })
       return (records, damage.rows.isEmpty ? .unrestricted : .restricted(by: []))

@@ -71,7 +71,9 @@ public struct BookAppointment: EncounterOperation {
     var participants = draft.json["participant"]?.array ?? []
     var count = 0
     for (place, participant) in participants.enumerated() {
-      guard let actor = participant["actor"], StatedPatient(actor, in: draft.json).meansPatient else { continue }
+      guard let actor = participant["actor"], SuppliedPatientReference(actor, in: draft.json).meansPatient else {
+        continue
+      }
       let path = "Appointment.participant[\(place)]"
       // Limit the number of patient references, because validating each one may need a read.
       count += 1
@@ -110,7 +112,7 @@ extension R4.Appointment {
   /// follow. Throws if encounters are listed but this one is not among them.
   fileprivate mutating func setEncounter(_ id: ResourceID) throws(DecisionStop) {
     let stated = json["supportingInformation"]?.array ?? []
-    let named = stated.compactMap { StatedTarget($0) }.filter { $0.type == R4.Encounter.type }.map(\.id)
+    let named = stated.compactMap { ReferenceTarget($0) }.filter { $0.type == R4.Encounter.type }.map(\.id)
     guard named.isEmpty || named.contains(id) else {
       throw .refused(
         .contradicting("Appointment.supportingInformation", "names another encounter than the request does"))

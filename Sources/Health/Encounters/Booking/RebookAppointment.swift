@@ -86,7 +86,7 @@ package struct TakeOverBooking: EncounterOperation {
 
 /// The final step of a rebooking across nations: cancels the old booking, provided that the new one still holds its
 /// slot.
-package struct GiveBackBooking: EncounterOperation {
+package struct CancelReplacedBooking: EncounterOperation {
   package static let name = "giveBackBooking"
   package var appointment: ResourceID
   /// The new booking, which replaces `appointment`.

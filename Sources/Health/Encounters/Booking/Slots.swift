@@ -185,7 +185,7 @@ extension SlotFound: ListItem {
     self.init(slot: id, start: start, end: slot.end, status: status)
   }
 
-  init?(told row: ListedRow) {
+  init?(told row: ListIndexRow) {
     guard let start = Instant(sortText: row.place),
       let status = row.json?["status"]?.string.flatMap({ SlotStatus(rawValue: $0) })
     else { return nil }

@@ -171,7 +171,7 @@ struct BorderCrossing: Sendable {
     case (.givingUp(let refusal), .success):
       let reason = refusal.code == .requestReused ? Self.givenUp(refusal) : refusal
       if made == nil {
-        go(.forgoing(reason), ForgoStep(nation: plan.nation), as: request.step(plan.labels.prepare))
+        go(.forgoing(reason), FenceOffStep(nation: plan.nation), as: request.step(plan.labels.prepare))
       } else {
         undo(reason)
       }

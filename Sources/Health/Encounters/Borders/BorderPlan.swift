@@ -54,7 +54,8 @@ enum BorderPlan: Sendable {
   func end(inFavourOf made: ResourceID) -> any EncounterOperation {
     switch self {
     case .task(let task, _, let reason): HandOverTask(task: task, successor: made, reason: reason)
-    case .booking(let booking, _, let reason): GiveBackBooking(appointment: booking, successor: made, reason: reason)
+    case .booking(let booking, _, let reason):
+      CancelReplacedBooking(appointment: booking, successor: made, reason: reason)
     case .record(let duplicate, let survivor): MergePatients(duplicate, into: survivor)
     }
   }
@@ -70,9 +71,9 @@ enum BorderPlan: Sendable {
   /// Aborts the request in the origin nation. It runs under the request's own id, in place of the end step.
   var giveUp: any EncounterOperation {
     switch self {
-    case .task(let task, _, _): GiveUp<R4.Task>(subject: task)
-    case .booking(let booking, _, _): GiveUp<R4.Appointment>(subject: booking)
-    case .record(let duplicate, _): GiveUp<R4.Patient>(subject: duplicate)
+    case .task(let task, _, _): AbortCrossing<R4.Task>(subject: task)
+    case .booking(let booking, _, _): AbortCrossing<R4.Appointment>(subject: booking)
+    case .record(let duplicate, _): AbortCrossing<R4.Patient>(subject: duplicate)
     }
   }
 

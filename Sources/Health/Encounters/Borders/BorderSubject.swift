@@ -60,7 +60,7 @@ struct MarkIntent<Subject: BorderSubject>: EncounterOperation {
       throw .refused(.damaged("a request's record cannot be read"))
     }
     if let revision = record.undone { throw .refused(.undone(at: revision)) }
-    guard [Subject.ending, GiveUp<Subject>.name].contains(record.operation),
+    guard [Subject.ending, AbortCrossing<Subject>.name].contains(record.operation),
       VersionedID(recorded: record.result, home: view.home)?.id == subject
     else {
       throw .refused(
@@ -73,7 +73,7 @@ struct MarkIntent<Subject: BorderSubject>: EncounterOperation {
 
 /// Aborts a request that spans two nations, and removes its intent from the resource. It runs under the same request id
 /// as the committing step, so that a delayed copy of that step can no longer succeed.
-struct GiveUp<Subject: BorderSubject>: EncounterOperation {
+struct AbortCrossing<Subject: BorderSubject>: EncounterOperation {
   static var name: String { "giveUp\(Subject.type)" }
   /// The original resource, which the request would have replaced.
   var subject: ResourceID
@@ -92,7 +92,7 @@ struct GiveUp<Subject: BorderSubject>: EncounterOperation {
 }
 
 /// A no-op that uses up the request id of a step that has not run, so that a delayed copy of the step is refused.
-struct ForgoStep: EncounterOperation {
+struct FenceOffStep: EncounterOperation {
   static let name = "forgoStep"
   var nation: Nation
 
@@ -129,7 +129,7 @@ extension R4.Task: BorderSubject {
 }
 
 extension R4.Appointment: BorderSubject {
-  static var ending: String { GiveBackBooking.name }
+  static var ending: String { CancelReplacedBooking.name }
   static var isIntentKeptElsewhere: Bool { false }
 
   static func leaving(_ id: ResourceID, _ view: inout DecisionView) throws(DecisionStop) -> Loaded<R4.Appointment> {

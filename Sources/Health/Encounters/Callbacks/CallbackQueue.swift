@@ -82,10 +82,10 @@ extension EncounterStore {
     async throws(EncounterError) -> (items: [QueueItem], time: Instant)
   {
     let reader: ListReader = listReader(of: provider.nation, Deadline(timeout))
-    var items: [Listed<QueueItem>] = []
+    var items: [ListEntry<QueueItem>] = []
     let time: Instant? = try await reading { () async throws(QuartetError) in
       try await reader.scan(Keys.callbacks(provider.nation, provider.code)) { (rows) async throws(QuartetError) in
-        items = try await (items + reader.listed(QueueItem.self, rows)).withoutDoubles()
+        items = try await (items + reader.listed(QueueItem.self, rows)).withoutDuplicateEntries()
         return items.prefix(limit).last?.item.rank == items.last?.item.rank
       }
     }

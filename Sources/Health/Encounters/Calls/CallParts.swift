@@ -4,7 +4,7 @@ import QuartetJSON
 import QuartetModel
 
 /// The resources of a call in all nations, as far as the caller can read them now.
-struct CallParts {
+struct CallResources {
   var read: [StoredJSON] = []
   /// Resources that the index lists but that could not be read. Every role may read the index, so this includes
   /// resources that the caller has no permission to read.
@@ -30,7 +30,7 @@ extension StoredJSON {
 
 extension JSONValue {
   var isOpenOrder: Bool {
-    CallParts.orderTypes.contains(resourceType ?? "")
+    CallResources.orderTypes.contains(resourceType ?? "")
       && ["active", "on-hold", "booked", "arrived", "checked-in"].contains(self["status"]?.string)
   }
 }
@@ -38,7 +38,7 @@ extension JSONValue {
 extension EncounterStore {
   /// Reads the resources that belong to a call, from all reachable nations.
   /// - Parameter types: the resource types to read, or nil for all.
-  func callParts(of encounter: ResourceID, types: [String]? = nil, _ clock: Deadline) async -> CallParts {
+  func callParts(of encounter: ResourceID, types: [String]? = nil, _ clock: Deadline) async -> CallResources {
     let options = ReadOptions(timeout: clock.rest / 4)
     let answers = try? await everywhereInReach { (store) async throws(QuartetError) -> [Key] in
       // Skip a nation that has a different encounter with the same imported id.
@@ -52,7 +52,7 @@ extension EncounterStore {
       while let page = try await pages.next() { keys += page.value.items.map(\.key) }
       return keys
     }
-    var parts = CallParts(silent: answers?.silent.map(\.nation) ?? Nation.allCases)
+    var parts = CallResources(silent: answers?.silent.map(\.nation) ?? Nation.allCases)
     for (nation, keys) in answers?.heard ?? [] {
       let names = keys.compactMap { $0.resource(at: nation) }.filter { types?.contains($0.type) ?? true }
       // Read each type separately, because the caller may have permission for only some of them.

@@ -6,7 +6,7 @@ import QuartetJSON
 /// ``CancelEncounter`` applies this in its own transaction if both calls are in one nation, and otherwise runs it as a
 /// second operation. Nobody knows which of two addresses or patients is right, so the details become a note, the
 /// patient becomes a possible record, and warnings ask a person to decide.
-struct DuplicateJoin: EncounterOperation {
+struct MergeDuplicateCall: EncounterOperation {
   static let name: String = "joinDuplicate"
   /// The label from which this step's request id is derived. It matches the last step of release 0.5.0, so that merges
   /// completed by that release are not repeated.
@@ -159,10 +159,10 @@ struct DuplicateJoin: EncounterOperation {
   }
 }
 
-extension DuplicateJoin: Prepared, Reducible, FollowedUp {
-  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> DuplicateJoin {
+extension MergeDuplicateCall: Prepared, Reducible, FollowedUp {
+  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> MergeDuplicateCall {
     let clock = Deadline(clock.rest * 3 / 4)
-    var join: DuplicateJoin = self
+    var join: MergeDuplicateCall = self
     async let reading = store.callParts(of: duplicate, types: [R4.Task.type], clock)
     async let otherDetails = try? details(of: kept, in: store, clock)
     join.own = try? await details(of: duplicate, in: store, clock)
@@ -174,7 +174,7 @@ extension DuplicateJoin: Prepared, Reducible, FollowedUp {
       join.patientWarning = await join.otherPatientWarning(in: store, clock)
       join.mayCopyDetails = await restrictions[subject] == .unrestricted
     }
-    let parts: CallParts = await reading
+    let parts: CallResources = await reading
     let tasks: [R4.Task] = parts.read.compactMap { R4.Task(json: $0.json) }
     let homes: [Nation] = ([duplicate] + tasks.compactMap(\.successor)).compactMap(\.home)
     join.tasks = tasks
@@ -260,11 +260,11 @@ extension EncounterStore {
   /// cancellation, which makes the merge idempotent.
   func join(_ duplicate: ResourceID, into kept: ResourceID, after cancelling: Request) async -> [EncounterWarning] {
     let clock = Deadline(cancelling.deadline)
-    var step: Request = cancelling.step(DuplicateJoin.stepLabel)
+    var step: Request = cancelling.step(MergeDuplicateCall.stepLabel)
     step.isNew = false
     do {
       let kept: ResourceID = try await locate(R4.Encounter.type, kept, near: duplicate.home, timeout: clock.rest)
-      return try await perform(DuplicateJoin(duplicate, into: kept), as: step.within(clock)).warnings
+      return try await perform(MergeDuplicateCall(duplicate, into: kept), as: step.within(clock)).warnings
     } catch {
       if error.code == .requestReused { return [] }
       let advice = "ring its service, and cancel the duplicate again to retry"

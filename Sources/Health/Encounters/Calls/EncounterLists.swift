@@ -51,7 +51,7 @@ extension EncounterFound: ListItem {
       isStartKnown: start.moment != nil, partialStart: start.inexactText)
   }
 
-  init?(told row: ListedRow) {
+  init?(told row: ListIndexRow) {
     let isLatestFirst = row.key.bytes.starts(with: "ix/pat/".utf8)
     guard let start = isLatestFirst ? Instant(reverseSortText: row.place) : Instant(sortText: row.place),
       let status = row.json?["status"]?.string.flatMap({ EncounterStatus(rawValue: $0) })
@@ -70,7 +70,7 @@ extension EncounterStore {
     at service: Service, limit: Int = 500, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [EncounterFound] {
     let range = Keys.openEncounters(service.code)
-    async let transferred = withTaskGroup(of: [Listed<EncounterFound>].self) { group in
+    async let transferred = withTaskGroup(of: [ListEntry<EncounterFound>].self) { group in
       for nation in Nation.allCases where nation != service.nation {
         group.addTask { await staleItems(range, of: nation, limit: limit, timeout: timeout) }
       }
@@ -84,7 +84,7 @@ extension EncounterStore {
   /// Lists a nation's encounters with a stale read from any node. Returns an empty list if no node answers.
   private func staleItems(
     _ range: KeyRange, of nation: Nation, limit: Int, timeout: Interval
-  ) async -> [Listed<EncounterFound>] {
+  ) async -> [ListEntry<EncounterFound>] {
     let clock = Deadline(timeout)
     for age in [Interval.seconds(1), .seconds(7 * 24 * 3_600)] {
       let reader = listReader(

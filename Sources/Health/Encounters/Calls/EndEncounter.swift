@@ -76,7 +76,7 @@ public struct CancelEncounter: EncounterOperation {
   /// ``duplicateOf``, the kept call must be in that nation too, and have an open task that replaces them.
   public var standsDown: Bool?
 
-  private var join: DuplicateJoin?
+  private var join: MergeDuplicateCall?
   private var joinsLater: Bool = false
   /// The id of an earlier request that cancelled this duplicate, and deferred the merge into the kept call.
   private var resumed: Identifier?
@@ -120,7 +120,7 @@ public struct CancelEncounter: EncounterOperation {
       // Remove the duplicate from the repeat caller index, so that one incident counts as one call.
       _ = try view.forgetCall(encounter)
       if try view.home(of: R4.Encounter.type, duplicateOf) == view.home, !joinsLater {
-        try (join ?? DuplicateJoin(encounter, into: duplicateOf)).apply(loaded.resource, ending: ended, &view)
+        try (join ?? MergeDuplicateCall(encounter, into: duplicateOf)).apply(loaded.resource, ending: ended, &view)
       } else {
         try view.require(
           ended.isEmpty, "standDown", "the kept call is in another nation: stand the task down first, then cancel")
@@ -179,7 +179,7 @@ extension CancelEncounter: Prepared, Reducible, FollowedUp {
     guard let duplicateOf else { return self }
     let clock = Deadline(clock.rest / 2)
     var prepared: CancelEncounter = self
-    prepared.join = await DuplicateJoin(encounter, into: duplicateOf).prepared(in: store, clock)
+    prepared.join = await MergeDuplicateCall(encounter, into: duplicateOf).prepared(in: store, clock)
     if let call = prepared.join?.duplicateAsRead, call.status == .cancelled, call.duplicateOf == duplicateOf {
       let records = try? await store.records(thatWrote: R4.Encounter.type, encounter, clock)
       prepared.resumed = records?.last(where: \.leavesJoinForLater)?.request
@@ -199,7 +199,7 @@ extension CancelEncounter: Prepared, Reducible, FollowedUp {
     }
     if isUnfinished || duplicateOf != nil {
       performed.warnings += await store.warnings(
-        ofOrdersIn: encounter, types: CallParts.orderTypes, although: "the call is cancelled", clock)
+        ofOrdersIn: encounter, types: CallResources.orderTypes, although: "the call is cancelled", clock)
     }
     await store.confirmMissingHelp(&performed, clock)
   }

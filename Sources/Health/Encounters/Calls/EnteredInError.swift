@@ -40,7 +40,7 @@ extension MarkEnteredInError: FollowedUp {
 }
 
 /// Marks one resource as entered in error, because its encounter was.
-struct MarkPartInError: EncounterOperation {
+struct MarkResourceInError: EncounterOperation {
   static let name = "markPartInError"
   var type: String
   var id: ResourceID
@@ -102,8 +102,8 @@ extension EncounterStore {
   /// - Returns: warnings about the resources that could not be cancelled or marked.
   package func withdrawParts(of encounter: ResourceID, as request: Request) async -> [EncounterWarning] {
     guard let home = encounter.home else { return [] }
-    let damage = DamageLog()
-    let withdrawal = Withdrawal(
+    let damage = CorruptRowLog()
+    let withdrawal = EnteredInErrorCleanup(
       store: reportingDamage { damage.note($0) }, encounter: encounter, request: request,
       clock: Deadline(request.deadline))
     var warnings: [EncounterWarning] = []
@@ -111,9 +111,9 @@ extension EncounterStore {
     for nation in [home] + Nation.allCases.filter({ $0 != home }) { warnings += await withdrawal.run(in: nation) }
     warnings += await self.warnings(
       ofUnmarkedContextPartsOf: encounter, Deadline(min(withdrawal.clock.rest, .seconds(1))))
-    warnings += await withdrawal.nameOtherParts(in: home)
+    warnings += await withdrawal.warningsOfRelatedEncounters(in: home)
     for row in damage.rows {
-      let isOrder = row.key.parts.contains { Withdrawal<Store>.orderTypes.contains($0) }
+      let isOrder = row.key.parts.contains { EnteredInErrorCleanup<Store>.orderTypes.contains($0) }
       warnings.append(
         isOrder
           ? EncounterWarning(.notWithdrawn, "an order may still stand, because \(row.warning)")
@@ -125,7 +125,7 @@ extension EncounterStore {
 }
 
 /// Cancels or marks the resources of an encounter that was entered in error, each in its own transaction.
-private struct Withdrawal<Store: KeyValueStore>: Sendable {
+private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
   let store: EncounterStore<Store>
   let encounter: ResourceID
   let request: Request
@@ -139,7 +139,7 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
     let patience = nation == encounter.home ? clock : Deadline(min(clock.rest, .seconds(1)))
     var ids: [String: [ResourceID]] = [:]
     do throws(EncounterError) {
-      if try await hasNamesake(in: nation, patience) { return [] }
+      if try await hasEncounterWithSameID(in: nation, patience) { return [] }
       try await store.scan(Keys.ofEncounter(encounter), of: nation, patience.rest) { row in
         if let name = row.key.resource(at: nation) { ids[name.type, default: []].append(name.id) }
       }
@@ -160,7 +160,7 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
 
   /// Warns of the encounters that this one reopens or was reopened as. They are not marked automatically, because the
   /// mistake may concern only one of them.
-  func nameOtherParts(in home: Nation) async -> [EncounterWarning] {
+  func warningsOfRelatedEncounters(in home: Nation) async -> [EncounterWarning] {
     let type: String = R4.Encounter.type
     do throws(EncounterError) {
       let call = try await store.read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
@@ -175,7 +175,7 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
   }
 
   /// Returns true if `nation` has a different encounter with the same imported id.
-  private func hasNamesake(in nation: Nation, _ clock: Deadline) async throws(EncounterError) -> Bool {
+  private func hasEncounterWithSameID(in nation: Nation, _ clock: Deadline) async throws(EncounterError) -> Bool {
     guard nation != encounter.home, !encounter.isMadeHere, let id = ResourceID(encounter.text, at: nation) else {
       return false
     }
@@ -188,7 +188,7 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
       bodies = try await store.bodies(type, ids, near: nation, clock)
     } catch {
       if Self.orderTypes.contains(type) {
-        let untold = type == R4.MedicationRequest.type ? await tellPharmacies(in: nation) : []
+        let untold = type == R4.MedicationRequest.type ? await queuePharmacyCancellations(in: nation) : []
         return [Self.warning(ofOrdersIn: nation, after: error)] + untold
       }
       return [Self.notMarked(ids.map { "\(type)/\($0)" }, after: error)]
@@ -235,12 +235,12 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
         failures += await cancel(CancelItem(id, reason: Self.reason), R4.MedicationRequest.type, id)
       }
     }
-    return failures.isEmpty ? warnings : await warnings + failures + tellPharmacies(in: nation)
+    return failures.isEmpty ? warnings : await warnings + failures + queuePharmacyCancellations(in: nation)
   }
 
   /// Queues a cancellation message to the pharmacy for each issued prescription that does not have one yet. This works
   /// even for a role that may not change the prescription items.
-  private func tellPharmacies(in nation: Nation) async -> [EncounterWarning] {
+  private func queuePharmacyCancellations(in nation: Nation) async -> [EncounterWarning] {
     guard let messages = try? await store.resources(R4.Communication.self, of: encounter, in: nation, clock) else {
       return []
     }
@@ -308,7 +308,7 @@ private struct Withdrawal<Store: KeyValueStore>: Sendable {
     for start in stride(from: 0, to: unmarked.count, by: Self.markingsAtOnce) {
       await withTaskGroup(of: (id: ResourceID, error: EncounterError?).self) { group in
         for id in unmarked[start...].prefix(Self.markingsAtOnce) {
-          group.addTask { (id, await failure(of: MarkPartInError(type: type, id: id), type, id)) }
+          group.addTask { (id, await failure(of: MarkResourceInError(type: type, id: id), type, id)) }
         }
         for await (id, error) in group { failures[id] = error }
       }

@@ -8,7 +8,7 @@ extension EncounterStore {
   public func everything(
     of encounter: ResourceID, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [StoredJSON] {
-    try await unlessDamageIsUntold { (store) async throws(EncounterError) in
+    try await failingOnUnreportedCorruption { (store) async throws(EncounterError) in
       try await store.everything(of: encounter, without: [], timeout: timeout)
     }
   }

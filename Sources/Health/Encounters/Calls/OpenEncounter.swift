@@ -184,7 +184,7 @@ extension DecisionView {
     if let named = given.referenced(R4.Patient.type), merged.contains(where: { $0.id == named }) {
       given.setMember("reference", to: encounter.json["subject"]?["reference"])
     }
-    let stated = StatedPatient(given, in: encounter.json)
+    let stated = SuppliedPatientReference(given, in: encounter.json)
     let agreement = stated.agreement(with: [id], [patient] + merged.map(\.patient))
     if agreement == .unconfirmed { warnings.append(.unconfirmedNumber(at: "Encounter.subject", id)) }
     if agreement != .other { encounter.json.setMember("subject", to: stated.stored(for: id)) }

@@ -15,12 +15,12 @@ public struct TakeCall: EncounterOperation {
   public var encounter: R4.Encounter
   /// An optional FHIR R4 validator for the patient's details. The default accepts everything.
   package var isValid: @Sendable (JSONValue) -> Bool = { _ in true }
-  private var found: Found = Found()
+  private var found: PatientSearchOutcome = PatientSearchOutcome()
 
   private enum CodingKeys: CodingKey { case service, patient, encounter }
 
   /// The result of searching for existing records of the patient.
-  private struct Found: Sendable {
+  private struct PatientSearchOutcome: Sendable {
     var certain: ResourceID?
     var others: [ResourceID] = []
     var alerts: [EncounterWarning] = []
@@ -101,19 +101,19 @@ extension TakeCall: Prepared, Reducible {
   }
 
   private static func search<Store>(for patient: R4.Patient, in store: EncounterStore<Store>, _ clock: Deadline) async
-    -> Found
+    -> PatientSearchOutcome
   {
     var reader = RecordReader(store) { clock.rest }
     // Search with the number marked as unverified, so that a wrongly verified number does not exclude records that
     // match on other details.
     var untraced = CallerDetails(patient) { _ in true }
     untraced.dropVerification()
-    guard let related = try? await reader.related(to: untraced.patient).records else { return Found() }
+    guard let related = try? await reader.related(to: untraced.patient).records else { return PatientSearchOutcome() }
     let usable = related.filter { $0.isCertain && $0.record.identity.isActive }.map(\.record)
     let chosen = usable.first { !$0.identity.verified.isEmpty } ?? usable.first
     let others = related.filter { $0.record.key != chosen?.key }
     let identity = PersonIdentity(patient: patient.json)
-    return Found(
+    return PatientSearchOutcome(
       certain: chosen?.id, others: others.map(\.record.id),
       alerts: others.flatMap { EncounterWarning.of($0.record.resource.alerts, inLookalike: $0.record.id) },
       isNumberTaken: related.contains { !identity.verified.isDisjoint(with: $0.record.identity.verified) },

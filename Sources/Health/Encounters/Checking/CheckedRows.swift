@@ -10,7 +10,7 @@ import QuartetModel
 struct CheckedRows {
   /// The parsed current version of a resource.
   struct Body {
-    var facts: Facts
+    var facts: CheckedFields
     var entries: [IndexEntry]
     /// The resources that this one refers to.
     var references: [LocalReference]
@@ -30,7 +30,7 @@ struct CheckedRows {
   }
 
   /// A compact summary of an index row that lists many resources. It keeps only the hashes of the entries.
-  struct Shared {
+  struct SharedRowSummary {
     var horizon: Instant
     fileprivate var newest: Instant?
     fileprivate var entries: Set<Int>
@@ -51,12 +51,12 @@ struct CheckedRows {
   }
 
   /// The entries that one call contributes to the index of recent calls.
-  struct Call {
+  struct RecentCallEntries {
     var entries: [IndexEntry] = []
     var changed = Revision.zero
   }
 
-  private enum Seen {
+  private enum CachedRow {
     case absent
     /// The row exists, but its value was not read.
     case there
@@ -64,11 +64,11 @@ struct CheckedRows {
     /// The row belongs to a resource or request (not an index), and its value cannot be decrypted.
     case unopened
     case body(Body?)
-    case oldBody(Facts?)
+    case oldBody(CheckedFields?)
     case head(Head)
     case record(RequestRecord?)
-    case call(Call)
-    case shared(Shared?)
+    case call(RecentCallEntries)
+    case shared(SharedRowSummary?)
     case keys([Key])
 
     var weight: Int {
@@ -82,8 +82,8 @@ struct CheckedRows {
   private let indexes: [IndexEntries]
   /// Every row of every keyspace, if the caller has them in memory. Lookups then never miss.
   private let all: [RowAddress: KeyValue]?
-  private var recent: [RowAddress: Seen] = [:]
-  private var earlier: [RowAddress: Seen] = [:]
+  private var recent: [RowAddress: CachedRow] = [:]
+  private var earlier: [RowAddress: CachedRow] = [:]
   private var weight = 0
   private(set) var lacking: Set<RowAddress> = []
   /// The key prefixes that rules have asked to list, and that are yet to be fetched.
@@ -136,18 +136,18 @@ struct CheckedRows {
     guard let json = try? JSONValue(parsing: bytes), json.resourceType == name.type, json["id"]?.string == name.id.text
     else { return nil }
     return Body(
-      facts: Facts(name.type, bytes, json), entries: index.of(name.type, name.id, json),
+      facts: CheckedFields(name.type, bytes, json), entries: index.of(name.type, name.id, json),
       references: json.localReferences, gap: ListingGap(ofStored: json))
   }
 
   /// Returns the checked fields of an earlier version. Nil if it is missing or is not JSON.
-  mutating func oldFacts(_ name: ResourceName, _ version: UInt64, of nation: Nation) -> Facts? {
+  mutating func oldFacts(_ name: ResourceName, _ version: UInt64, of nation: Nation) -> CheckedFields? {
     let address = RowAddress(nation, Keys.oldBody(name.type, name.id, version))
     switch find(address) {
     case .oldBody(let facts)?: return facts
     case .row(let row)?:
       let bytes = row.value?.bytes ?? []
-      let facts = (try? JSONValue(parsing: bytes)).map { Facts(name.type, bytes, $0) }
+      let facts = (try? JSONValue(parsing: bytes)).map { CheckedFields(name.type, bytes, $0) }
       keep(.oldBody(facts), at: address)
       return facts
     default: return nil
@@ -188,21 +188,21 @@ struct CheckedRows {
     }
   }
 
-  mutating func call(_ encounter: ResourceID, of nation: Nation) -> Call {
+  mutating func call(_ encounter: ResourceID, of nation: Nation) -> RecentCallEntries {
     let address = RowAddress(nation, Keys.caller(encounter))
     switch find(address) {
     case .call(let call)?: return call
     case .row(let row)?:
       let entries = CallerMarks.read(row.value?.bytes ?? []).map { $0.marks.entries(of: encounter, at: $0.at) } ?? []
-      let call = Call(entries: entries, changed: row.modRevision)
+      let call = RecentCallEntries(entries: entries, changed: row.modRevision)
       keep(.call(call), at: address)
       return call
-    default: return Call()
+    default: return RecentCallEntries()
     }
   }
 
   /// Returns the summary of a shared index row. Nil if the row is missing or cannot be parsed.
-  mutating func shared(_ key: Key, of nation: Nation) -> Shared? {
+  mutating func shared(_ key: Key, of nation: Nation) -> SharedRowSummary? {
     if case .shared(let shared)? = find(RowAddress(nation, key)) { shared } else { nil }
   }
 
@@ -225,7 +225,7 @@ struct CheckedRows {
 
   // MARK: Cache management
 
-  private mutating func find(_ address: RowAddress, needsValue: Bool = true) -> Seen? {
+  private mutating func find(_ address: RowAddress, needsValue: Bool = true) -> CachedRow? {
     if case .unopened? = recent[address] ?? earlier[address] { hasMetUnopened = true }
     if let seen = recent[address] {
       if case .there = seen, needsValue { return lack(address) }
@@ -241,13 +241,13 @@ struct CheckedRows {
     return recent[address]
   }
 
-  private mutating func lack(_ address: RowAddress) -> Seen? {
+  private mutating func lack(_ address: RowAddress) -> CachedRow? {
     lacking.insert(address)
     isComplete = false
     return nil
   }
 
-  private mutating func keep(_ seen: Seen, at address: RowAddress) {
+  private mutating func keep(_ seen: CachedRow, at address: RowAddress) {
     if let before = recent.updateValue(seen, forKey: address) { weight -= before.weight }
     weight += seen.weight
     countMax = max(countMax, recent.count + earlier.count)
@@ -261,7 +261,7 @@ struct CheckedRows {
       return keep(.unopened, at: address)
     }
     // Shared index rows can be large, so cache only their summary.
-    keep(Keys.type(ofEntriesIn: address.key) == nil ? .row(row) : .shared(Shared(row)), at: address)
+    keep(Keys.type(ofEntriesIn: address.key) == nil ? .row(row) : .shared(SharedRowSummary(row)), at: address)
   }
 
   /// Caches whether a row exists, without its value.

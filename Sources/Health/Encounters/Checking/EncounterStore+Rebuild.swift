@@ -79,7 +79,7 @@ struct IndexRebuild<Store: KeyValueStore> {
   /// Repairs the given index rows, each in its own transaction.
   /// - Parameter content: computes a row's correct content from its key and current value.
   private mutating func mend(
-    _ keys: [Key], of nation: Nation, _ content: (inout RowCheck, Key, KeyValue?) -> Mend?
+    _ keys: [Key], of nation: Nation, _ content: (inout RowCheck, Key, KeyValue?) -> IndexRowRepair?
   ) async throws(EncounterError) {
     let (store, timeout, reader) = (store, timeout, pages.reader)
     let keyspace = store.store(of: nation)
@@ -88,7 +88,7 @@ struct IndexRebuild<Store: KeyValueStore> {
     }
     for (key, row) in zip(keys, reply.value) {
       let found = try await store.reading { () async throws(QuartetError) in
-        try await reader.answer(of: nation, asOf: reply.revision) { check -> Mend? in
+        try await reader.answer(of: nation, asOf: reply.revision) { check -> IndexRowRepair? in
           let mend = content(&check, key, row)
           return check.rows.hasMetUnopened ? nil : mend
         }
@@ -115,7 +115,7 @@ struct IndexRebuild<Store: KeyValueStore> {
   ///
   /// A put requires that the row and its source resources are unchanged. A delete checks only the row, because a
   /// concurrent fix would have changed the row's revision.
-  private static func transaction(_ key: Key, _ row: KeyValue?, _ mend: Mend) -> Transaction? {
+  private static func transaction(_ key: Key, _ row: KeyValue?, _ mend: IndexRowRepair) -> Transaction? {
     var compares = [Compare(key: key, relation: .equal, target: .modRevision(row?.modRevision ?? .zero))]
     guard let bytes = mend.bytes else {
       return Transaction(compares: compares, success: [.delete(KeyRange(only: key), wantsPrevious: false)])

@@ -10,7 +10,7 @@ struct ResourceName: Hashable, Comparable, CustomStringConvertible {
 }
 
 /// The fields of one resource version that the checker's rules need. Most apply only to certain resource types.
-struct Facts {
+struct CheckedFields {
   var digest: Digest
   var status: String?
   var lease: Lease?

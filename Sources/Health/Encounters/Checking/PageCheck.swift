@@ -56,7 +56,7 @@ struct PageCheck<Store: KeyValueStore> {
 
   private mutating func look(at rows: [KeyValue], of nation: Nation, _ page: inout Page) async throws(EncounterError) {
     try await learnBodies(of: rows, nation)
-    var doubtful: [RowReader<Store>.Judged] = []
+    var doubtful: [RowReader<Store>.RowWithFindings] = []
     var place = 0
     while place < rows.count {
       let judged = try await store.reading { () async throws(QuartetError) in
@@ -97,7 +97,7 @@ struct PageCheck<Store: KeyValueStore> {
   // MARK: Rechecking suspect rows
 
   private mutating func lookAgain(
-    at doubtful: [RowReader<Store>.Judged], of nation: Nation, _ page: inout Page
+    at doubtful: [RowReader<Store>.RowWithFindings], of nation: Nation, _ page: inout Page
   ) async throws(EncounterError) {
     var now = try await reader.asItIs(doubtful.map(\.row.key), of: nation)
     let left = now.values.flatMap(\.unfinished)

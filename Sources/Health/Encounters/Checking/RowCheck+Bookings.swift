@@ -4,7 +4,7 @@ import QuartetBase
 // appointments has since been cancelled.
 extension RowCheck {
   /// The range of revisions during which an appointment held a slot.
-  private struct Hold {
+  private struct SlotOccupancy {
     var name: ResourceName
     var from: Revision
     /// The first revision at which the appointment no longer held the slot.
@@ -14,7 +14,7 @@ extension RowCheck {
   /// Checks the version in which an appointment acquired its slot. All is well if the same request changed the slot to
   /// busy. Otherwise the slot's history is searched for appointments that held it at the same time.
   mutating func checkBooking(
-    _ name: ResourceName, _ version: UInt64, _ head: ResourceHead, _ facts: Facts, since before: Facts?
+    _ name: ResourceName, _ version: UInt64, _ head: ResourceHead, _ facts: CheckedFields, since before: CheckedFields?
   ) {
     guard name.type == R4.Appointment.type, let slot = Self.slot(facts),
       before.flatMap({ Self.slot($0) }) != slot
@@ -30,7 +30,7 @@ extension RowCheck {
     }
   }
 
-  private static func slot(_ facts: Facts) -> ResourceID? {
+  private static func slot(_ facts: CheckedFields) -> ResourceID? {
     facts.status.flatMap { AppointmentStatus(rawValue: $0) }?.holdsSlot == true ? facts.slot : nil
   }
 
@@ -43,8 +43,8 @@ extension RowCheck {
   }
 
   /// Returns the appointments that have held the slot, found through the requests that changed the slot.
-  private mutating func holders(_ slot: ResourceName) -> [Hold] {
-    var found: [Hold] = []
+  private mutating func holders(_ slot: ResourceName) -> [SlotOccupancy] {
+    var found: [SlotOccupancy] = []
     for request in requests(thatWrote: slot) {
       guard let record = rows.record(request, of: nation) else { continue }
       for write in record.writes where write.type == R4.Appointment.type {
@@ -56,17 +56,17 @@ extension RowCheck {
     return found
   }
 
-  private mutating func hold(_ name: ResourceName, from version: UInt64, _ slot: ResourceID) -> Hold {
+  private mutating func hold(_ name: ResourceName, from version: UInt64, _ slot: ResourceID) -> SlotOccupancy {
     let row = rows.head(name, of: nation)
     let begin = version == 1 ? row?.created : rows.oldHead(name, version - 1, of: nation)?.created
     var last = version
     while let end = rows.oldHead(name, last, of: nation)?.created, last < row?.head?.version ?? 0 {
       last += 1
       guard versionFacts(name, last).flatMap({ Self.slot($0) }) == slot else {
-        return Hold(name: name, from: begin ?? .zero, until: end)
+        return SlotOccupancy(name: name, from: begin ?? .zero, until: end)
       }
     }
-    return Hold(name: name, from: begin ?? .zero, until: Revision(.max))
+    return SlotOccupancy(name: name, from: begin ?? .zero, until: Revision(.max))
   }
 
   // MARK: Version lookups
@@ -90,7 +90,7 @@ extension RowCheck {
     return rows.oldHead(name, version, of: nation)?.head
   }
 
-  private mutating func versionFacts(_ name: ResourceName, _ version: UInt64) -> Facts? {
+  private mutating func versionFacts(_ name: ResourceName, _ version: UInt64) -> CheckedFields? {
     if rows.head(name, of: nation)?.head?.version == version { return rows.body(name, of: nation)?.facts }
     return rows.oldFacts(name, version, of: nation)
   }

@@ -4,7 +4,7 @@ import QuartetBase
 extension RowCheck {
   /// Collects a resource's stored intent, so that its request can be completed or rolled back. Also detects requests
   /// left unfinished by older library versions, which stored no intent.
-  mutating func checkBorders(_ name: ResourceName, _ head: ResourceHead, _ facts: Facts) {
+  mutating func checkBorders(_ name: ResourceName, _ head: ResourceHead, _ facts: CheckedFields) {
     if let intent = facts.intent {
       found.unfinished.append(Unfinished(type: name.type, id: name.id, intent: intent))
       return note(name, "a request across nations is half done")
@@ -26,8 +26,8 @@ extension RowCheck {
 
   /// Reports a handover that did not end the original task, so that both tasks are open or completed. Two services
   /// would then send, or have sent, an ambulance.
-  private mutating func checkTaken(_ name: ResourceName, _ facts: Facts) {
-    func isAnswered(_ facts: Facts) -> Bool {
+  private mutating func checkTaken(_ name: ResourceName, _ facts: CheckedFields) {
+    func isAnswered(_ facts: CheckedFields) -> Bool {
       let status = facts.status.flatMap { TaskStatus(rawValue: $0) }
       return status?.isOpen == true || status == .completed
     }
@@ -41,7 +41,7 @@ extension RowCheck {
 
   /// Reports a rebooking across nations whose old appointment still holds its slot. The two appointments do not refer
   /// to each other, so they are matched by the argument digest in the request record.
-  private mutating func checkBookedTwice(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkBookedTwice(_ name: ResourceName, _ facts: CheckedFields) {
     guard let first = versionHead(name, 1), let record = rows.record(first.request, of: nation),
       record.operation == TakeOverBooking.name, facts.status == AppointmentStatus.booked.rawValue,
       let slot = facts.slot,
@@ -61,7 +61,7 @@ extension RowCheck {
 
   /// Reports an incomplete merge: this record says that it replaces another nation's record, which shows no sign of the
   /// merge.
-  private mutating func checkAnnounced(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkAnnounced(_ name: ResourceName, _ facts: CheckedFields) {
     for id in facts.replaced {
       guard let home = id.home, home != nation, let other = self.facts(name.type, id), other.successor == nil,
         other.intent == nil

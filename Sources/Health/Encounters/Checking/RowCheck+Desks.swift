@@ -4,22 +4,22 @@ import QuartetJSON
 // Workflow rules for dispatch, callbacks, prescribing and booking. Releases before 0.3.0 did not enforce them, so
 // violations are reported as notes instead of faults.
 extension RowCheck {
-  mutating func checkDeskRules(_ name: ResourceName, _ head: ResourceHead, _ facts: Facts) {
+  mutating func checkWorkflowRules(_ name: ResourceName, _ head: ResourceHead, _ facts: CheckedFields) {
     switch name.type {
     case R4.Task.type:
       checkSpellings(name, facts)
       checkOneCallback(name, facts)
     case R4.MedicationRequest.type:
       checkOnePharmacy(name, head)
-      if facts.status == PrescriptionStatus.active.rawValue { checkEncounterStands(name, facts) }
+      if facts.status == PrescriptionStatus.active.rawValue { checkEncounterNotInError(name, facts) }
     case R4.Appointment.type:
-      if facts.status == AppointmentStatus.booked.rawValue { checkEncounterStands(name, facts) }
+      if facts.status == AppointmentStatus.booked.rawValue { checkEncounterNotInError(name, facts) }
     case R4.Slot.type: if !head.isImported { checkOverlap(name, facts) }
     default: checkMarked(name, facts)
     }
   }
 
-  private mutating func checkMarked(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkMarked(_ name: ResourceName, _ facts: CheckedFields) {
     guard let id = facts.unmarkedPartOf else { return }
     let encounter = ResourceName(type: R4.Encounter.type, id: id)
     guard rows.head(encounter, of: id.home ?? nation)?.head?.isHidden == true else { return }
@@ -29,7 +29,7 @@ extension RowCheck {
   }
 
   /// Reports other slots of the same schedule that start during this one. Only its first 24 hours are examined.
-  private mutating func checkOverlap(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkOverlap(_ name: ResourceName, _ facts: CheckedFields) {
     guard let offer = facts.offer else { return }
     // List the slots by key prefix. A key holds the start as 15 digits of milliseconds, so each 8-digit prefix covers
     // 10,000 seconds.
@@ -46,7 +46,7 @@ extension RowCheck {
     }
   }
 
-  private mutating func checkSpellings(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkSpellings(_ name: ResourceName, _ facts: CheckedFields) {
     for unit in facts.units {
       for spelling in unit.spellings where spelling < unit.callsign {
         guard let holder = rows.bytes(Keys.task(ofUnit: spelling, service: unit.service.code), of: nation) else {
@@ -60,7 +60,7 @@ extension RowCheck {
     }
   }
 
-  private mutating func checkOneCallback(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkOneCallback(_ name: ResourceName, _ facts: CheckedFields) {
     guard facts.kind == .callback, facts.status.flatMap({ TaskStatus(rawValue: $0) })?.isOpen == true,
       let encounter = facts.encounter,
       let row = rows.bytes(Keys.openWork(encounter), of: nation).flatMap({ SharedRow($0) }),
@@ -82,7 +82,7 @@ extension RowCheck {
     if pharmacies.count > 1 { report(16, "more than one pharmacy has dispensed the item", name, isNote: true) }
   }
 
-  private mutating func checkEncounterStands(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkEncounterNotInError(_ name: ResourceName, _ facts: CheckedFields) {
     guard let id = facts.encounter else { return }
     let encounter = ResourceName(type: R4.Encounter.type, id: id)
     guard rows.body(encounter, of: id.home ?? nation)?.facts.status == EncounterStatus.enteredInError.rawValue else {

@@ -4,9 +4,9 @@ import QuartetJSON
 extension RowCheck {
   /// Reports a resource that was not updated when its call was linked to another patient. This is only a note, because
   /// earlier releases, and roles that may not change prescriptions or bookings, leave such resources behind.
-  mutating func checkLink(_ name: ResourceName, _ facts: Facts) {
+  mutating func checkLink(_ name: ResourceName, _ facts: CheckedFields) {
     guard let (encounter, named) = facts.partOfCall else { return }
-    let standing: LinkStanding = rows.standing(of: named, in: encounter, near: nation)
+    let standing: PatientLinkStatus = rows.standing(of: named, in: encounter, near: nation)
     let about: [String] = ["\(R4.Encounter.type)/\(encounter)"]
     let advice = "run 'quartet encounters finish-links'"
     if standing.isMisleading {

@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetModel
 
 /// The correct content of an index row.
-struct Mend {
+struct IndexRowRepair {
   /// The row's value, or nil if the row should not exist.
   var bytes: [UInt8]?
   /// The rows from which the value was computed, with their revisions. The value is valid while these are unchanged.
@@ -15,7 +15,7 @@ extension RowCheck {
   /// - Parameter names: the resources that the check has associated with this row.
   /// - Parameter row: the row as currently stored.
   /// - Returns: nil if several resources claim a row that allows one holder. A person must resolve that.
-  mutating func mend(_ key: Key, from names: Set<String>, _ row: KeyValue?) -> Mend? {
+  mutating func mend(_ key: Key, from names: Set<String>, _ row: KeyValue?) -> IndexRowRepair? {
     if let type = Keys.type(ofEntriesIn: key) {
       let row = row.flatMap { SharedRow($0.value?.bytes ?? []) } ?? SharedRow()
       let named = names.compactMap { LocalReference($0) }.filter { $0.type == type }.map(\.id.text)
@@ -24,10 +24,10 @@ extension RowCheck {
     if let request = Keys.request(ofAudit: key) {
       guard let record = rows.record(request, of: nation), let patient = record.patient,
         Keys.audit(patient, record.at, request) == key
-      else { return Mend() }
-      return Mend(bytes: [])
+      else { return IndexRowRepair() }
+      return IndexRowRepair(bytes: [])
     }
-    var mend = Mend()
+    var mend = IndexRowRepair()
     var holders: [String] = []
     for name in names.sorted() {
       guard let reference = LocalReference(name) else { continue }
@@ -47,7 +47,9 @@ extension RowCheck {
 
   /// Computes an index row that lists several resources from the resources `ids`.
   /// - Parameter horizon: calls up to this time are omitted as evicted. Pass the epoch to consider all calls.
-  mutating func shared(_ key: Key, of type: String, _ ids: Set<String>, forgottenUpTo horizon: Instant) -> Mend {
+  mutating func shared(_ key: Key, of type: String, _ ids: Set<String>, forgottenUpTo horizon: Instant)
+    -> IndexRowRepair
+  {
     var row = SharedRow()
     row.horizon = horizon
     var sources: [(at: Instant, key: Key, revision: Revision)] = []
@@ -66,7 +68,7 @@ extension RowCheck {
     }
     // Years of calls can map to the same row, so make the repair depend only on the calls that the row still lists.
     if key.isOfCalls { sources.removeAll { $0.at <= row.horizon } }
-    return Mend(
+    return IndexRowRepair(
       bytes: row.bytes, sources: Dictionary(sources.map { ($0.key, $0.revision) }) { first, _ in first })
   }
 }

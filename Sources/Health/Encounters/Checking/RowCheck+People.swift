@@ -4,7 +4,7 @@ import QuartetIdentifiers
 // Checks invariant 18: each resource belongs to exactly one person. Resolving a violation takes human judgement, so
 // each is reported as a note instead of a fault.
 extension RowCheck {
-  mutating func checkOwner(_ name: ResourceName, _ facts: Facts) {
+  mutating func checkOwner(_ name: ResourceName, _ facts: CheckedFields) {
     if let reference = facts.described {
       let people = reference.fitting(reference.number.map { self.people(with: $0) } ?? [], \.identity)
       guard people.count != 1 else { return }
@@ -31,7 +31,7 @@ extension RowCheck {
 
   /// Reports a merged record whose death or restriction alert is missing from the surviving record. Releases up to
   /// 0.3.0 could cause that.
-  private mutating func checkAlertsWereCarried(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkAlertsWereCarried(_ name: ResourceName, _ facts: CheckedFields) {
     guard let id = facts.successor else { return }
     for alert in [PatientAlert.deceased, .restricted] where facts.alerts.contains(alert) {
       guard let other = patient(id, near: nation), !(other.facts.alerts + other.facts.deniedAlerts).contains(alert)
@@ -67,7 +67,7 @@ extension RowCheck {
     return people
   }
 
-  private mutating func patient(_ id: ResourceID, near: Nation) -> (name: ResourceName, facts: Facts)? {
+  private mutating func patient(_ id: ResourceID, near: Nation) -> (name: ResourceName, facts: CheckedFields)? {
     for home in id.home.map({ [$0] }) ?? [near] + Nation.allCases {
       guard let id = ResourceID(id.text, at: home), let facts = facts(R4.Patient.type, id) else { continue }
       return (ResourceName(type: R4.Patient.type, id: id), facts)

@@ -3,7 +3,7 @@ import QuartetBase
 // Rule 19: work that spans transactions is complete. The second transaction may still be under way, so these are notes.
 extension RowCheck {
   /// Checks that an open task taken over from another nation has its call's current address and danger.
-  mutating func checkCopiedFacts(_ name: ResourceName, _ task: Facts) {
+  mutating func checkCopiedFacts(_ name: ResourceName, _ task: CheckedFields) {
     guard task.kind == .dispatch, task.isOpenTask, task.intent == nil, task.origin != nil, let id = task.encounter,
       let call = facts(R4.Encounter.type, id)
     else { return }
@@ -19,7 +19,7 @@ extension RowCheck {
   }
 
   /// Checks that each requested change stored on a task has been applied to its open target task, following handovers.
-  mutating func checkRequestedChanges(_ holder: ResourceName, _ facts: Facts) {
+  mutating func checkRequestedChanges(_ holder: ResourceName, _ facts: CheckedFields) {
     for change in facts.requestedChanges {
       var next: ResourceID? = change.target
       for _ in 0..<SyncTask.handOversMax {
@@ -44,7 +44,7 @@ extension RowCheck {
       let kept = facts(R4.Encounter.type, duplicate)?.duplicateOf, let home = kept.home,
       facts(R4.Encounter.type, kept)?.status.flatMap({ EncounterStatus(rawValue: $0) })?.isTerminal == false
     else { return }
-    let step: Request = Request(record.request, by: record.agent, at: record.at).step(DuplicateJoin.stepLabel)
+    let step: Request = Request(record.request, by: record.agent, at: record.at).step(MergeDuplicateCall.stepLabel)
     guard !rows.isThere(Keys.request(step.id), of: home) else { return }
     report(
       19, "the kept call may lack this duplicate's priority and danger: cancel it as that call's duplicate again",
@@ -52,6 +52,6 @@ extension RowCheck {
   }
 }
 
-extension Facts {
+extension CheckedFields {
   fileprivate var isOpenTask: Bool { status.flatMap { TaskStatus(rawValue: $0) }?.isOpen == true }
 }

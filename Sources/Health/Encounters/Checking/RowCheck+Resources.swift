@@ -36,13 +36,13 @@ extension RowCheck {
     case R4.Slot.type: if head?.isImported == false { checkSlot(name, body.facts) }
     default: break
     }
-    if let head { checkDeskRules(name, head, body.facts) }
+    if let head { checkWorkflowRules(name, head, body.facts) }
     if let head { checkBorders(name, head, body.facts) }
   }
 
   // MARK: Requirements of each status (invariants 6, 7 and 8)
 
-  private mutating func checkConditions(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkConditions(_ name: ResourceName, _ facts: CheckedFields) {
     switch name.type {
     case R4.Encounter.type: checkEncounter(name, facts)
     case R4.Task.type: checkTask(name, facts)
@@ -50,7 +50,7 @@ extension RowCheck {
     }
   }
 
-  private mutating func checkEncounter(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkEncounter(_ name: ResourceName, _ facts: CheckedFields) {
     let status = facts.status.flatMap { EncounterStatus(rawValue: $0) }
     if status == .triaged, !facts.hasDisposition { report(6, "triaged without a disposition", name) }
     if status == .finished, !facts.hasOutcome { report(6, "finished without an outcome", name) }
@@ -59,7 +59,7 @@ extension RowCheck {
     }
   }
 
-  private mutating func checkTask(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkTask(_ name: ResourceName, _ facts: CheckedFields) {
     guard let kind = facts.kind, let status = facts.status.flatMap({ TaskStatus(rawValue: $0) }) else { return }
     if status == .received, facts.lease?.isHeld != true {
       report(7, "the task is marked as claimed, but has no claim", name)
@@ -100,7 +100,7 @@ extension RowCheck {
 
   // MARK: Slots (invariant 2)
 
-  private mutating func checkSlot(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkSlot(_ name: ResourceName, _ facts: CheckedFields) {
     let key = Keys.holder(ofSlot: name.id)
     let holder = rows.bytes(key, of: nation).flatMap { LocalReference(String(decoding: $0, as: UTF8.self)) }
     let isHeld = holder.map { holds(ResourceName(type: $0.type, id: $0.id), key) } ?? false
@@ -117,7 +117,7 @@ extension RowCheck {
 
   /// Reports an open task taken over from another nation whose encounter has ended, or has another open task for the
   /// same need. It is only a note if the handover never completed, since a process may have died midway.
-  private mutating func checkWorkElsewhere(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkWorkElsewhere(_ name: ResourceName, _ facts: CheckedFields) {
     guard facts.kind != nil, facts.intent == nil, facts.status.flatMap({ TaskStatus(rawValue: $0) })?.isOpen == true,
       let encounter = facts.encounter, let home = encounter.home, home != nation
     else { return }
@@ -156,7 +156,7 @@ extension RowCheck {
 
   /// Reports a cycle of merges, which leaves a person without an active record. A record stays replaced once it is
   /// merged, so the keyspaces need not be read at the same moment.
-  private mutating func checkMerged(_ name: ResourceName, _ facts: Facts) {
+  private mutating func checkMerged(_ name: ResourceName, _ facts: CheckedFields) {
     var circle = [name.id]
     var next = facts.successor
     while let id = next, !circle.contains(id) {

@@ -7,7 +7,7 @@ extension RowCheck {
   private struct Version {
     var number: UInt64
     var head: ResourceHead
-    var facts: Facts
+    var facts: CheckedFields
     /// The head of the resource's current version.
     var current: ResourceHead
   }
@@ -57,7 +57,7 @@ extension RowCheck {
   }
 
   /// Checks the current version of a resource.
-  mutating func checkVersion(_ name: ResourceName, _ head: ResourceHead, _ facts: Facts) {
+  mutating func checkVersion(_ name: ResourceName, _ head: ResourceHead, _ facts: CheckedFields) {
     check(name, Version(number: head.version, head: head, facts: facts, current: head))
   }
 
@@ -65,7 +65,7 @@ extension RowCheck {
 
   private mutating func check(_ name: ResourceName, _ version: Version) {
     checkRecord(name, version.head)
-    var before: Facts?
+    var before: CheckedFields?
     var chain = Digest.zero
     if version.number > 1 {
       before = rows.oldFacts(name, version.number - 1, of: nation)
@@ -82,7 +82,7 @@ extension RowCheck {
     checkBooking(name, version.number, version.head, version.facts, since: before)
   }
 
-  private mutating func checkChange(_ name: ResourceName, _ version: Version, since before: Facts) {
+  private mutating func checkChange(_ name: ResourceName, _ version: Version, since before: CheckedFields) {
     let (number, now) = (version.number, version.facts)
     if !Self.allows(name.type, before, now) {
       report(6, "version \(number) has a status that must not follow the one before", name)
@@ -105,7 +105,7 @@ extension RowCheck {
     }
   }
 
-  private static func allows(_ type: String, _ before: Facts, _ now: Facts) -> Bool {
+  private static func allows(_ type: String, _ before: CheckedFields, _ now: CheckedFields) -> Bool {
     func allows<State: RawRepresentable<String> & Hashable, Event>(_ cycle: LifeCycle<State, Event>) -> Bool {
       guard let from = before.status.flatMap({ State(rawValue: $0) }),
         let to = now.status.flatMap({ State(rawValue: $0) })

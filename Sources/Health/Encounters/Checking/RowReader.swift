@@ -40,14 +40,14 @@ struct RowReader<Store: KeyValueStore>: Sendable {
   }
 
   /// A row with the findings of one check.
-  typealias Judged = (row: KeyValue, found: Findings)
+  typealias RowWithFindings = (row: KeyValue, found: Findings)
 
   /// Checks a prefix of `rows`, and returns the findings for it. The prefix ends once `limits.lacking` other rows need
   /// to be fetched.
   func judge(
     _ rows: ArraySlice<KeyValue>, of nation: Nation, asOf revision: Revision, _ check: inout RowCheck
-  ) async throws(QuartetError) -> [Judged] {
-    var judged: [Judged] = []
+  ) async throws(QuartetError) -> [RowWithFindings] {
+    var judged: [RowWithFindings] = []
     var waiting: [Int] = []
     for row in rows {
       check.rows.learn(RowAddress(nation, row.key), row)
@@ -115,31 +115,31 @@ struct RowReader<Store: KeyValueStore>: Sendable {
 
   // MARK: Fetching missing rows
 
-  private struct Question: Sendable {
+  private struct BatchRead: Sendable {
     var nation: Nation
     var keys: [Key]
     var revision: Revision
   }
 
-  private struct Answer: Sendable {
-    var question: Question
+  private struct BatchReadResult: Sendable {
+    var question: BatchRead
     var rows: Swift.Result<[KeyValue?], QuartetError>
   }
 
   private func read(_ home: Nation, asOf revision: Revision, _ check: inout RowCheck) async throws(QuartetError) {
-    var questions: [Question] = []
+    var questions: [BatchRead] = []
     for (nation, addresses) in Dictionary(grouping: check.rows.lacking, by: \.nation) {
       let keys = addresses.map(\.key).sorted()
       for start in stride(from: 0, to: keys.count, by: Limits.readKeysMax) {
         questions.append(
-          Question(
+          BatchRead(
             nation: nation, keys: Array(keys[start..<min(start + Limits.readKeysMax, keys.count)]),
             revision: nation == home ? revision : .zero))
       }
     }
     let together = 4
     for start in stride(from: 0, to: questions.count, by: together) {
-      let answers = await withTaskGroup(of: Answer.self) { group in
+      let answers = await withTaskGroup(of: BatchReadResult.self) { group in
         for question in questions[start..<min(start + together, questions.count)] {
           group.addTask { await reply(to: question) }
         }
@@ -160,14 +160,14 @@ struct RowReader<Store: KeyValueStore>: Sendable {
     }
   }
 
-  private func reply(to question: Question) async -> Answer {
+  private func reply(to question: BatchRead) async -> BatchReadResult {
     do throws(QuartetError) {
       let rows = try await store.store(of: question.nation).get(
         question.keys, asOf: question.revision, options: ReadOptions(timeout: timeout)
       ).value
-      return Answer(question: question, rows: .success(rows))
+      return BatchReadResult(question: question, rows: .success(rows))
     } catch {
-      return Answer(question: question, rows: .failure(error))
+      return BatchReadResult(question: question, rows: .failure(error))
     }
   }
 }

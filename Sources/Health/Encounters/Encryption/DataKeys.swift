@@ -6,7 +6,7 @@ import QuartetBase
 /// plaintext.
 public struct DataKeys: Sendable {
   /// How a value is stored: as plaintext, or encrypted with a particular key.
-  enum Form: Sendable {
+  enum StorageForm: Sendable {
     case clear
     case encrypted(id: UInt32, SIVCipher)
 
@@ -15,20 +15,20 @@ public struct DataKeys: Sendable {
   }
 
   /// The accepted forms, oldest first. Never empty.
-  let forms: [Form]
+  let forms: [StorageForm]
 
   /// Nothing is encrypted.
   public static let clear: DataKeys = DataKeys(forms: [.clear])
 
   static let developmentKey: [UInt8] = Array("quartet development data key, which everybody knows".utf8)
 
-  private init(forms: [Form]) { self.forms = forms }
+  private init(forms: [StorageForm]) { self.forms = forms }
 
   /// - Parameter keys: secrets of at least 32 bytes, the oldest first.
   /// - Parameter acceptsClear: whether to accept plaintext values too. Required until all existing data is encrypted.
   public init(_ keys: [[UInt8]], acceptsClear: Bool = false) throws(KeyFileError) {
     guard SIVCipher.isPrepared else { throw KeyFileError("OpenSSL cannot be initialised") }
-    var forms: [Form] = acceptsClear ? [.clear] : []
+    var forms: [StorageForm] = acceptsClear ? [.clear] : []
     for secret in keys {
       guard secret.count >= 32 else { throw KeyFileError("a data key must have at least 32 bytes") }
       let key = SIVCipher.derive(SIVCipher.keyBytes, from: secret, label: "quartet data key: AES-256-SIV")

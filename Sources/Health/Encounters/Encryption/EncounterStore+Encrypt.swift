@@ -59,7 +59,7 @@ extension EncounterStore {
 
   /// Throws if the nation has already retired this key. A key file in the wrong order would otherwise switch the
   /// cluster back to a key that may be compromised.
-  private func requireNotRetired(_ form: DataKeys.Form, in nation: Nation, _ timeout: Interval)
+  private func requireNotRetired(_ form: DataKeys.StorageForm, in nation: Nation, _ timeout: Interval)
     async throws(EncounterError)
   {
     do {
@@ -74,7 +74,9 @@ extension EncounterStore {
       "data", "'\(nation)' has already retired the last key of the list: put the oldest key first, and a new one last")
   }
 
-  private func switchSeal(of nation: Nation, to form: DataKeys.Form, _ timeout: Interval) async throws(EncounterError) {
+  private func switchSeal(of nation: Nation, to form: DataKeys.StorageForm, _ timeout: Interval)
+    async throws(EncounterError)
+  {
     let cipher = RowCipher(secrets, of: nation)
     let seal = cipher.stored(Value(secrets.seal), at: Keys.indexKeys, in: form)
     let keyspace = rawStore(of: nation)
@@ -101,7 +103,7 @@ extension EncounterStore {
   }
 
   private func rewrite(
-    _ rows: [KeyValue], from node: String, to form: DataKeys.Form, _ progress: inout EncryptionProgress,
+    _ rows: [KeyValue], from node: String, to form: DataKeys.StorageForm, _ progress: inout EncryptionProgress,
     _ timeout: Interval
   ) async throws(EncounterError) {
     let nation = progress.nation

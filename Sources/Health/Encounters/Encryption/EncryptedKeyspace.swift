@@ -20,7 +20,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   var absence: AbsenceWatch?
 
   /// A function that performs a read on the underlying keyspace, either linearizable or stale.
-  private typealias Ask = (ReadRequest.Query) async throws(QuartetError) -> StaleReply<ReadResult.Value>
+  private typealias ReadFunction = (ReadRequest.Query) async throws(QuartetError) -> StaleReply<ReadResult.Value>
 
   public var name: String { store.name }
 
@@ -43,7 +43,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     }
   }
 
-  private func asking(_ options: ReadOptions) -> Ask {
+  private func asking(_ options: ReadOptions) -> ReadFunction {
     { (query) async throws(QuartetError) in
       if let absence { return try await absence.read(query, from: store, options: options) }
       let reply = try await store.read(query, options: options)
@@ -51,11 +51,11 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     }
   }
 
-  private func answer(_ query: ReadRequest.Query, by ask: Ask) async throws(QuartetError) -> StaleReply<
+  private func answer(_ query: ReadRequest.Query, by ask: ReadFunction) async throws(QuartetError) -> StaleReply<
     ReadResult.Value
   > {
     var reply = try await ask(query)
-    var opener = Opener(cipher: cipher, nation: nation, node: reply.node)
+    var opener = ResponseDecryptor(cipher: cipher, nation: nation, node: reply.node)
     var next: RangeQuery?
     switch (query, reply.staleValue) {
     case (.range(let range), .range(var found)):
@@ -93,7 +93,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
 
   /// Reports rows that could not be decrypted. If the keyspace's key fingerprint fails in the same way, it throws
   /// instead, because then the key file is at fault.
-  private func judge(_ bad: [DamagedRow], by ask: Ask) async throws(QuartetError) {
+  private func judge(_ bad: [DamagedRow], by ask: ReadFunction) async throws(QuartetError) {
     let rows = bad.filter { $0.key != Keys.indexKeys }
     guard !rows.isEmpty else { return }
     if let fault = rows.lazy.compactMap(\.fault).first(where: { $0 != .notGenuine }) {
@@ -147,7 +147,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     sent.compares += compares
     var reply = try await store.write(.transaction(sent), options: options)
     guard case .transaction(var result) = reply.value else { return reply }
-    var opener = Opener(cipher: cipher, nation: nation, node: reply.node)
+    var opener = ResponseDecryptor(cipher: cipher, nation: nation, node: reply.node)
     for (place, operation) in (result.succeeded ? sent.success : sent.failure).enumerated() {
       if case .put(Keys.indexKeys, let seal, _) = operation { cipher.learn(seal: seal) }
       // Only range responses need decrypting, because this library never requests the previous value of a put or
@@ -170,7 +170,7 @@ extension EncryptedKeyspace: ChangeSource where Store: ChangeSource {
   public func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {
     try await shared.chooseKeys(timeout: options.timeout)
     var reply = try await store.changes(query, options: options)
-    var opener = Opener(cipher: cipher, nation: nation, node: reply.origin.node)
+    var opener = ResponseDecryptor(cipher: cipher, nation: nation, node: reply.origin.node)
     for rows in [\ChangePage.rows, \ChangePage.previous] where !query.keysOnly {
       for (place, row) in reply.page[keyPath: rows].enumerated() where row.value != nil {
         guard query.range.contains(row.key) else { throw opener.unasked }
@@ -183,7 +183,7 @@ extension EncryptedKeyspace: ChangeSource where Store: ChangeSource {
 }
 
 /// Decrypts the rows of one response, and collects those that fail.
-private struct Opener {
+private struct ResponseDecryptor {
   let cipher: KeyspaceCipher
   let nation: Nation
   let node: String

@@ -1,7 +1,7 @@
 /// The preset deflate dictionary for compressing values: text that is common in rows, with the most frequent last.
 ///
 /// Never change it, because stored values depend on every byte. A different dictionary needs a new codec number.
-enum PackingDictionary {
+enum CompressionDictionary {
   static let bytes: [UInt8] = lines.utf8.filter { $0 != UInt8(ascii: "\n") }
 
   private static let lines: String = #"""

@@ -55,9 +55,9 @@ package struct RowCipher: Sendable {
     return stored(Value(plain), at: key, in: keys.forms[place])
   }
 
-  func stored(_ plain: Value, at key: Key, in form: DataKeys.Form) -> Value {
+  func stored(_ plain: Value, at key: Key, in form: DataKeys.StorageForm) -> Value {
     guard case .encrypted(let id, let cipher) = form else { return plain }
-    let packed = ValuePacking.pack(plain.bytes)
+    let packed = ValueCompression.pack(plain.bytes)
     let codec = packed == nil ? 0 : Self.deflateCodec
     let bytes = cipher.encrypt([Self.textFormat] + (packed ?? plain.bytes), associated: binding(codec, id, key))
     return Value(format: Value.encryptedFormat, codec: codec, keyID: id, digest: Digest(of: bytes), bytes: bytes)
@@ -73,7 +73,7 @@ package struct RowCipher: Sendable {
     }
     guard value.codec <= Self.deflateCodec, value.hasHonestDigest,
       let text = cipher.decrypt(value.bytes, associated: binding(value.codec, id, key)), text[0] == Self.textFormat,
-      let plain = value.codec == 0 ? Array(text.dropFirst()) : ValuePacking.unpack(text.dropFirst())
+      let plain = value.codec == 0 ? Array(text.dropFirst()) : ValueCompression.unpack(text.dropFirst())
     else { throw .notGenuine }
     return Value(plain)
   }

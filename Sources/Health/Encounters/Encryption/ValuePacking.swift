@@ -2,8 +2,8 @@ import CQuartetZlib
 import QuartetBase
 import Synchronization
 
-/// Compresses values by raw deflate with ``PackingDictionary``.
-enum ValuePacking {
+/// Compresses values by raw deflate with ``CompressionDictionary``.
+enum ValueCompression {
   /// Shorter values are not compressed, because that would double their processing time and save few bytes.
   private static let packedBytesMin: Int = 256
 
@@ -24,14 +24,14 @@ enum ValuePacking {
 
   /// An entry of the stream pool. Only one thread uses it at a time, which makes it safe to send. The pool grows only
   /// to the peak number of concurrent users.
-  private struct Lent: @unchecked Sendable {
+  private struct PooledStreams: @unchecked Sendable {
     let streams: Streams
   }
 
-  private static let idle: Mutex<[Lent]> = Mutex([])
+  private static let idle: Mutex<[PooledStreams]> = Mutex([])
 
   private static func withStreams<Result>(_ work: (Streams) -> Result) -> Result {
-    let lent = idle.withLock { $0.popLast() } ?? Lent(streams: Streams())
+    let lent = idle.withLock { $0.popLast() } ?? PooledStreams(streams: Streams())
     defer { idle.withLock { $0.append(lent) } }
     return work(lent.streams)
   }
@@ -42,7 +42,7 @@ enum ValuePacking {
     return withStreams { streams in
       let stream = streams.deflating
       guard deflateReset(stream) == Z_OK,
-        deflateSetDictionary(stream, PackingDictionary.bytes, UInt32(PackingDictionary.bytes.count)) == Z_OK
+        deflateSetDictionary(stream, CompressionDictionary.bytes, UInt32(CompressionDictionary.bytes.count)) == Z_OK
       else { return nil }
       return run(stream, on: bytes, room: bytes.count - 1) { deflate($0, Z_FINISH) }
     }
@@ -55,7 +55,7 @@ enum ValuePacking {
       let stream = streams.inflating
       for room in [min(4_096 + 8 * packed.count, Limits.valueBytesMax), Limits.valueBytesMax] {
         guard inflateReset(stream) == Z_OK,
-          inflateSetDictionary(stream, PackingDictionary.bytes, UInt32(PackingDictionary.bytes.count)) == Z_OK
+          inflateSetDictionary(stream, CompressionDictionary.bytes, UInt32(CompressionDictionary.bytes.count)) == Z_OK
         else { return nil }
         if let whole = run(stream, on: packed, room: room, { inflate($0, Z_FINISH) }) { return whole }
       }

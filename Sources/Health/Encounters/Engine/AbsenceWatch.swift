@@ -22,7 +22,7 @@ package final class AbsenceWatch: Sendable {
 
   private typealias Answer = StaleReply<ReadResult.Value>
 
-  private enum Arrival: Sendable {
+  private enum RacedRead: Sendable {
     case fresh(Result<Answer, QuartetError>)
     case old(Answer)
     case nothing
@@ -45,9 +45,9 @@ package final class AbsenceWatch: Sendable {
     guard options.timeout ?? .zero <= Self.timeoutMax, recent.finding(of: store.name) != .heard else {
       return try await Self.fresh(query, store, options).get()
     }
-    let result = await withTaskGroup(of: Arrival.self, returning: Result<Answer, QuartetError>.self) { group in
+    let result = await withTaskGroup(of: RacedRead.self, returning: Result<Answer, QuartetError>.self) { group in
       group.addTask { .fresh(await Self.fresh(query, store, options)) }
-      group.addTask { await self.oldAnswer(query, store, options).map(Arrival.old) ?? .nothing }
+      group.addTask { await self.oldAnswer(query, store, options).map(RacedRead.old) ?? .nothing }
       defer { group.cancelAll() }
       while true {
         switch await group.next() {
@@ -101,15 +101,17 @@ package final class AbsenceWatch: Sendable {
 /// An operation makes several reads, and should wait only once to detect a partition. Detection is skipped for a nation
 /// that has just answered, so it costs a busy client nothing.
 package final class RecentContacts: Sendable {
-  enum Finding {
+  enum KeyspaceReachability {
     case heard, away
   }
 
-  private let findings: Mutex<[String: (finding: Finding, at: ContinuousClock.Instant)]> = Mutex([:])
+  private let findings: Mutex<[String: (finding: KeyspaceReachability, at: ContinuousClock.Instant)]> = Mutex([:])
 
-  func note(_ finding: Finding, of keyspace: String) { findings.withLock { $0[keyspace] = (finding, .now) } }
+  func note(_ finding: KeyspaceReachability, of keyspace: String) {
+    findings.withLock { $0[keyspace] = (finding, .now) }
+  }
 
-  func finding(of keyspace: String) -> Finding? {
+  func finding(of keyspace: String) -> KeyspaceReachability? {
     findings.withLock { $0[keyspace] }.flatMap { .now - $0.at < .seconds(1) ? $0.finding : nil }
   }
 }

@@ -7,7 +7,7 @@ package import QuartetModel
 /// An attacker with a stolen key can forge a request record and the old resource versions written with it. So only the
 /// operation's name comes from the record, and the rest from the key-value history. The summary contains ids, statuses
 /// and codes, but no personal details or free text.
-package struct OperationAccount: Sendable {
+package struct OperationSummary: Sendable {
   /// What has happened to one resource or unit.
   package struct Effect: Sendable {
     package let key: Key
@@ -40,7 +40,7 @@ package struct OperationAccount: Sendable {
     let rows = cipher?.opened(stored) ?? stored
     var earlier = storedEarlier
     for (key, value) in storedEarlier { earlier[key] = cipher?.opened(value, at: key) ?? value }
-    guard case .request(let text)? = OperationTrace(rows), let id = Identifier(text) else { return nil }
+    guard case .request(let text)? = LibraryWriteKind(rows), let id = Identifier(text) else { return nil }
     let record = rows.first { $0.key == Keys.request(id) }?.value
     name =
       Self.code(Self.json(record)?["operation"]?.string)

@@ -12,22 +12,22 @@ package struct RecentRows: Sendable {
   /// tasks. Other rows are seldom read twice.
   private static let prefixes: [[UInt8]] = ["r/", "v/", "u/", "ix/open/", "ix/need/"].map { Array($0.utf8) }
 
-  private struct Place: Hashable {
+  private struct RowCacheKey: Hashable {
     var caller: Principal?
     var address: RowAddress
   }
 
   private struct Generations {
-    var young: [Place: PinnedRow] = [:]
-    var old: [Place: PinnedRow] = [:]
+    var young: [RowCacheKey: PinnedRow] = [:]
+    var old: [RowCacheKey: PinnedRow] = [:]
     var youngBytes = 0
   }
 
-  private final class Memory: Sendable {
+  private final class RowCacheStorage: Sendable {
     let generations = Mutex(Generations())
   }
 
-  private var memory = Memory()
+  private var memory = RowCacheStorage()
   private var caller: Principal?
 
   package init() {}
@@ -46,14 +46,14 @@ package struct RecentRows: Sendable {
   }
 
   func row(_ address: RowAddress) -> PinnedRow? {
-    let place = Place(caller: caller, address: address)
+    let place = RowCacheKey(caller: caller, address: address)
     return memory.generations.withLock { $0.young[place] ?? $0.old[place] }
   }
 
   func remember(_ row: PinnedRow, at address: RowAddress) {
     guard Self.keeps(address.key) else { return }
     memory.generations.withLock { rows in
-      rows.young[Place(caller: caller, address: address)] = row
+      rows.young[RowCacheKey(caller: caller, address: address)] = row
       rows.youngBytes += Self.entryBytes + address.key.bytes.count + (row.bytes?.count ?? 0)
       if rows.youngBytes > Self.bytesMax { rows = Generations(old: rows.young) }
     }

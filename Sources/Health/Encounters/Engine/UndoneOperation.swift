@@ -54,7 +54,7 @@ package struct UndoneOperation {
   /// Derives the operation from the rows of one revision. Returns nil unless they include a new request record.
   /// - Parameter rows: decrypted rows, with placeholders for values that could not be decrypted.
   package init?(_ rows: [StateRow], in nation: Nation) {
-    guard case .request(let text)? = OperationTrace(rows), let id = Identifier(text) else { return nil }
+    guard case .request(let text)? = LibraryWriteKind(rows), let id = Identifier(text) else { return nil }
     guard let row = rows.first(where: { $0.key == Keys.request(id) }) else { return nil }
     let isUnreadable = RowCipher.Fault(standIn: row.value?.bytes) != nil
     let stored = RequestRecord(row.value?.bytes ?? [], request: id, home: nation)

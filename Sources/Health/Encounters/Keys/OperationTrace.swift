@@ -2,7 +2,7 @@ import QuartetBase
 package import QuartetModel
 
 /// Classifies the rows of one revision, to distinguish this library's writes from other writes.
-package enum OperationTrace: Hashable {
+package enum LibraryWriteKind: Hashable {
   /// The rows hold the new record of the request with this id.
   case request(String)
   /// The rows are number reservations, fences or markers, which operations write in separate, auxiliary transactions.

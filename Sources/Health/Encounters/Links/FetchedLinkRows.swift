@@ -16,7 +16,7 @@ package struct FetchedLinkRows: LinkRows, Sendable {
 
   var isComplete: Bool { lacking.isEmpty }
 
-  mutating func takeLacking() -> [(nation: Nation, keys: [Key])] {
+  mutating func takeMissingKeys() -> [(nation: Nation, keys: [Key])] {
     defer { lacking = [] }
     return Nation.allCases.map { nation in (nation, lacking.filter { $0.nation == nation }.map(\.key).sorted()) }
       .filter { !$0.keys.isEmpty }
@@ -55,7 +55,7 @@ package struct FetchedLinkRows: LinkRows, Sendable {
     json(Keys.body(R4.Patient.type, patient), nation).flatMap { R4.Patient(json: $0) }?.replacedBy
   }
 
-  private mutating func standingUnlessSilent(of resource: JSONValue, in nation: Nation) -> LinkStanding {
+  private mutating func standingUnlessSilent(of resource: JSONValue, in nation: Nation) -> PatientLinkStatus {
     hasMissedCall = false
     let standing = standing(of: resource, in: nation)
     return hasMissedCall ? .unknown : standing
@@ -63,10 +63,10 @@ package struct FetchedLinkRows: LinkRows, Sendable {
 
   /// Returns the patient link and call status of a prescription or booking. Both use the call's row, so the status
   /// needs no extra read.
-  fileprivate mutating func standing(ofOrder order: JSONValue, in nation: Nation) -> OrderStanding {
+  fileprivate mutating func standing(ofOrder order: JSONValue, in nation: Nation) -> OrderCallStatus {
     let link = standingUnlessSilent(of: order, in: nation)
     let call = order.encounterReferred.flatMap { json(Keys.body(R4.Encounter.type, $0), $0.home ?? nation) }
-    return OrderStanding(link: link, callStatus: call.flatMap { R4.Encounter(json: $0) }?.status)
+    return OrderCallStatus(link: link, callStatus: call.flatMap { R4.Encounter(json: $0) }?.status)
   }
 
   /// Reads rows from a nation, or returns nil if the nation does not answer.
@@ -77,26 +77,27 @@ package struct FetchedLinkRows: LinkRows, Sendable {
     while true {
       let answer = question(&self)
       if isComplete { return answer }
-      for (nation, keys) in takeLacking() {
+      for (nation, keys) in takeMissingKeys() {
         if let found = await read(nation, keys) { learn(found, keys, of: nation) } else { silent.insert(nation) }
       }
     }
   }
 
   package mutating func standings(of resources: [(json: JSONValue, nation: Nation)], reading read: Read) async
-    -> [LinkStanding]
+    -> [PatientLinkStatus]
   {
     await answer({ rows in resources.map { rows.standingUnlessSilent(of: $0.json, in: $0.nation) } }, reading: read)
   }
 
   /// Looks up an order's patient link and call status from within an operation's `decide`. Reads from other nations are
   /// optional, so that an outage there does not block the operation.
-  static func standing(ofOrder resource: JSONValue, in view: inout DecisionView) throws(DecisionStop) -> OrderStanding {
+  static func standing(ofOrder resource: JSONValue, in view: inout DecisionView) throws(DecisionStop) -> OrderCallStatus
+  {
     var links = FetchedLinkRows()
     while true {
       let standing = links.standing(ofOrder: resource, in: view.home)
       if links.isComplete { return standing }
-      let addresses = links.takeLacking().flatMap { nation, keys in keys.map { RowAddress(nation, $0) } }
+      let addresses = links.takeMissingKeys().flatMap { nation, keys in keys.map { RowAddress(nation, $0) } }
       try view.needEvidence(addresses, mustAnswer: false)
       for address in addresses {
         guard case .row(let bytes) = try view.elsewhere(address.nation, address.key, mustAnswer: false) else {
@@ -119,12 +120,12 @@ extension EncounterStore {
     return answer?.isAway == false ? answer?.value : nil
   }
 
-  func standings(of resources: [(json: JSONValue, nation: Nation)], _ clock: Deadline) async -> [LinkStanding] {
+  func standings(of resources: [(json: JSONValue, nation: Nation)], _ clock: Deadline) async -> [PatientLinkStatus] {
     var rows = FetchedLinkRows()
     return await rows.standings(of: resources) { await linkRows($1, of: $0, clock) }
   }
 
-  func standings(ofOrders orders: [(json: JSONValue, nation: Nation)], _ clock: Deadline) async -> [OrderStanding] {
+  func standings(ofOrders orders: [(json: JSONValue, nation: Nation)], _ clock: Deadline) async -> [OrderCallStatus] {
     var rows = FetchedLinkRows()
     let read: FetchedLinkRows.Read = { await linkRows($1, of: $0, clock) }
     return await rows.answer({ rows in orders.map { rows.standing(ofOrder: $0.json, in: $0.nation) } }, reading: read)

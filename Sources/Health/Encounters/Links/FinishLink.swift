@@ -46,7 +46,7 @@ extension LinkPatient: FollowedUp {
     var steps = LinkSteps(store: store, encounter: encounter, request: request, clock: clock)
     await steps.run()
     await steps.recheckPrescriptions()
-    await steps.nameWhatStays()
+    await steps.warnOfDataLeftBehind()
     performed.warnings += steps.warnings
   }
 }

@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetJSON
 
 /// Updates one resource to refer to the patient to whom its call was linked.
-struct MovePart: EncounterOperation {
+struct RelinkResource: EncounterOperation {
   static let name = "movePart"
   var type: String
   var id: ResourceID
@@ -27,7 +27,7 @@ struct MovePart: EncounterOperation {
 }
 
 /// Queues a message to a pharmacy or clinic with the corrected patient of a prescription or booking.
-struct TellOfLink: EncounterOperation {
+struct NotifyOfRelink: EncounterOperation {
   static let name = "tellOfLink"
   var encounter: ResourceID
   var type: String

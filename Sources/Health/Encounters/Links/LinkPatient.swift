@@ -35,7 +35,7 @@ public struct LinkPatient: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
     let loaded = try call(&view)
     try view.requireNothingNewer(in: loaded, "patient") { $0.patient }
-    let takenBack = try view.takeBackCaller(of: loaded)
+    let takenBack = try view.unmergeCallerRecord(of: loaded)
     let earlier = takenBack.flatMap { $0 == patient ? nil : $0 } ?? loaded.resource.patient
     var identified = try view.activePatient(patient)
     let since = try view.forgetCall(encounter)
@@ -87,7 +87,9 @@ public struct LinkPatient: EncounterOperation {
       try view.update(placeholder, replaced)
       // If other calls used the placeholder, link back to it from the patient's record, so that they count as the
       // patient's too. Otherwise omit the link, because only a limited number of merged records is followed.
-      if try isFiled(&view, placeholder, besides: loaded), try view.home(of: R4.Patient.type, patient) == view.home {
+      if try hasOtherCalls(&view, placeholder, besides: loaded),
+        try view.home(of: R4.Patient.type, patient) == view.home
+      {
         var known = identified
         known.setReplaces(placeholder.id, true)
         try view.update(try view.require(R4.Patient.self, patient), known)
@@ -146,7 +148,7 @@ public struct LinkPatient: EncounterOperation {
 
   /// Returns true if the placeholder record has other calls: one that this encounter reopens, or one in the last 96
   /// hours.
-  private func isFiled(
+  private func hasOtherCalls(
     _ view: inout DecisionView, _ placeholder: Loaded<R4.Patient>, besides encounter: Loaded<R4.Encounter>
   ) throws(DecisionStop) -> Bool {
     if encounter.resource.partOf != nil { return true }
@@ -181,14 +183,14 @@ public struct LinkPatient: EncounterOperation {
     // The patient is in another nation, so their record gets no link back to the placeholder, and an earlier encounter
     // of the placeholder could not be found from it. That case needs an explicit merge.
     guard opened == encounter.id else { return nil }
-    return try mayYield(&view, loaded, to: identified) ? loaded : nil
+    return try canMergeAcrossNations(&view, loaded, to: identified) ? loaded : nil
   }
 
   /// Returns true if the placeholder can be merged into another nation's record without risking a cycle.
   ///
   /// Two nations could concurrently merge their placeholders into each other, leaving neither active. To rule that out,
   /// the target must have a lower id or a verified number, and the placeholder must never have had a verified number.
-  private func mayYield(
+  private func canMergeAcrossNations(
     _ view: inout DecisionView, _ placeholder: Loaded<R4.Patient>, to identified: R4.Patient
   ) throws(DecisionStop) -> Bool {
     guard patient < placeholder.id || identified.numbers.contains(where: \.isVerified), placeholder.version <= 16 else {

@@ -3,7 +3,7 @@ package import QuartetJSON
 
 /// Whether a resource's patient reference is still correct, given that its call may have been linked to another
 /// patient.
-package enum LinkStanding: Hashable, Sendable {
+package enum PatientLinkStatus: Hashable, Sendable {
   case asNamed
   /// The resource refers to a previous patient of its call, but belongs to the call's current subject.
   /// - Parameter isMerged: true if merges connect the two records, so that the old reference still resolves to the
@@ -68,7 +68,7 @@ extension LinkRows {
     }
   }
 
-  mutating func standing(of resource: JSONValue, in nation: Nation) -> LinkStanding {
+  mutating func standing(of resource: JSONValue, in nation: Nation) -> PatientLinkStatus {
     guard let encounter = resource.encounterReferred, let named = PatientReference(in: resource) else {
       return .asNamed
     }
@@ -77,7 +77,7 @@ extension LinkRows {
 
   /// Determines whether the patient Reference `named`, in a resource of `encounter` that is stored in `nation`, is
   /// outdated.
-  mutating func standing(of named: JSONValue, in encounter: ResourceID, near nation: Nation) -> LinkStanding {
+  mutating func standing(of named: JSONValue, in encounter: ResourceID, near nation: Nation) -> PatientLinkStatus {
     guard let (subject, home) = call(encounter, near: nation), !named.namesSamePatient(as: subject) else {
       return .asNamed
     }

@@ -11,7 +11,7 @@ struct LinkSteps<Store: KeyValueStore> {
   let clock: Deadline
   private(set) var written: [VersionedID] = []
   private(set) var warnings: [EncounterWarning] = []
-  private var parts: CallParts = CallParts()
+  private var parts: CallResources = CallResources()
   private var link: CallLink?
 
   private static var stepsAtOnce: Int { 16 }
@@ -43,7 +43,8 @@ struct LinkSteps<Store: KeyValueStore> {
     // Queue the messages first, because once an order is updated nothing shows that a message is still due. The linking
     // request also covers orders that already refer to the right patient, since an earlier link may have announced a
     // different one.
-    var held = await tellRecipients(of: link.request == request.id ? parts.read : outdated.filter(\.isOpenOrder), link)
+    var held = await notifyRecipients(
+      of: link.request == request.id ? parts.read : outdated.filter(\.isOpenOrder), link)
     for (part, standing) in zip(parts.read, standings) where standing.isMisleading {
       if await !recall(part, link) { held.append(part.reference) }
     }
@@ -53,7 +54,7 @@ struct LinkSteps<Store: KeyValueStore> {
       }
     }
     let moving = outdated.filter { !held.contains($0.reference) }
-    let failures = await perform(moving.map { ($0.reference, MovePart(type: $0.type, id: $0.id)) }, link)
+    let failures = await perform(moving.map { ($0.reference, RelinkResource(type: $0.type, id: $0.id)) }, link)
     let left = parts.unread.map(\.description) + failures.keys + outdated.map(\.reference).filter(held.contains)
     warn(
       "these may still name the earlier patient. Lists show the right one, and dispensing, attendance or "
@@ -80,21 +81,21 @@ struct LinkSteps<Store: KeyValueStore> {
 
   /// Queues a patient correction for each order's pharmacy or clinic. Returns the orders for which that failed
   /// transiently.
-  private mutating func tellRecipients(of candidates: [StoredJSON], _ link: CallLink) async -> [String] {
+  private mutating func notifyRecipients(of candidates: [StoredJSON], _ link: CallLink) async -> [String] {
     let live = candidates.filter { !["cancelled", "entered-in-error"].contains($0.json["status"]?.string) }
       .filter { $0.type == R4.Appointment.type || R4.MedicationRequest(json: $0.json)?.pharmacy != nil }
     // Include unreadable orders only in the linking request itself. A later request cannot know whether they predate
     // the link.
     let names = live.map { ResourceName(type: $0.type, id: $0.id) } + (link.request == request.id ? parts.unread : [])
-    var steps: [(String, TellOfLink)] = []
-    for name in names where CallParts.orderTypes.contains(name.type) {
+    var steps: [(String, NotifyOfRelink)] = []
+    for name in names where CallResources.orderTypes.contains(name.type) {
       let id = link.message(about: name, in: encounter.home ?? .england)
       guard !(parts.read.map(\.id) + parts.unread.map(\.id)).contains(id) else { continue }
       let recipient = await recipient(of: name, live.first { $0.reference == "\(name)" })
       steps.append(
         (
           "\(name)",
-          TellOfLink(encounter: encounter, type: name.type, order: name.id, message: id, recipient: recipient)
+          NotifyOfRelink(encounter: encounter, type: name.type, order: name.id, message: id, recipient: recipient)
         ))
     }
     let failures = await perform(steps, link)
@@ -167,10 +168,10 @@ struct LinkSteps<Store: KeyValueStore> {
   }
 
   /// Warns of data that was probably meant for this call's patient, but remains on the previous patient's record.
-  mutating func nameWhatStays() async {
+  mutating func warnOfDataLeftBehind() async {
     guard let former = link?.formerSubject.referenced(R4.Patient.type) else { return }
     do {
-      try await nameWhatStays(with: former)
+      try await warnOfDataLeftBehind(with: former)
     } catch {
       warn(
         "the earlier patient's record could not be read: check that it has no allergy from this call",
@@ -178,7 +179,7 @@ struct LinkSteps<Store: KeyValueStore> {
     }
   }
 
-  private mutating func nameWhatStays(with former: ResourceID) async throws(EncounterError) {
+  private mutating func warnOfDataLeftBehind(with former: ResourceID) async throws(EncounterError) {
     let (store, clock) = (store.without(parts.silent), clock)
     var reader = RecordReader(store) { clock.rest }
     guard let call = try await reader.find(R4.Encounter.type, encounter, near: nil),
@@ -203,13 +204,13 @@ struct LinkSteps<Store: KeyValueStore> {
       warn(
         "these documents or medication records stay with the earlier patient: have their senders correct those of this call",
         try await store.contextParts(of: encounter, filedUnder: record, clock))
-      try await nameWrites(to: record, since: resource.start ?? request.at, in: store)
+      try await warnOfWrites(to: record, since: resource.start ?? request.at, in: store)
     }
   }
 
   /// Warns of what was added to or changed in `record` since the call began. Only a person can judge whether it was
   /// meant for the call's new patient.
-  private mutating func nameWrites(
+  private mutating func warnOfWrites(
     to record: ResourceID, since start: Instant, in store: EncounterStore<AnsweringKeyspace<Store>>
   ) async throws(EncounterError) {
     let clock = clock

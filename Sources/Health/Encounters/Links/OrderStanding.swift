@@ -3,8 +3,8 @@ import QuartetJSON
 
 /// The current patient link and status of the call behind an order (a prescription or booking). They are looked up when
 /// the order is read, because a user who corrects the call may lack permission to update the order.
-struct OrderStanding {
-  var link: LinkStanding
+struct OrderCallStatus {
+  var link: PatientLinkStatus
   var callStatus: EncounterStatus?
 
   /// Returns the order with its patient reference corrected, if the call was relinked.
@@ -26,7 +26,7 @@ extension DecisionView {
   mutating func followLink<Order>(_ order: inout Loaded<Order>) throws(DecisionStop) {
     let json = order.resource.json
     let standing =
-      request.isMinimal ? OrderStanding(link: .unknown) : try FetchedLinkRows.standing(ofOrder: json, in: &self)
+      request.isMinimal ? OrderCallStatus(link: .unknown) : try FetchedLinkRows.standing(ofOrder: json, in: &self)
     warnings += standing.warnings(of: order.reference, json)
     guard let subject = standing.link.subject else { return }
     order.resource.json = standing.corrected(json)
@@ -34,7 +34,7 @@ extension DecisionView {
   }
 }
 
-extension LinkStanding {
+extension PatientLinkStatus {
   fileprivate func warning(of name: String, _ resource: JSONValue) -> EncounterWarning? {
     switch self {
     case .asNamed: return nil

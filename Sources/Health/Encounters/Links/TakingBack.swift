@@ -5,7 +5,7 @@ extension DecisionView {
   /// Unmerges the Patient record that was created with a call, if an earlier link merged it into the wrong patient's
   /// record.
   /// - Returns: that record's id if it is unmerged afterwards, including if it was never merged.
-  mutating func takeBackCaller(of encounter: Loaded<R4.Encounter>) throws(DecisionStop) -> ResourceID? {
+  mutating func unmergeCallerRecord(of encounter: Loaded<R4.Encounter>) throws(DecisionStop) -> ResourceID? {
     guard encounter.version > 1, let first = try row(Keys.oldBody(R4.Encounter.type, encounter.id, 1)),
       let id = (try? JSONValue(parsing: first))?["subject"]?.referenced(R4.Patient.type), id.home == home,
       let caller = try load(R4.Patient.self, id),

@@ -21,14 +21,16 @@ public struct ClaimMessage: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Claimed {
     let (loaded, status) = try view.message(message, .claim)
     let lease = try view.claim(after: loaded.resource.lease, holder: holder, seconds: seconds, of: loaded.reference)
-    if loaded.resource.endsWithItsCall { try requireCallStands(loaded, &view) }
+    if loaded.resource.endsWithItsCall { try requireCallNotInError(loaded, &view) }
     var changed = loaded.resource
     changed.setStatus(status)
     lease.write(to: &changed.json)
     return Claimed(item: try view.update(loaded, changed), lease: lease.number, until: lease.until)
   }
 
-  private func requireCallStands(_ message: Loaded<R4.Communication>, _ view: inout DecisionView) throws(DecisionStop) {
+  private func requireCallNotInError(_ message: Loaded<R4.Communication>, _ view: inout DecisionView)
+    throws(DecisionStop)
+  {
     guard !view.request.isMinimal else {
       let text = "your roles may not read the message's call, which may have been entered in error"
       return view.warnings.append(EncounterWarning(.unchecked, text, about: [message.reference]))

@@ -50,7 +50,7 @@ extension MessageFound: ListItem {
     self.init(message: id, due: due)
   }
 
-  init?(told row: ListedRow) {
+  init?(told row: ListIndexRow) {
     guard let due = Instant(sortText: row.place) else { return nil }
     self.init(message: row.id, due: due)
   }

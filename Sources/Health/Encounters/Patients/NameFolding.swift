@@ -54,7 +54,7 @@ enum NameFolding {
 
   /// Returns ``indexed(_:)`` of the text in each Unicode form in which it may have been indexed: as given, precomposed,
   /// and decomposed. The three forms are equal as Swift strings, but their bytes can differ.
-  static func indexedAnyway(_ text: String) -> [String] {
+  static func indexedUnicodeForms(_ text: String) -> [String] {
     let indexed = indexed(text)
     guard !indexed.utf8.allSatisfy({ $0 < 0x80 }) else { return [indexed] }
     return [

@@ -53,7 +53,7 @@ extension EncounterStore {
     for (number, isVerified) in patient.numbers {
       let clock = Deadline(min(request.deadline / 4, .milliseconds(500)))
       guard let found = try? await findPatients(number, timeout: clock.rest) else { continue }
-      if isVerified { await releaseIfGivenUp(number, found, timeout: request.deadline / 4) }
+      if isVerified { await releaseIfFormerNumber(number, found, timeout: request.deadline / 4) }
       let others = found.patients.filter { $0.patient != own && !$0.alerts.contains(.merged) }
       guard !others.isEmpty else { continue }
       warnings.append(.sharedNumber(of: PersonIdentity(patient: patient.json), with: others))
@@ -71,7 +71,7 @@ extension EncounterStore {
 
   /// Releases the claim on a national number if the record that holds the claim has marked the number as old. Errors
   /// are ignored: the claim then remains, and registering the number for its new owner is refused.
-  func releaseIfGivenUp(_ number: PatientNumber, _ found: PatientsFound, timeout: Interval) async {
+  func releaseIfFormerNumber(_ number: PatientNumber, _ found: PatientsFound, timeout: Interval) async {
     guard !found.formerHolders.isEmpty, let owner = try? await claimant(of: number, Deadline(timeout)),
       found.formerHolders.contains(owner)
     else { return }

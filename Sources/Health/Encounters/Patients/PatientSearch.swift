@@ -20,7 +20,7 @@ struct PatientSearch {
   var isPossible: Bool { person.fields.count { $0 != nil } >= 3 }
 
   /// One index range that the search reads.
-  private struct Part {
+  private struct IndexRange {
     var range: KeyRange
     /// For a range of plain (unaccented) spellings, the two fields in which all its patients match, regardless of the
     /// hashes in their rows. Nil for other ranges.
@@ -35,11 +35,11 @@ struct PatientSearch {
 
   private typealias Answer = (hits: [Hit], revision: Revision)
 
-  private var parts: [Part] {
-    var parts: [Part] = []
+  private var parts: [IndexRange] {
+    var parts: [IndexRange] = []
     for row in likeness.rows {
-      if row.pair.isIndexed { parts.append(Part(range: Keys.patients(alike: row.code))) }
-      if row.isPlain { parts.append(Part(range: Keys.patients(alikeInPlain: row.code), pair: row.pair)) }
+      if row.pair.isIndexed { parts.append(IndexRange(range: Keys.patients(alike: row.code))) }
+      if row.isPlain { parts.append(IndexRange(range: Keys.patients(alikeInPlain: row.code), pair: row.pair)) }
     }
     return parts
   }
@@ -85,7 +85,7 @@ struct PatientSearch {
 
   /// Reads all the index ranges concurrently.
   private func read(
-    _ parts: [Part], in store: some KeyValueStore, within clock: Deadline
+    _ parts: [IndexRange], in store: some KeyValueStore, within clock: Deadline
   ) async throws(QuartetError) -> [Answer] {
     let results = await withTaskGroup(of: Result<Answer, QuartetError>.self) { group in
       for part in parts {
@@ -106,7 +106,7 @@ struct PatientSearch {
 
   /// Reads one index range page by page, because a common name has more rows than fit in one response.
   private func read(
-    _ part: Part, in store: some KeyValueStore, within clock: Deadline
+    _ part: IndexRange, in store: some KeyValueStore, within clock: Deadline
   ) async throws(QuartetError) -> Answer {
     var answer: Answer = ([], .zero)
     var pages = store.pages(RangeQuery(range: part.range)).makeAsyncIterator()
@@ -118,7 +118,7 @@ struct PatientSearch {
     }
   }
 
-  private func hit(_ row: KeyValue, in part: Part) -> Hit? {
+  private func hit(_ row: KeyValue, in part: IndexRange) -> Hit? {
     guard let patient = keyPart(row.key.lastPart) else { return nil }
     let json = row.json
     var agreed = likeness.agreed(CallerMarks.fields(json?["fields"] ?? json))

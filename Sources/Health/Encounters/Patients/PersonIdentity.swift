@@ -156,13 +156,13 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   }
 
   /// How well two names match. The cases are ordered from the best match to the worst.
-  private enum Names: Comparable { case same, partly, another, unknown }
+  private enum NameMatch: Comparable { case same, partly, another, unknown }
 
-  private func names(comparedWith other: PersonIdentity) -> Names {
+  private func names(comparedWith other: PersonIdentity) -> NameMatch {
     names.flatMap { name in other.names.map { Self.compare(name, $0) } }.min() ?? .unknown
   }
 
-  private static func compare(_ one: Name, _ other: Name) -> Names {
+  private static func compare(_ one: Name, _ other: Name) -> NameMatch {
     var parts: [Bool] = []
     if let given = one.given, let theirs = other.given {
       parts.append(given == theirs || one.allGiven == other.allGiven)
@@ -235,7 +235,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   }
 
   /// Returns true if the records have different verified numbers of the same scheme, and no verified number in common.
-  func wasTracedApart(from other: PersonIdentity) -> Bool {
+  func hasDifferentVerifiedNumber(from other: PersonIdentity) -> Bool {
     verified.isDisjoint(with: other.verified)
       && !Set(verified.map(\.scheme)).isDisjoint(with: other.verified.map(\.scheme))
   }

@@ -25,7 +25,7 @@ struct SpelledDemographics {
       self.plain = plain.isEmpty ? indexed : plain
       texts = Self.unique([self.plain] + others.map { NameFolding.plain($0) })
       plainCount = texts.count
-      texts = Self.unique(texts + ([text] + others).flatMap { NameFolding.indexedAnyway($0) })
+      texts = Self.unique(texts + ([text] + others).flatMap { NameFolding.indexedUnicodeForms($0) })
     }
 
     /// Creates the field for a date of birth, which need not be in FHIR's format.

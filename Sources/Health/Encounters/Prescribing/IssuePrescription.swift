@@ -169,7 +169,7 @@ extension R4.MedicationRequest {
     guard let performer = json["dispenseRequest"]?["performer"] else { return [] }
     let isODS = performer["identifier"]?["system"]?.string?.lowercased().contains("/ods-") ?? true
     let code = isODS ? performer["identifier"]?["value"]?.string.map(codeText) : nil
-    let id = StatedTarget(performer)?.id.text
+    let id = ReferenceTarget(performer)?.id.text
     let isIDCode = id.map(Service.isCode) == true && id?.first?.isLetter == true
     return [code, isIDCode ? id : nil].compactMap(\.self)
   }

@@ -44,7 +44,7 @@ public struct CancelPrescription: EncounterOperation {
       changed.setStatus(status, reason: reason)
       written.append(try view.update(item, changed))
     }
-    return Written(written + (try view.tellPharmacy(.cancel, of: loaded)))
+    return Written(written + (try view.notifyPharmacy(.cancel, of: loaded)))
   }
 }
 
@@ -68,7 +68,7 @@ public struct CancelItem: EncounterOperation {
     let cancelled = try view.next(LifeCycles.prescription, loaded.resource.status, .cancel, of: loaded.reference)
     var changed = loaded.resource
     changed.setStatus(changed.isPartlyGiven ? .stopped : cancelled, reason: reason)
-    return Written([try view.update(loaded, changed)] + (try view.tellPharmacy(.cancelItem, of: loaded)))
+    return Written([try view.update(loaded, changed)] + (try view.notifyPharmacy(.cancelItem, of: loaded)))
   }
 }
 
@@ -115,7 +115,7 @@ public struct RecordDispense: EncounterOperation {
       view.warnings.append(warning)
     }
     try view.requireAlive(loaded.resource.patient, isOverridden: true)
-    try warnIfGivenOut(&view, loaded)
+    try warnOfImportedDispense(&view, loaded)
     var given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
     if let stated = try checkedQuantity(against: loaded, &view) { given.json.setMember("quantity", to: stated) }
     var changed = loaded.resource
@@ -169,7 +169,7 @@ public struct RecordDispense: EncounterOperation {
 extension DecisionView {
   /// Queues a message that notifies the pharmacy of a cancellation, and returns its id. Paper prescriptions need no
   /// message.
-  fileprivate mutating func tellPharmacy(_ topic: R4.Communication.Topic, of item: Loaded<R4.MedicationRequest>)
+  fileprivate mutating func notifyPharmacy(_ topic: R4.Communication.Topic, of item: Loaded<R4.MedicationRequest>)
     throws(DecisionStop)
     -> [VersionedID]
   {
@@ -192,7 +192,8 @@ extension DecisionView {
 extension RecordDispense {
   /// Warns if an import has already recorded a dispense of this item. This is not an error, because other systems leave
   /// an item active after a dispense, for example for a repeat prescription.
-  fileprivate func warnIfGivenOut(_ view: inout DecisionView, _ item: Loaded<R4.MedicationRequest>) throws(DecisionStop)
+  fileprivate func warnOfImportedDispense(_ view: inout DecisionView, _ item: Loaded<R4.MedicationRequest>)
+    throws(DecisionStop)
   {
     guard try view.stored(R4.MedicationRequest.type, item.id)?.head.isImported == true, !item.resource.isPartlyGiven,
       let dispense = try view.row(Keys.importedDispense(of: item.id))

@@ -82,7 +82,7 @@ extension PrescriptionFound: ListItem {
       partialIssue: issued.inexactText)
   }
 
-  init?(told row: ListedRow) {
+  init?(told row: ListIndexRow) {
     guard let issued = Instant(reverseSortText: row.place),
       let status = row.json?["status"]?.string.flatMap({ PrescriptionStatus(rawValue: $0) })
     else { return nil }
@@ -123,8 +123,8 @@ extension EncounterStore {
   public func prescription(
     _ number: String, _ form: PrescriptionForm, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [Found<R4.MedicationRequest>] {
-    try await unlessDamageIsUntold { (store) async throws(EncounterError) in
-      try await store.soundItems(ofPrescription: number, form, Deadline(timeout))
+    try await failingOnUnreportedCorruption { (store) async throws(EncounterError) in
+      try await store.intactItems(ofPrescription: number, form, Deadline(timeout))
     }
   }
 
@@ -168,7 +168,7 @@ extension EncounterStore {
     }
   }
 
-  private func soundItems(
+  private func intactItems(
     ofPrescription number: String, _ form: PrescriptionForm, _ clock: Deadline
   ) async throws(EncounterError) -> [Found<R4.MedicationRequest>] {
     try await requireOwnKeys(timeout: clock.rest)

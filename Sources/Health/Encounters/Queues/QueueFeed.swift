@@ -81,22 +81,22 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
     }
 
     private mutating func advance() async throws(QuartetError) -> QueueUpdate? {
-      guard watch != nil else { return try await readAnew() }
+      guard watch != nil else { return try await reloadQueue() }
       let next: WatchUpdate?
       do throws(QuartetError) { next = try await watch?.next() } catch {
         guard error.code == .compacted else { throw error }
-        return try await readAnew()
+        return try await reloadQueue()
       }
       guard let next else { return nil }
       if let newest = next.origin?.revision, newest.rawValue > next.through.rawValue + QueueFeed.revisionsBehindMax {
-        return try await readAnew()
+        return try await reloadQueue()
       }
       for change in next.changes { rows[change.item.key] = change.isDeletion ? nil : shortened(change.item) }
       if next.origin == nil, let last { return update(last.items, last.revision, nil, isBehind: next.isBehind) }
       return update(try await items(), next.through, next.origin, isBehind: next.isBehind)
     }
 
-    private mutating func readAnew() async throws(QuartetError) -> QueueUpdate? {
+    private mutating func reloadQueue() async throws(QuartetError) -> QueueUpdate? {
       (watch, rows) = (nil, [:])
       let options = ReadOptions(timeout: patience)
       var pages = keyspace.pages(RangeQuery(range: feed.range), size: 500, options: options).makeAsyncIterator()
@@ -121,7 +121,7 @@ public struct QueueFeed<Store: ChangeSource>: AsyncSequence, Sendable {
     private func items() async throws(QuartetError) -> [QueueItem] {
       let ordered = rows.values.sorted { $0.key < $1.key }
       let reader = feed.store.listReader(of: feed.nation, Deadline(patience))
-      return try await reader.listed(QueueItem.self, ordered).withoutDoubles().map(\.queued)
+      return try await reader.listed(QueueItem.self, ordered).withoutDuplicateEntries().map(\.queued)
     }
 
     /// Builds an update by comparing `items` with the previous one. Items are matched by task id, because a change of

@@ -56,7 +56,7 @@ extension EncounterStore {
   }
 }
 
-extension Listed<QueueItem> {
+extension ListEntry<QueueItem> {
   var queued: QueueItem {
     var item = item
     item.written.value = row.revision
@@ -79,7 +79,7 @@ struct QueueKey {
   /// due.
   let time: Instant?
 
-  init?(_ row: ListedRow) {
+  init?(_ row: ListIndexRow) {
     let parts = row.key.parts
     guard parts.count > 3, let order = Order(rawValue: parts[1]), let service = keyPart(parts[3]),
       parts.count == (order == .deadline ? 6 : 7)
@@ -105,7 +105,7 @@ struct QueueKey {
 extension QueueItem: ListItem {
   static var resourceType: String { R4.Task.type }
 
-  init?(told row: ListedRow) {
+  init?(told row: ListIndexRow) {
     guard let item = row.json.flatMap({ QueueItem($0, home: row.nation) }), item.task == row.id, item.status.isQueued,
       QueueKey(row)?.fits(item) == true
     else { return nil }
@@ -122,14 +122,14 @@ extension QueueItem: ListItem {
   /// Returns true if the Task itself must be read, because it may have a pending handover or a callback's original
   /// deadline. The index row holds neither, because the invariant checker of earlier releases rejects additional fields
   /// in it. Only a task that has been claimed can have either.
-  func needsResource(for row: ListedRow) -> Bool {
+  func needsResource(for row: ListIndexRow) -> Bool {
     guard let lease else { return false }
     return QueueKey(row)?.kind == .callback || lease.isHeld && BorderIntent.mayBeHolder(lease.holder)
   }
 
   /// Returns the item to show for a queue row that does not match its Task. The task stays in the list, even if it is
   /// corrupt, unless the Task shows that it has left this queue.
-  static func stray(_ row: ListedRow, resource: JSONValue) -> QueueItem? {
+  static func stray(_ row: ListIndexRow, resource: JSONValue) -> QueueItem? {
     guard let key = QueueKey(row) else { return nil }
     guard let item = QueueItem(row.id, resource: resource), let task = R4.Task(json: resource) else {
       let isStart = key.order == .dispatch

@@ -18,7 +18,7 @@ package struct SyncTask: EncounterOperation, Reconciling {
 
   package var home: Nation? { task.home }
 
-  private typealias Link = (id: ResourceID, task: R4.Task)
+  private typealias TaskWithID = (id: ResourceID, task: R4.Task)
 
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Outcome {
     var loaded: Loaded<R4.Task> = try view.task(task, .dispatch)
@@ -39,7 +39,7 @@ package struct SyncTask: EncounterOperation, Reconciling {
       loaded.resource.setStatus(.requested, at: view.at)
     }
     let before: R4.Task = loaded.resource
-    let holders: [Link] = try chain + otherHandedOverTasks(of: call, in: callHome, besides: chain, &view)
+    let holders: [TaskWithID] = try chain + otherHandedOverTasks(of: call, in: callHome, besides: chain, &view)
     let changes: [RequestedChange] = takeChanges(from: holders, for: chain, into: &loaded.resource)
     // Copy the address and danger to any task that was handed over. Even one that is back in its call's nation may have
     // missed changes while another nation had it.
@@ -77,8 +77,8 @@ package struct SyncTask: EncounterOperation, Reconciling {
   /// Returns the task and its predecessors in the chain of handovers, latest first. Returns nil unless all belong to
   /// the same call and each predecessor links to the next task as its successor. That link is missing while a handover
   /// is undecided.
-  private func chain(endingIn last: Loaded<R4.Task>, _ view: inout DecisionView) throws(DecisionStop) -> [Link]? {
-    var chain: [Link] = [(last.id, last.resource)]
+  private func chain(endingIn last: Loaded<R4.Task>, _ view: inout DecisionView) throws(DecisionStop) -> [TaskWithID]? {
+    var chain: [TaskWithID] = [(last.id, last.resource)]
     while let next = chain.last, let named = next.task.origin {
       let nation: Nation = try view.home(of: R4.Task.type, named)
       guard chain.count < Self.handOversMax, let id = ResourceID(named.text, at: nation),
@@ -93,12 +93,12 @@ package struct SyncTask: EncounterOperation, Reconciling {
   /// Returns the call's other handed-over tasks, because a priority upgrade of one of them raises this task too.
   /// Unreachable tasks are skipped.
   private func otherHandedOverTasks(
-    of call: ResourceID, in nation: Nation, besides chain: [Link], _ view: inout DecisionView
-  ) throws(DecisionStop) -> [Link] {
+    of call: ResourceID, in nation: Nation, besides chain: [TaskWithID], _ view: inout DecisionView
+  ) throws(DecisionStop) -> [TaskWithID] {
     guard case .row(let bytes?) = try view.elsewhere(nation, Keys.openWork(call), mustAnswer: false) else { return [] }
     var unread: [ResourceID] = (SharedRow(bytes)?.entries ?? []).compactMap { HandedOver($0.value)?.successor }
     var seen: Set<ResourceID> = Set(chain.map(\.id))
-    var found: [Link] = []
+    var found: [TaskWithID] = []
     while let id = unread.popLast(), found.count < Self.handOversMax {
       guard seen.insert(id).inserted, let home = id.home else { continue }
       do {
@@ -114,7 +114,9 @@ package struct SyncTask: EncounterOperation, Reconciling {
 
   /// Returns the requested changes that have not yet been applied to any task in the handover chain, and marks them as
   /// applied on `task`.
-  private func takeChanges(from holders: [Link], for chain: [Link], into task: inout R4.Task) -> [RequestedChange] {
+  private func takeChanges(from holders: [TaskWithID], for chain: [TaskWithID], into task: inout R4.Task)
+    -> [RequestedChange]
+  {
     var changes: [RequestedChange] = []
     for holder in holders {
       let applied: Instant = chain.compactMap { $0.task.appliedChanges[holder.id] }.max() ?? SharedRow.epoch

@@ -5,7 +5,7 @@ import QuartetModel
 
 /// The resources that an index lists as possible results of a search. The caller loads only as many as it needs to fill
 /// one page of results.
-package struct Candidates {
+package struct SearchCandidates {
   package struct Selection {
     /// The resources that belong in the result, in their order.
     package var members: [StoredVersion]
@@ -25,7 +25,7 @@ package struct Candidates {
   package var possibleRecords: [String] = []
 }
 
-extension Candidates {
+extension SearchCandidates {
   package init(_ type: String, _ ids: [ResourceID]) { self.init(names: ids.map { (type, $0) }) }
 }
 
@@ -33,7 +33,7 @@ extension EncounterStore {
   /// Lists up to `limit` resources of one type that refer to the encounter, sorted by nation and id. The result's
   /// `select` drops those that were entered in error.
   package func parts(_ type: String, of encounter: ResourceID, limit: Int, timeout: Interval)
-    async throws(EncounterError) -> Candidates
+    async throws(EncounterError) -> SearchCandidates
   {
     let clock = Deadline(timeout)
     let others: [Nation] = try await namesakes(of: encounter, R4.Encounter.type, timeout: clock.rest)
@@ -43,8 +43,8 @@ extension EncounterStore {
     }
     var reader = RecordReader(self) { clock.rest }
     reader.listLimit = (type, limit)
-    var candidates = Candidates(type, try await reader.names(in: ranges).prefix(limit).map(\.id))
-    candidates.select = { versions in Candidates.Selection(members: versions.filter { !$0.isHidden }) }
+    var candidates = SearchCandidates(type, try await reader.names(in: ranges).prefix(limit).map(\.id))
+    candidates.select = { versions in SearchCandidates.Selection(members: versions.filter { !$0.isHidden }) }
     if ArchivedParts.types.contains(type) {
       candidates.warnings = try await archiveWarnings(about: [encounter], timeout: clock.rest)
     }
@@ -52,11 +52,12 @@ extension EncounterStore {
   }
 
   /// Lists the resources of ``record(of:timeout:)`` as candidates, so that the caller can load them page by page.
-  package func candidates(inRecordOf patient: ResourceID, timeout: Interval) async throws(EncounterError) -> Candidates
+  package func candidates(inRecordOf patient: ResourceID, timeout: Interval) async throws(EncounterError)
+    -> SearchCandidates
   {
     let scanning: [Nation] = try await nationsToRebuild(timeout: timeout)
     var search = try await RecordSearch(self, patient, scanning: scanning) { timeout }
-    var candidates: Candidates = try await search.listing { _ in true }
+    var candidates: SearchCandidates = try await search.listing { _ in true }
     let unmerged = try await unmergedRecords(of: patient, scanning: scanning, timeout: timeout)
     candidates.doubtful += unmerged.names
     candidates.warnings += unmerged.warnings
@@ -66,14 +67,14 @@ extension EncounterStore {
   /// Lists the resources of ``record(of:only:timeout:)`` as candidates. The list may be truncated, but not below
   /// `limit`. Resources that were entered in error are not selected.
   package func candidates(inRecordOf patient: ResourceID, only type: String, limit: Int, timeout: Interval)
-    async throws(EncounterError) -> Candidates
+    async throws(EncounterError) -> SearchCandidates
   {
     if type == R4.AllergyIntolerance.type {
       // Read all allergies at once, because every page must warn about all allergies in records that may be the
       // patient's.
       let record: PatientRecord = try await record(of: patient, only: type, timeout: timeout)
       let valid: [StoredJSON] = record.resources.filter { !$0.json.isEnteredInError }
-      return Candidates(names: valid.map { (type, $0.id) }, warnings: record.warnings, doubtful: record.doubtful)
+      return SearchCandidates(names: valid.map { (type, $0.id) }, warnings: record.warnings, doubtful: record.doubtful)
     }
     let scanning: [Nation] = try await nationsToRebuild(timeout: timeout)
     var search = try await RecordSearch(

@@ -39,7 +39,7 @@ public struct DamagedRow: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// Collects the first `rowsMax` distinct corrupt rows that are found during one command or response.
-package final class DamageLog: Sendable {
+package final class CorruptRowLog: Sendable {
   private static let rowsMax: Int = 20
   private let noted = Mutex<[DamagedRow]>([])
 
@@ -74,11 +74,11 @@ extension EncounterStore {
 
   /// Runs a read whose result the caller assumes to be complete, such as a prescription. Corrupt parts may be omitted
   /// only if the caller receives corruption reports. Otherwise a corrupt row makes this throw.
-  func unlessDamageIsUntold<Value>(
+  func failingOnUnreportedCorruption<Value>(
     _ read: (EncounterStore) async throws(EncounterError) -> Value
   ) async throws(EncounterError) -> Value {
     if damageReport != nil { return try await read(self) }
-    let log = DamageLog()
+    let log = CorruptRowLog()
     let value = try await read(reportingDamage { log.note($0) })
     if let row = log.rows.first { throw EncounterError(.damaged, row.warning) }
     return value
@@ -89,7 +89,7 @@ extension EncounterStore {
   func namingBadRows<Value>(
     _ work: (EncounterStore) async throws(EncounterError) -> Value
   ) async throws(EncounterError) -> Value {
-    let log = DamageLog()
+    let log = CorruptRowLog()
     let watched = reportingDamage { [damageReport] row in
       if row.node != nil { log.note(row) }
       damageReport?(row)

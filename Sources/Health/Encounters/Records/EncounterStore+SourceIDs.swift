@@ -25,7 +25,7 @@ extension EncounterStore {
     }
     var found: [(record: ResourceID, source: String)] = []
     for (home, rows) in answers.heard + answers.stale where nation == nil || nation == home {
-      for row in rows.compactMap({ $0.value.flatMap { SourceRow($0.bytes) } })
+      for row in rows.compactMap({ $0.value.flatMap { SourceIDMappingRow($0.bytes) } })
       where source == nil || source == row.source {
         if let record = row.record { found.append((record, row.source)) }
       }
@@ -60,19 +60,19 @@ extension EncounterStore {
   // MARK: For imports
 
   /// The result of looking up one id for an import.
-  package struct Sighting: Sendable {
+  package struct IDLookupResult: Sendable {
     /// Nations that have a resource with this id.
     package var homes: [Nation] = []
     /// True if the id is ambiguous, because several suppliers imported it without naming a source.
     package var isDisputed = false
-    /// The stored resource that each source id maps to, in the order of ``Sought/names``.
+    /// The stored resource that each source id maps to, in the order of ``IDLookupQuery/names``.
     package var linked: [ResourceID?]
 
     package init(linked: [ResourceID?]) { self.linked = linked }
   }
 
   /// An id to look up.
-  package struct Sought: Hashable, Sendable {
+  package struct IDLookupQuery: Hashable, Sendable {
     package var type: String
     /// The id under which Quartet may have stored the resource.
     package var id: ResourceID
@@ -88,7 +88,8 @@ extension EncounterStore {
 
   /// Looks up many ids at once, in all nations. For a nation without a quorum, falls back to a stale read from one
   /// node.
-  package func sightings(of sought: [Sought], timeout: Interval) async throws(EncounterError) -> [Sighting] {
+  package func sightings(of sought: [IDLookupQuery], timeout: Interval) async throws(EncounterError) -> [IDLookupResult]
+  {
     var keys: [Key] = []
     for one in sought {
       keys.append(Keys.head(one.type, one.id))
@@ -98,14 +99,14 @@ extension EncounterStore {
     let answers = try await everywhere { (store) async throws(QuartetError) in
       try await Self.lastKnown(asked, in: store, timeout)
     }
-    var sightings = sought.map { Sighting(linked: [ResourceID?](repeating: nil, count: $0.names.count)) }
+    var sightings = sought.map { IDLookupResult(linked: [ResourceID?](repeating: nil, count: $0.names.count)) }
     for (nation, rows) in try answers.all() {
       var place = 0
       for (number, one) in sought.enumerated() {
         if rows[place] != nil { sightings[number].homes.append(nation) }
         place += 1
         for name in one.names.indices {
-          if let row = rows[place]?.value.flatMap({ SourceRow($0.bytes) }) {
+          if let row = rows[place]?.value.flatMap({ SourceIDMappingRow($0.bytes) }) {
             sightings[number].linked[name] = row.record
             if row.isDisputed { sightings[number].isDisputed = true }
           }
@@ -129,7 +130,7 @@ extension EncounterStore {
   }
 
   /// The current and the first version of a resource.
-  package struct Stored: Sendable {
+  package struct CurrentAndFirstVersion: Sendable {
     package var body: JSONValue
     package var first: JSONValue
   }
@@ -137,14 +138,14 @@ extension EncounterStore {
   /// Reads many resources of one nation; nil for missing ones.
   package func stored(
     _ resources: [(type: String, id: ResourceID)], at nation: Nation, timeout: Interval
-  ) async throws(EncounterError) -> [Stored?] {
+  ) async throws(EncounterError) -> [CurrentAndFirstVersion?] {
     let keys = resources.flatMap { [Keys.body($0.type, $0.id), Keys.oldBody($0.type, $0.id, 1)] }
     let rows = try await reading { () async throws(QuartetError) in
       try await Self.lastKnown(keys, in: watchedStore(of: nation), timeout)
     }
     return resources.indices.map { place in
       guard let body = rows[2 * place]?.json else { return nil }
-      return Stored(body: body, first: rows[2 * place + 1]?.json ?? body)
+      return CurrentAndFirstVersion(body: body, first: rows[2 * place + 1]?.json ?? body)
     }
   }
 }
@@ -170,7 +171,7 @@ extension EncounterStore {
   ) async throws(EncounterError) -> [PersonOnRecord] {
     let clock = Deadline(timeout)
     let found = try await findPatients(number, timeout: clock.rest)
-    if releases { await releaseIfGivenUp(number, found, timeout: clock.rest) }
+    if releases { await releaseIfFormerNumber(number, found, timeout: clock.rest) }
     var reader = RecordReader(self) { clock.rest }
     return try await reader.people(found).map { PersonOnRecord(record: $0.id, identity: $0.identity) }
   }

@@ -6,7 +6,7 @@ import QuartetModel
 
 /// The number that identifies a prescription item in the Electronic Prescription Service (EPS). Resource ids and URLs
 /// cannot serve, because they differ between messages about the same item.
-package struct ItemNumber: Hashable, Sendable {
+package struct PrescriptionItemNumber: Hashable, Sendable {
   private static let system: String = "https://fhir.nhs.uk/Id/prescription-order-item-number"
 
   private let value: String
@@ -24,26 +24,27 @@ package struct ItemNumber: Hashable, Sendable {
   }
 
   /// Returns the numbers of the items that a dispense refers to, either by identifier or through a contained copy.
-  package static func all(inDispense json: JSONValue) -> [ItemNumber] {
+  package static func all(inDispense json: JSONValue) -> [PrescriptionItemNumber] {
     guard json.resourceType == R4.MedicationDispense.type else { return [] }
-    return (json["authorizingPrescription"]?.array ?? []).compactMap { (reference: JSONValue) -> ItemNumber? in
+    return (json["authorizingPrescription"]?.array ?? []).compactMap {
+      (reference: JSONValue) -> PrescriptionItemNumber? in
       let text: String? = reference["reference"]?.string
       let copy: JSONValue? = json["contained"]?.array?.first { "#\($0["id"]?.string ?? "")" == text }
-      if let copy, let number = ItemNumber(ofItem: copy) { return number }
-      return reference["identifier"].flatMap { ItemNumber(.array([$0]), prescription: nil) }
+      if let copy, let number = PrescriptionItemNumber(ofItem: copy) { return number }
+      return reference["identifier"].flatMap { PrescriptionItemNumber(.array([$0]), prescription: nil) }
     }
   }
 
   /// Returns true if both identify the same item. An item number that is reused on another prescription is a different
   /// item.
-  package func matches(_ other: ItemNumber) -> Bool {
+  package func matches(_ other: PrescriptionItemNumber) -> Bool {
     value == other.value && (prescription == nil || other.prescription == nil || prescription == other.prescription)
   }
 }
 
 /// How far a prescription item has progressed. Messages from the Electronic Prescription Service (EPS) have no version
 /// and arrive in any order, so the message with the later stage wins.
-package enum ItemStage: Comparable, Sendable {
+package enum PrescriptionItemStage: Comparable, Sendable {
   case open, cancelled, stopped, completed, enteredInError
 
   package init(of item: JSONValue) {

@@ -33,7 +33,7 @@ extension EncounterStore {
   public func lastKnown<Value>(
     maxAge: Interval, _ read: (EncounterStore<LastKnownKeyspace<Store>>) async throws -> Value
   ) async rethrows -> LastKnown<Value> {
-    let ledger = AgeLedger()
+    let ledger = StaleReadTracker()
     var stale = over { LastKnownKeyspace(store: $1, maxAge: maxAge, node: nil, ledger: ledger) }
     stale.watchesAbsence = false
     let value = try await read(stale)
@@ -48,7 +48,7 @@ public struct LastKnownKeyspace<Store: KeyValueStore>: KeyValueStore {
   /// The only node that may answer. Nil if any may.
   fileprivate let node: String?
   /// Pins later reads to the node that answered first. Nil if the reads are independent of each other.
-  fileprivate let ledger: AgeLedger?
+  fileprivate let ledger: StaleReadTracker?
 
   public var name: String { store.name }
 
@@ -82,7 +82,7 @@ public struct LastKnownKeyspace<Store: KeyValueStore>: KeyValueStore {
 extension LastKnownKeyspace {
   /// Creates a view that sends all reads to the node that answers the first one.
   package init(_ store: Store, maxAge: Interval) {
-    self.init(store: store, maxAge: maxAge, node: nil, ledger: AgeLedger())
+    self.init(store: store, maxAge: maxAge, node: nil, ledger: StaleReadTracker())
   }
 
   /// Creates a view for a caller that chooses the node and reports the data's age itself, as an export does.
@@ -92,7 +92,7 @@ extension LastKnownKeyspace {
 }
 
 /// Tracks which nodes answered a series of stale reads, and the age of the oldest answer.
-private final class AgeLedger: Sendable {
+private final class StaleReadTracker: Sendable {
   private struct State {
     var latest: [String: Origin] = [:]
     var nodes: Set<String> = []

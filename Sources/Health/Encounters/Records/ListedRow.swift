@@ -5,7 +5,7 @@ import QuartetModel
 
 /// A parsed index row of a list. The row either holds the details to show, or marks that they must be read from the
 /// resource.
-struct ListedRow: Sendable {
+struct ListIndexRow: Sendable {
   let key: Key
   let nation: Nation
   let id: ResourceID
@@ -33,24 +33,24 @@ struct ListedRow: Sendable {
 protocol ListItem: Sendable {
   static var resourceType: String { get }
   /// Creates the item from the index row alone. Returns nil if the row is invalid or lacks the details.
-  init?(told row: ListedRow)
+  init?(told row: ListIndexRow)
   /// Creates the item from the resource. Returns nil if the resource is corrupt.
   init?(_ id: ResourceID, resource: JSONValue)
   /// Returns true if this item, built from its index row, lacks details that must be read from the resource.
-  func needsResource(for row: ListedRow) -> Bool
+  func needsResource(for row: ListIndexRow) -> Bool
   /// Returns the item to show for a stray index row, or nil to omit it. A row is stray if it yields no item by itself
   /// and does not match its resource.
-  static func stray(_ row: ListedRow, resource: JSONValue) -> Self?
+  static func stray(_ row: ListIndexRow, resource: JSONValue) -> Self?
 }
 
 extension ListItem {
-  func needsResource(for row: ListedRow) -> Bool { false }
-  static func stray(_ row: ListedRow, resource: JSONValue) -> Self? { nil }
+  func needsResource(for row: ListIndexRow) -> Bool { false }
+  static func stray(_ row: ListIndexRow, resource: JSONValue) -> Self? { nil }
 }
 
 /// A list item together with the index row that determines its position.
-struct Listed<Item: ListItem>: Sendable {
-  let row: ListedRow
+struct ListEntry<Item: ListItem>: Sendable {
+  let row: ListIndexRow
   let item: Item
   var isStray = false
 }
@@ -58,7 +58,7 @@ struct Listed<Item: ListItem>: Sendable {
 extension Array {
   /// Removes duplicates caused by stray index rows, which do not match their resource. A stray item is dropped if its
   /// resource also has a regular row in the list, or an earlier stray row.
-  func withoutDoubles<Item>() -> [Element] where Element == Listed<Item> {
+  func withoutDuplicateEntries<Item>() -> [Element] where Element == ListEntry<Item> {
     guard contains(where: { $0.isStray }) else { return self }
     var shown = Set(filter { !$0.isStray }.map(\.row.id))
     return filter { !$0.isStray || shown.insert($0.row.id).inserted }
@@ -69,7 +69,7 @@ extension EncounterStore {
   /// The items of a list in order. Rows that are left out do not count towards `limit`.
   func list<Item: ListItem>(
     _ type: Item.Type, _ range: KeyRange, of nation: Nation, _ timeout: Interval, limit: Int = .max
-  ) async throws(EncounterError) -> [Listed<Item>] {
+  ) async throws(EncounterError) -> [ListEntry<Item>] {
     try await reading { () async throws(QuartetError) in
       try await listReader(of: nation, Deadline(timeout)).list(type, range, limit: limit)
     }
@@ -79,11 +79,11 @@ extension EncounterStore {
 extension ListReader {
   func list<Item: ListItem>(
     _ type: Item.Type, _ range: KeyRange, limit: Int
-  ) async throws(QuartetError) -> [Listed<Item>] {
-    var items: [Listed<Item>] = []
+  ) async throws(QuartetError) -> [ListEntry<Item>] {
+    var items: [ListEntry<Item>] = []
     try await scan(range, expected: limit) { (rows) async throws(QuartetError) in
       items += try await listed(type, rows)
-      items = items.withoutDoubles()
+      items = items.withoutDuplicateEntries()
       return items.count < limit
     }
     return Array(items.prefix(limit))
@@ -92,10 +92,10 @@ extension ListReader {
   /// Converts index rows to items. If a row lacks details or is corrupt, the item is built from its resource.
   func listed<Item: ListItem>(
     _ type: Item.Type, _ rows: [KeyValue]
-  ) async throws(QuartetError) -> [Listed<Item>] {
-    var entries: [(row: ListedRow, told: Item?)] = []
+  ) async throws(QuartetError) -> [ListEntry<Item>] {
+    var entries: [(row: ListIndexRow, told: Item?)] = []
     for row in rows {
-      if let listed = ListedRow(row, at: nation) {
+      if let listed = ListIndexRow(row, at: nation) {
         entries.append((listed, Item(told: listed)))
       } else {
         damageReport?(DamagedRow(row.key, of: nation))
@@ -107,12 +107,12 @@ extension ListReader {
     var bodies: [Key: KeyValue] = [:]
     if !unclear.isEmpty { try await read(unclear, into: &bodies) }
     return entries.compactMap { row, told in
-      if let told, !told.needsResource(for: row) { return Listed(row: row, item: told) }
+      if let told, !told.needsResource(for: row) { return ListEntry(row: row, item: told) }
       return judge(row, told: told, body: bodies[Keys.body(Item.resourceType, row.id)])
     }
   }
 
-  private func judge<Item: ListItem>(_ row: ListedRow, told: Item?, body: KeyValue?) -> Listed<Item>? {
+  private func judge<Item: ListItem>(_ row: ListIndexRow, told: Item?, body: KeyValue?) -> ListEntry<Item>? {
     let isRowDamaged = told == nil && row.json != IndexEntry.untold
     if isRowDamaged || body == nil { damageReport?(DamagedRow(row.key, of: nation)) }
     let resource = body?.json ?? .null
@@ -120,11 +120,11 @@ extension ListReader {
     if item == nil, let body { damageReport?(DamagedRow(body.key, of: nation)) }
 
     let entries = IndexEntries(home: row.nation, secrets: secrets).of(Item.resourceType, row.id, resource)
-    if let item, entries.contains(where: { $0.key == row.key }) { return Listed(row: row, item: item) }
-    if let told { return Listed(row: row, item: told) }
+    if let item, entries.contains(where: { $0.key == row.key }) { return ListEntry(row: row, item: item) }
+    if let told { return ListEntry(row: row, item: told) }
     // The row does not match its resource. That need not be corruption, because an older release may change a resource
     // without updating the row.
     guard body != nil, let stray = Item.stray(row, resource: resource) else { return nil }
-    return Listed(row: row, item: stray, isStray: true)
+    return ListEntry(row: row, item: stray, isStray: true)
   }
 }

@@ -147,7 +147,7 @@ extension EncounterStore {
   package func correctingOrders(in versions: [StoredVersion], timeout: Interval) async -> (
     versions: [StoredVersion], warnings: [EncounterWarning]
   ) {
-    let types = CallParts.orderTypes + [R4.MedicationDispense.type]
+    let types = CallResources.orderTypes + [R4.MedicationDispense.type]
     let places = versions.indices.filter { types.contains(versions[$0].name.type) }
     let standings = await standings(
       ofOrders: places.map { (versions[$0].json, versions[$0].name.id.home ?? .england) }, Deadline(timeout))

@@ -52,7 +52,7 @@ extension ResourceID {
 ///   source, no resource contains this source's id.
 /// - The row has the same key prefix and fields as a claim on a patient's national number. Older releases check all
 ///   rows and delete index rows that they do not expect, but they accept claims.
-struct SourceRow: Hashable {
+struct SourceIDMappingRow: Hashable {
   var claim: ClaimRow
   /// The source in plain text, for messages.
   var source: String

@@ -1,7 +1,7 @@
 import QuartetBase
 import QuartetJSON
 
-/// Pairs a stored dispense with the stored prescription item that it refers to by ``ItemNumber``.
+/// Pairs a stored dispense with the stored prescription item that it refers to by ``PrescriptionItemNumber``.
 package struct DispensedItem: Hashable, Sendable, Encodable {
   let item: ResourceID
   let dispense: ResourceID
@@ -18,14 +18,16 @@ extension StoreResources {
   func nextItem(
     _ sent: JSONValue, after stored: JSONValue, _ id: ResourceID, _ view: inout DecisionView
   ) throws(DecisionStop) -> JSONValue? {
-    guard let number = ItemNumber(ofItem: sent), let known = ItemNumber(ofItem: stored) else { return sent }
+    guard let number = PrescriptionItemNumber(ofItem: sent), let known = PrescriptionItemNumber(ofItem: stored) else {
+      return sent
+    }
     let about: [String] = ["\(R4.MedicationRequest.type)/\(id)"]
     guard number.matches(known) else {
       throw .refused(
         EncounterError(.anothersRecord, "the item that is stored under this id has another number", about: about))
     }
-    let new: ItemStage = ItemStage(of: sent)
-    let old: ItemStage = ItemStage(of: stored)
+    let new: PrescriptionItemStage = PrescriptionItemStage(of: sent)
+    let old: PrescriptionItemStage = PrescriptionItemStage(of: stored)
     if stored.isResponse, !sent.isResponse { return new < old ? sent.withStatus(of: stored) : sent }
     if new < old {
       let reason: String = "this version is skipped: the stored item is already \(stored["status"]?.string ?? "")"
@@ -43,7 +45,7 @@ extension StoreResources {
   /// Returns advice to append to the error message if the refused update would have ended an open item. Otherwise
   /// returns an empty string.
   func adviceOnStopping(_ stored: JSONValue, by sent: JSONValue) -> String {
-    guard ItemStage(of: stored) == .open, ItemStage(of: sent) != .open else { return "" }
+    guard PrescriptionItemStage(of: stored) == .open, PrescriptionItemStage(of: sent) != .open else { return "" }
     return ". The item was not stopped: " + (replaces ? "use 'quartet prescription cancel-item'" : "use --replace")
   }
 }

@@ -26,7 +26,7 @@ extension StoreResources {
             [about, slot.reference]))
       }
       if let item = R4.MedicationRequest(json: staged.body) { try requireUnissued(item, about, &view) }
-      if let patient = R4.Patient(json: staged.body) { try requireNoCircle(patient, staged.id, &view) }
+      if let patient = R4.Patient(json: staged.body) { try requireNoMergeCycle(patient, staged.id, &view) }
     }
   }
 
@@ -40,7 +40,8 @@ extension StoreResources {
         [about, item.reference]))
   }
 
-  private func requireNoCircle(_ patient: R4.Patient, _ id: ResourceID, _ view: inout DecisionView) throws(DecisionStop)
+  private func requireNoMergeCycle(_ patient: R4.Patient, _ id: ResourceID, _ view: inout DecisionView)
+    throws(DecisionStop)
   {
     var next = patient.replacedBy
     for _ in 0..<MergedRecords.countMax {

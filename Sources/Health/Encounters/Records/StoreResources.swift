@@ -66,7 +66,7 @@ public struct StoreResources: EncounterOperation {
             [Keys.head(R4.Patient.type, $0.record), Keys.body(R4.Patient.type, $0.record)]
           })
     }
-    if replaces { try needWriters(&view, of: items) }
+    if replaces { try prefetchRequestRecords(&view, of: items) }
     return Written(try store(items, &view))
   }
 
@@ -91,7 +91,7 @@ public struct StoreResources: EncounterOperation {
     let (key, type) = (view.secrets.key(of: link.id), link.id.type)
     let reference = "\(type)/\(link.record)"
     if let bytes = try view.row(key) {
-      guard let row = SourceRow(bytes) else {
+      guard let row = SourceIDMappingRow(bytes) else {
         throw .refused(.damaged("the row that maps a source's id to its resource is corrupt"))
       }
       let isNews = link.isDisputed == true && !row.isDisputed
@@ -101,14 +101,14 @@ public struct StoreResources: EncounterOperation {
             .conflict, "the source's id is already mapped to another resource", about: [row.claim.owner, reference]))
       }
       guard isNews else { return }
-      view.put(key, SourceRow(claim: row.claim, source: row.source, isDisputed: true).bytes)
+      view.put(key, SourceIDMappingRow(claim: row.claim, source: row.source, isDisputed: true).bytes)
       return
     }
     if !view.staged.contains(where: { $0.type == type && $0.id == link.record }) {
       guard try view.row(Keys.head(type, link.record)) != nil else { throw .refused(.notFound(type, link.record)) }
     }
     let claim = ClaimRow(owner: reference, home: view.home, request: view.request.id, at: view.at)
-    view.put(key, SourceRow(claim: claim, source: link.id.source, isDisputed: link.isDisputed ?? false).bytes)
+    view.put(key, SourceIDMappingRow(claim: claim, source: link.id.source, isDisputed: link.isDisputed ?? false).bytes)
   }
 
   /// Refuses a new version that would turn a patient record into another person's, or move a resource to another
@@ -178,7 +178,7 @@ public struct StoreResources: EncounterOperation {
   }
 
   /// Prefetches, in one batch, the request records of the versions that this import would replace.
-  private func needWriters(
+  private func prefetchRequestRecords(
     _ view: inout DecisionView, of items: [(type: String, id: ResourceID, json: JSONValue)]
   ) throws(DecisionStop) {
     var writers: [Key] = []

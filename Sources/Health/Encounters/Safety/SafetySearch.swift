@@ -13,7 +13,7 @@ extension EncounterStore {
   {
     let clock = Deadline(timeout)
     let call = try await read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
-    return await safetySummary(about: .call(call.id), adding: SafetySearch<Store>.Extra.allCases, clock)
+    return await safetySummary(about: .call(call.id), adding: SafetySearch<Store>.ExtraResourceType.allCases, clock)
   }
 
   /// Returns the safety summary for the call of a prescription item, or for the item's patient if it has no call.
@@ -23,12 +23,14 @@ extension EncounterStore {
     let clock = Deadline(timeout)
     let found = try await read(R4.MedicationRequest.self, item, includingHidden: true, timeout: clock.rest)
     let subject: SafetySubject = await subject(ofOrder: found.resource.json, in: found.nation, clock)
-    return await safetySummary(about: subject, adding: SafetySearch<Store>.Extra.allCases, clock)
+    return await safetySummary(about: subject, adding: SafetySearch<Store>.ExtraResourceType.allCases, clock)
   }
 
   /// Runs the search that safety summaries, pharmacy lists and the operations' allergy warnings all share. Failures
   /// become gaps in the summary. The search uses only the indexes, so it never waits for a full scan.
-  func safetySummary(about subject: SafetySubject, adding extras: [SafetySearch<Store>.Extra], _ clock: Deadline) async
+  func safetySummary(
+    about subject: SafetySubject, adding extras: [SafetySearch<Store>.ExtraResourceType], _ clock: Deadline
+  ) async
     -> SafetySummary
   {
     var search = SafetySearch(store: self, subject: subject, extras: extras)
@@ -39,7 +41,7 @@ extension EncounterStore {
   /// Returns the patient and call to check for an order. If the call was relinked, this is the call's new patient, even
   /// if the order still refers to the old one.
   func subject(ofOrder order: JSONValue, in home: Nation, _ clock: Deadline) async -> SafetySubject {
-    let standing: LinkStanding = await standings(of: [(order, home)], clock)[0]
+    let standing: PatientLinkStatus = await standings(of: [(order, home)], clock)[0]
     return SafetySubject(ofOrder: standing.subject.map(order.naming) ?? order, in: home)
   }
 }
@@ -68,7 +70,7 @@ extension SafetySubject {
 /// each further resource type separately, so that a failure leaves a gap in that part only.
 struct SafetySearch<Store: KeyValueStore> {
   /// The resource types that can be read in addition to allergies.
-  enum Extra: String, CaseIterable {
+  enum ExtraResourceType: String, CaseIterable {
     case flags = "Flag"
     case calls = "Encounter"
     case items = "MedicationRequest"
@@ -87,11 +89,11 @@ struct SafetySearch<Store: KeyValueStore> {
 
   let store: EncounterStore<Store>
   let subject: SafetySubject
-  let extras: [Extra]
+  let extras: [ExtraResourceType]
   private(set) var summary: SafetySummary = SafetySummary()
   private var call: R4.Encounter?
 
-  init(store: EncounterStore<Store>, subject: SafetySubject, extras: [Extra]) {
+  init(store: EncounterStore<Store>, subject: SafetySubject, extras: [ExtraResourceType]) {
     self.store = store
     self.subject = subject
     self.extras = extras
@@ -175,7 +177,7 @@ struct SafetySearch<Store: KeyValueStore> {
   private mutating func read(_ id: ResourceID, from source: EncounterStore<AnsweringKeyspace<Store>>, _ clock: Deadline)
     async throws(EncounterError)
   {
-    let damage = DamageLog()
+    let damage = CorruptRowLog()
     let source = source.reportingDamage { damage.note($0) }
     let patient: ResourceID = try await source.locate(R4.Patient.type, id, near: subject.home, timeout: clock.rest)
     var records = try await Records(
@@ -202,7 +204,7 @@ struct SafetySearch<Store: KeyValueStore> {
     if let row = damage.rows.first { noteGap("the row \(row) is corrupt") }
   }
 
-  private mutating func read(_ extra: Extra, from records: inout Records, _ clock: Deadline) async {
+  private mutating func read(_ extra: ExtraResourceType, from records: inout Records, _ clock: Deadline) async {
     do throws(EncounterError) {
       let found: PatientRecord = try await records.record(only: extra.rawValue)
       let entries: [RecordEntry] = found.entries.filter { !$0.resource.json.isEnteredInError }

@@ -3,7 +3,9 @@ package import QuartetJSON
 
 // Turns the resources that a search has found into the parts of a summary.
 extension SafetySummary {
-  mutating func take<Store>(records own: RecordReader<Store>.Record?, related others: [RecordReader<Store>.Related]) {
+  mutating func take<Store>(
+    records own: RecordReader<Store>.Record?, related others: [RecordReader<Store>.RelatedPatient]
+  ) {
     let certain: [R4.Patient] = ([own].compactMap(\.self) + others.filter(\.isCertain).map(\.record)).map(\.resource)
     alerts = [.deceased, .restricted].filter { alert in certain.contains { $0.alerts.contains(alert) } }
     if own?.resource.alerts.contains(.inactive) == true { alerts.append(.inactive) }
@@ -53,7 +55,8 @@ extension SafetySummary {
 
   /// - Parameter medications: the stored Medications that the entries refer to.
   mutating func take(
-    medicines found: [RecordEntry], _ standings: [OrderStanding], medications: [ResourceID: JSONValue], at now: Instant
+    medicines found: [RecordEntry], _ standings: [OrderCallStatus], medications: [ResourceID: JSONValue],
+    at now: Instant
   ) {
     medicines += zip(found, standings).map { entry, standing in
       let json: JSONValue = entry.resource.json

@@ -9,7 +9,7 @@ package struct SenderLookup: Sendable {
     package let record: ResourceID
     /// The same as `record`, or the surviving patient record if that one was merged.
     package var survivor: ResourceID
-    /// False for a patient who had a record before the sender referred to them. See ``SenderRow/Target/isOwn``.
+    /// False for a patient who had a record before the sender referred to them. See ``SenderIDMappingRow/Target/isOwn``.
     package let isOwn: Bool
     /// True if the match is by Quartet's own id, which all callers share, rather than by an id of the sender's.
     package let isByStoreID: Bool
@@ -62,7 +62,7 @@ extension EncounterStore {
         if let head = heads[place], rows[head] != nil, let record = ResourceID(names[place].id, at: nation) {
           found[place].matches.append(.init(record, isByStoreID: true))
         }
-        for target in try SenderRow(rows[links[place]]?.value?.bytes).targets {
+        for target in try SenderIDMappingRow(rows[links[place]]?.value?.bytes).targets {
           found[place].seen.insert(target.record)
           found[place].matches.append(.init(target.record, isOwn: target.isOwn))
         }
@@ -81,7 +81,7 @@ extension EncounterStore {
     for nation in Nation.allCases {
       let places: [(name: Int, match: Int)] = all.filter { found[$0].matches[$1].record.home == nation }
       guard !places.isEmpty else { continue }
-      let resources: [Stored?] = try await stored(
+      let resources: [CurrentAndFirstVersion?] = try await stored(
         places.map { (names[$0].type, found[$0].matches[$1].record) }, at: nation, timeout: timeout)
       for ((name, match), resource) in zip(places, resources) {
         found[name].matches[match].json = resource?.body

@@ -17,7 +17,7 @@ extension DecisionView {
   /// Operations that do not prevent a sender from replacing a resource. The sender's next version either keeps their
   /// changes, or is refused for contradicting them.
   private static let preserved: Set<String> = [
-    MergePatients.name, AnnounceMerge.name, CorrectNumber.name, LinkPatient.name, MovePart.name,
+    MergePatients.name, AnnounceMerge.name, CorrectNumber.name, LinkPatient.name, RelinkResource.name,
   ]
   /// Operations that edit the stored version. If the sender made such an edit, the ownership check continues with
   /// earlier versions, because the edit does not prove that the sender's own copy includes other callers' changes.

@@ -99,9 +99,10 @@ package struct ReceiveResources: EncounterOperation, Reducible {
   }
 
   private func linkNames(_ view: inout DecisionView) throws(DecisionStop) {
-    var names: [(name: SourceID, target: SenderRow.Target)] = []
+    var names: [(name: SourceID, target: SenderIDMappingRow.Target)] = []
     for entry in entries {
-      let target: SenderRow.Target = SenderRow.Target(record: entry.record, isOwn: entry.action != .keep)
+      let target: SenderIDMappingRow.Target = SenderIDMappingRow.Target(
+        record: entry.record, isOwn: entry.action != .keep)
       if let (name, seen) = entry.newName {
         guard try view.senderRow(of: name).targets.allSatisfy({ seen.contains($0.record) }) else {
           throw .refused(EncounterError(.duplicate, "another request has created this resource"))

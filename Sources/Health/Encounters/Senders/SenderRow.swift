@@ -3,9 +3,9 @@ import QuartetJSON
 
 /// A row that maps one of a sender's ids or identifiers to the resources that have it.
 ///
-/// The stored format is that of ``SourceRow`` with an extra field, so earlier releases accept it. Amending a resource
+/// The stored format is that of ``SourceIDMappingRow`` with an extra field, so earlier releases accept it. Amending a resource
 /// does not update the row, so readers must check that the resource still has the identifier.
-struct SenderRow: Hashable {
+struct SenderIDMappingRow: Hashable {
   struct Target: Hashable {
     var record: ResourceID
     /// False for a patient who already had a record before the sender referred to them.
@@ -35,16 +35,16 @@ struct SenderRow: Hashable {
 }
 
 extension DecisionView {
-  mutating func senderRow(of name: SourceID) throws(DecisionStop) -> SenderRow {
+  mutating func senderRow(of name: SourceID) throws(DecisionStop) -> SenderIDMappingRow {
     let bytes: [UInt8]? = try row(secrets.key(of: name))
-    do { return try SenderRow(bytes) } catch { throw .refused(error) }
+    do { return try SenderIDMappingRow(bytes) } catch { throw .refused(error) }
   }
 
   /// Maps each of these sender ids or identifiers to its target resource.
-  mutating func link(_ names: [(name: SourceID, target: SenderRow.Target)]) throws(DecisionStop) {
+  mutating func link(_ names: [(name: SourceID, target: SenderIDMappingRow.Target)]) throws(DecisionStop) {
     try need(names.map { secrets.key(of: $0.name) })
     for (name, target) in names {
-      let earlier: [SenderRow.Target] = try senderRow(of: name).targets
+      let earlier: [SenderIDMappingRow.Target] = try senderRow(of: name).targets
       guard !earlier.contains(where: { $0.record == target.record }) else { continue }
       put(targets: earlier + [target], under: name, for: target.record)
     }
@@ -67,14 +67,14 @@ extension DecisionView {
     for old in earlier where systems.contains(old.system) && !names.contains(old) {
       put(targets: try senderRow(of: old).targets.filter { $0.record != record }, under: old, for: record)
     }
-    try link(names.map { ($0, SenderRow.Target(record: record, isOwn: false)) })
+    try link(names.map { ($0, SenderIDMappingRow.Target(record: record, isOwn: false)) })
     let current: [SourceID] = names + earlier.filter { !systems.contains($0.system) }
     guard current != earlier else { return }
-    put("names", current.prefix(SenderRow.namesMax).map { .string($0.id) }, under: list, for: record)
+    put("names", current.prefix(SenderIDMappingRow.namesMax).map { .string($0.id) }, under: list, for: record)
   }
 
-  private mutating func put(targets: [SenderRow.Target], under name: SourceID, for record: ResourceID) {
-    let listed: [JSONValue] = targets.suffix(SenderRow.targetsMax).map {
+  private mutating func put(targets: [SenderIDMappingRow.Target], under name: SourceID, for record: ResourceID) {
+    let listed: [JSONValue] = targets.suffix(SenderIDMappingRow.targetsMax).map {
       [.string("\($0.record.home ?? home)"), .string($0.record.text), .bool($0.isOwn)]
     }
     put("targets", listed, under: name, for: record)
@@ -93,11 +93,11 @@ extension DecisionView {
   /// minimal form, for lack of room or permission, this only adds a warning.
   mutating func linkIdentifiers() throws(DecisionStop) {
     let sender: Sender = Sender(software: request.agent.software)
-    var names: [(name: SourceID, target: SenderRow.Target)] = []
+    var names: [(name: SourceID, target: SenderIDMappingRow.Target)] = []
     for resource in staged {
       let known: [SourceID] = resource.before.map { sender.names(ofIdentifiersIn: $0.body) } ?? []
       for name in sender.names(ofIdentifiersIn: resource.body) where !known.contains(name) {
-        names.append((name, SenderRow.Target(record: resource.id, isOwn: true)))
+        names.append((name, SenderIDMappingRow.Target(record: resource.id, isOwn: true)))
       }
     }
     guard request.isMinimal else { return try link(names) }

@@ -75,7 +75,7 @@ extension JSONValue {
 }
 
 /// The resource that a caller-supplied Reference points to.
-struct StatedTarget {
+struct ReferenceTarget {
   let type: String
   let id: ResourceID
   /// True if the reference has the form `Type/id`. False for any other form, such as the URL of a Quartet server or of
@@ -128,7 +128,7 @@ extension DecisionView {
   {
     let own = JSONValue.reference(R4.Encounter.type, id)
     guard let stated else { return own }
-    let target = StatedTarget(stated, expected: R4.Encounter.type)
+    let target = ReferenceTarget(stated, expected: R4.Encounter.type)
     let isOtherTarget = target != nil && (target?.type != R4.Encounter.type || target?.id != id)
     let isOtherIdentifier = stated["identifier"]?.contradicts(identifiers: encounter.json["identifier"]?.array ?? [])
     guard !isOtherTarget, isOtherIdentifier != true else {

@@ -3,7 +3,7 @@ import QuartetIdentifiers
 import QuartetJSON
 
 /// A caller-supplied patient Reference, parsed so that it can be compared with the patient that the request is about.
-struct StatedPatient {
+struct SuppliedPatientReference {
   enum Agreement {
     case same
     /// The reference has a national number that the person's records neither confirm nor contradict.
@@ -12,7 +12,7 @@ struct StatedPatient {
   }
 
   let json: JSONValue
-  let target: StatedTarget?
+  let target: ReferenceTarget?
   /// The personal details from the reference's identifier, and from a contained Patient that it points to.
   private let identities: [PersonIdentity]
   /// True if the reference evidently points to a patient. This matters in fields that can also refer to a clinician or
@@ -24,7 +24,7 @@ struct StatedPatient {
   init(_ reference: JSONValue, in resource: JSONValue) {
     json = reference
     let text = reference["reference"]?.string ?? ""
-    target = StatedTarget(reference, expected: R4.Patient.type)
+    target = ReferenceTarget(reference, expected: R4.Patient.type)
     // `#` and `urn:` references point into the caller's own resource or bundle, so they identify nobody by themselves.
     let isInternal = text.isEmpty || text.hasPrefix("#") || text.hasPrefix("urn:")
     isForeign = !isInternal && target?.isRelative != true && target?.id.isMadeHere != true
@@ -39,7 +39,7 @@ struct StatedPatient {
       described.append(["resourceType": .string(R4.Patient.type), "identifier": [identifier]])
     }
     identities = described.map { PersonIdentity(patient: $0) }
-    let types = [StatedTarget(reference)?.type, reference["type"]?.string, String(text.prefix { $0 != "?" })]
+    let types = [ReferenceTarget(reference)?.type, reference["type"]?.string, String(text.prefix { $0 != "?" })]
     meansPatient = types.contains(R4.Patient.type) || isContained || identities.contains { !$0.numbers.isEmpty }
   }
 
@@ -124,7 +124,7 @@ extension DecisionView {
       }
       return stated.completed(by: own)
     }
-    let patient = StatedPatient(stated, in: resource)
+    let patient = SuppliedPatientReference(stated, in: resource)
     if !patient.givesFacts, patient.agreement(with: [id], []) == .same { return patient.stored(for: id) }
     let records = try records(ofPerson: id, mayInclude: patient.target)
     let ids = Set(records.keys).union([id])
@@ -144,7 +144,7 @@ extension DecisionView {
 
   /// Returns all of a person's patient records, following merges in both directions. Includes `target` if it was merged
   /// into one of them.
-  private mutating func records(ofPerson id: ResourceID, mayInclude target: StatedTarget?)
+  private mutating func records(ofPerson id: ResourceID, mayInclude target: ReferenceTarget?)
     throws(DecisionStop) -> [ResourceID: R4.Patient]
   {
     var chain = try successors(of: id)

@@ -6,7 +6,7 @@ import QuartetModel
 /// lists.
 ///
 /// Each item is deleted in a single transaction, so an interrupted run leaves nothing half archived.
-final class AgeSweep<Store: ChangeSource> {
+final class SlotAndListReadArchiver<Store: ChangeSource> {
   /// The number of items that count as one call for rate limiting, because they take about as much work.
   private static var itemsPerTurn: Int { 10 }
 
@@ -21,7 +21,7 @@ final class AgeSweep<Store: ChangeSource> {
     self.nation = nation
   }
 
-  private var cluster: Cluster<Store> { owner.cluster }
+  private var cluster: RetentionCluster<Store> { owner.cluster }
   private var limit: AgeLimit { owner.limit }
 
   func run() async throws {
@@ -48,7 +48,7 @@ final class AgeSweep<Store: ChangeSource> {
     let edits: ResourceEdits = ResourceEdits(rows: rows, secrets: cluster.secrets)
     var leaving: [RowAddress] = []
     for slot in free {
-      do throws(KeptReason) {
+      do throws(NotArchivedReason) {
         try limit.requireOld(slot, in: rows)
         try limit.requireOldHistory(of: slot, in: rows)
       } catch { continue }

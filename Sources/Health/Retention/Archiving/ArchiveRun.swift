@@ -6,7 +6,7 @@ import QuartetWire
 
 /// The counts of what a run has archived so far, or of what a dry run (`--plan`) would archive.
 package struct ArchiveReport: Sendable {
-  package struct Kept: Sendable {
+  package struct NotArchivedCalls: Sendable {
     package var count: Int = 0
     package var examples: [ResourceAddress] = []
   }
@@ -16,7 +16,7 @@ package struct ArchiveReport: Sendable {
   package var slots: Int = 0
   package var listReads: Int = 0
   package var files: Int = 0
-  package var kept: [KeptReason: Kept] = [:]
+  package var kept: [NotArchivedReason: NotArchivedCalls] = [:]
   /// The nations whose uncompacted history starts over a day before the age cutoff, each with that start time. Calls
   /// that changed after it cannot be archived until it is compacted.
   package var longHistories: [Nation: Instant] = [:]
@@ -24,10 +24,10 @@ package struct ArchiveReport: Sendable {
   package var restoredCopies: [String] = []
   package var problems: [String] = []
 
-  mutating func keep(_ call: ResourceAddress, _ reason: KeptReason) {
+  mutating func keep(_ call: ResourceAddress, _ reason: NotArchivedReason) {
     let examplesMax: Int = 10
-    kept[reason, default: Kept()].count += 1
-    if kept[reason, default: Kept()].count <= examplesMax { kept[reason]?.examples.append(call) }
+    kept[reason, default: NotArchivedCalls()].count += 1
+    if kept[reason, default: NotArchivedCalls()].count <= examplesMax { kept[reason]?.examples.append(call) }
   }
 }
 
@@ -43,13 +43,13 @@ package struct ArchiveOptions: Sendable {
   package init(age: Interval) { self.age = age }
 }
 
-extension Cluster {
+extension RetentionCluster {
   /// Whether a run has ever written a file.
-  package func hasArchive() async throws -> Bool { try await text(JobRows.lastFile) != nil }
+  package func hasArchive() async throws -> Bool { try await text(RetentionJobKeys.lastFile) != nil }
 
   func requireOwn(_ storage: ArchiveStorage) async throws {
     try await store.requireOwnKeys(timeout: timeout)
-    if let name = try await text(JobRows.lastFile) { try storage.requireEverywhere(name) }
+    if let name = try await text(RetentionJobKeys.lastFile) { try storage.requireEverywhere(name) }
   }
 
   /// Moves old calls, past slots and old access log entries for reads of lists into the archive.
@@ -62,10 +62,10 @@ extension Cluster {
       throw EncounterError(.invalid, "calls must be at least seven days old to be archived")
     }
     try await requireOwn(storage)
-    func run(_ job: Job<Store>?) async throws -> ArchiveReport {
+    func run(_ job: RetentionJob<Store>?) async throws -> ArchiveReport {
       try await ArchiveRun(self, job, storage, options, progress: progress).run()
     }
-    return try await options.isPlan ? run(nil) : Job.run(in: self, run)
+    return try await options.isPlan ? run(nil) : RetentionJob.run(in: self, run)
   }
 }
 
@@ -76,18 +76,19 @@ extension Cluster {
 final class ArchiveRun<Store: ChangeSource> {
   static var fileBytes: Int { 24 << 20 }
 
-  let cluster: Cluster<Store>
+  let cluster: RetentionCluster<Store>
   let options: ArchiveOptions
   let limit: AgeLimit
   /// The job through which the run writes to the cluster. Nil in a dry run.
-  let job: Job<Store>?
-  var pace: Pace
+  let job: RetentionJob<Store>?
+  var pace: JobRateLimiter
   var report: ArchiveReport = ArchiveReport() { didSet { progress(report) } }
   private let storage: ArchiveStorage
   private let progress: (ArchiveReport) -> Void
 
   fileprivate init(
-    _ cluster: Cluster<Store>, _ job: Job<Store>?, _ storage: ArchiveStorage, _ options: ArchiveOptions,
+    _ cluster: RetentionCluster<Store>, _ job: RetentionJob<Store>?, _ storage: ArchiveStorage,
+    _ options: ArchiveOptions,
     progress: @escaping (ArchiveReport) -> Void
   ) async throws {
     let now: Instant = try await cluster.now()
@@ -107,7 +108,7 @@ final class ArchiveRun<Store: ChangeSource> {
     limit = AgeLimit(now: now, cutoff: cutoff, compacted: compacted)
     self.job = job
     // Double the rate, because each call passes the limiter twice: once to be read, and once to be removed.
-    pace = Pace(perSecond: 2 * options.callsPerSecond)
+    pace = JobRateLimiter(perSecond: 2 * options.callsPerSecond)
     report.longHistories = longHistories
   }
 
@@ -124,8 +125,8 @@ final class ArchiveRun<Store: ChangeSource> {
       report.restoredCopies = copied.paths
       report.problems = try await copied.problems + job.finishMoves(from: storage)
     }
-    for nation in Nation.allCases { try await CallSweep(self, nation).run() }
-    for nation in Nation.allCases { try await AgeSweep(self, nation).run() }
+    for nation in Nation.allCases { try await CallArchiver(self, nation).run() }
+    for nation in Nation.allCases { try await SlotAndListReadArchiver(self, nation).run() }
     for (nation, compacted) in limit.compacted {
       try await cluster.scan(Keys.jobSteps, of: nation) { steps in
         try await job?.apply(
@@ -140,16 +141,16 @@ final class ArchiveRun<Store: ChangeSource> {
   }
 
   private func noteRun() async throws {
-    try await job?.set(JobRows.lastRun, to: "\(cluster.now().milliseconds / 1_000)")
+    try await job?.set(RetentionJobKeys.lastRun, to: "\(cluster.now().milliseconds / 1_000)")
   }
 
   /// Writes a new archive file and returns its name. Once this returns, its rows may be deleted from the cluster.
-  func write(_ contents: ArchiveContents, _ job: Job<Store>) async throws -> String {
+  func write(_ contents: ArchiveContents, _ job: RetentionJob<Store>) async throws -> String {
     let name: String = ArchiveFile.newName(at: limit.now)
     // Stop if another job has taken over. An erasure that is already running would miss this new file.
     try await job.requireFence()
     try storage.write(contents, as: name)
-    try await job.set(JobRows.lastFile, to: name)
+    try await job.set(RetentionJobKeys.lastFile, to: name)
     for nation in Set((contents.calls.values + [contents.others]).flatMap { $0.rows.keys.map(\.nation) }) {
       let horizon: RowAddress = RowAddress(nation, Keys.archiveHorizon)
       let earlier: Instant? = try await cluster.text(horizon).flatMap { Instant($0) }

@@ -7,7 +7,7 @@ import QuartetModel
 ///
 /// Archiving first replaces the Encounter with a stub that names the archive file, and a recall restores the Encounter
 /// last. So the stub exists for as long as any of the call's rows is missing from the cluster.
-struct CallMove {
+struct CallArchiveEdits {
   let call: Resource
   let parts: [Resource]
   private let file: String

@@ -4,7 +4,7 @@ import QuartetJSON
 import Synchronization
 
 /// Why an old call stays in the cluster.
-package enum KeptReason: Error, Hashable, Sendable {
+package enum NotArchivedReason: Error, Hashable, Sendable {
   case work(OpenWork)
   case recentChange
   /// The call's last change has not been compacted yet, so a revert may still need its rows.
@@ -36,7 +36,7 @@ struct AgeLimit: Sendable {
     rows.rows[address]?.revision ?? .zero <= compacted[address.nation] ?? .zero
   }
 
-  func requireOld(_ resource: Resource, in rows: RowSet) throws(KeptReason) {
+  func requireOld(_ resource: Resource, in rows: RowSet) throws(NotArchivedReason) {
     guard resource.changed <= cutoff else { throw .recentChange }
     guard isCompacted(resource.address.head, in: rows), isCompacted(resource.address.body, in: rows) else {
       throw .inHistory
@@ -45,7 +45,7 @@ struct AgeLimit: Sendable {
 
   /// Throws unless all versions of the resource are readable, and were written before the cutoff by the cluster's
   /// clock.
-  func requireOldHistory(of resource: Resource, in rows: RowSet) throws(KeptReason) {
+  func requireOldHistory(of resource: Resource, in rows: RowSet) throws(NotArchivedReason) {
     guard resource.oldHeads.allSatisfy({ rows.head($0) != nil }),
       resource.oldBodies.allSatisfy({ rows.json($0) != nil })
     else { throw .corrupt }
@@ -57,7 +57,7 @@ struct AgeLimit: Sendable {
 }
 
 /// Decides whether calls can be archived, and collects their rows for one archive file.
-final class CallSurvey<Store: ChangeSource>: Sendable {
+final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
   struct Call: Sendable {
     let address: ResourceAddress
     var rows: RowSet
@@ -70,27 +70,27 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
   /// The limit on access log entries collected per patient. The rest are archived with a later call.
   private static var readsMax: Int { 5_000 }
 
-  private let cluster: Cluster<Store>
+  private let cluster: RetentionCluster<Store>
   private let limit: AgeLimit
   /// Caches each patient's access log, so that it is read only once for a patient with many calls.
   private let accessLogs: Mutex<[ResourceAddress: Task<RowSet, any Error>]> = Mutex([:])
   private let takenReads: Mutex<Set<RowAddress>> = Mutex([])
 
-  init(_ cluster: Cluster<Store>, _ limit: AgeLimit) {
+  init(_ cluster: RetentionCluster<Store>, _ limit: AgeLimit) {
     self.cluster = cluster
     self.limit = limit
   }
 
   /// Reads all the rows to archive for one call.
-  /// - Throws: ``KeptReason`` if the call must stay in the cluster.
+  /// - Throws: ``NotArchivedReason`` if the call must stay in the cluster.
   func collect(_ address: ResourceAddress) async throws -> Call {
     // The index lists a follow-up Encounter as a part of this call. Leave it out, because it is archived separately.
     let listed: [ResourceAddress] = try await cluster.parts(of: address)
     let names: [ResourceAddress] = listed.filter { $0.type != R4.Encounter.type }
-    guard names.count <= Self.partsMax else { throw KeptReason.tooLarge }
+    guard names.count <= Self.partsMax else { throw NotArchivedReason.tooLarge }
     let current: RowSet = try await cluster.read(resources: [address] + names)
     let parts: [Resource] = names.compactMap(current.resource)
-    guard let call = current.resource(address), parts.count == names.count else { throw KeptReason.corrupt }
+    guard let call = current.resource(address), parts.count == names.count else { throw NotArchivedReason.corrupt }
     try await requireSettled(call, parts, in: current)
 
     var leaving: [Resource] = [call] + parts.filter { ArchivedParts.includes($0.json, isImported: $0.head.isImported) }
@@ -99,13 +99,13 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
     // If there is a follow-up Encounter, keep the call's Locations in the cluster, because it uses the same address.
     let places: [ResourceAddress] = listed.count == names.count ? rows.places() : []
     let held: RowSet = try await cluster.read(resources: places + cluster.slots(heldBy: leaving))
-    guard held.resources.count * 2 == held.rows.count else { throw KeptReason.corrupt }
+    guard held.resources.count * 2 == held.rows.count else { throw NotArchivedReason.corrupt }
     rows.add(held)
     try await cluster.addHistory(of: held.resources, to: &rows)
     leaving += held.resources
 
     for resource in leaving { try limit.requireOldHistory(of: resource, in: rows) }
-    guard rows.byteCount <= Self.bytesMax else { throw KeptReason.tooLarge }
+    guard rows.byteCount <= Self.bytesMax else { throw NotArchivedReason.tooLarge }
     try await addPatient(of: call, to: &rows)
     return Call(address: address, rows: rows, remaining: Set(listed).subtracting(leaving.map(\.address)))
   }
@@ -113,7 +113,7 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
   private func requireSettled(_ call: Resource, _ parts: [Resource], in rows: RowSet) async throws {
     for resource in [call] + parts {
       if let work = OpenWork(in: resource.json, changed: resource.changed, now: limit.now) {
-        throw KeptReason.work(work)
+        throw NotArchivedReason.work(work)
       }
     }
     for resource in [call] + parts { try limit.requireOld(resource, in: rows) }
@@ -121,23 +121,23 @@ final class CallSurvey<Store: ChangeSource>: Sendable {
     // complete.
     for booking in parts where booking.address.type == R4.Appointment.type {
       if let start = Instant(booking.json["start"]?.string ?? ""), start > limit.cutoff {
-        throw KeptReason.recentChange
+        throw NotArchivedReason.recentChange
       }
     }
     guard let encounter = R4.Encounter(json: call.json), encounter.status?.isTerminal == true else {
-      throw KeptReason.work(.call)
+      throw NotArchivedReason.work(.call)
     }
     for part in parts {
       let isOwn: Bool = try await cluster.store.namesPatient(
         of: encounter, in: call.address.nation, part.json, in: part.address.nation, timeout: cluster.timeout)
-      guard isOwn else { throw KeptReason.otherPatient }
+      guard isOwn else { throw NotArchivedReason.otherPatient }
     }
   }
 
   /// Adds a copy of each of the patient's records that a version of the call refers to. Also adds the patient's old
   /// access log entries that wrote nothing, if they concern this call or no call at all.
   private func addPatient(of call: Resource, to rows: inout RowSet) async throws {
-    guard let encounter = R4.Encounter(json: call.json) else { throw KeptReason.corrupt }
+    guard let encounter = R4.Encounter(json: call.json) else { throw NotArchivedReason.corrupt }
     let home: Nation = call.address.nation
     let versions: [JSONValue] = call.oldBodies.compactMap(rows.json) + [call.json]
     for case (let id?, let naming) in Dictionary(grouping: versions, by: { R4.Encounter(json: $0)?.patient }) {

@@ -8,8 +8,8 @@ import QuartetWire
 ///
 /// The sweep reads encounters in the order of their last change, starting at the previous run's cursor. It then retries
 /// the calls that earlier runs had to keep. This avoids scanning years of already archived calls each night.
-final class CallSweep<Store: ChangeSource> {
-  private typealias Call = CallSurvey<Store>.Call
+final class CallArchiver<Store: ChangeSource> {
+  private typealias Call = ArchivableCallCollector<Store>.Call
 
   private static var pageSize: Int { 100 }
   /// Calls are read concurrently because each takes about 30 round trips, of a few milliseconds each between nations.
@@ -20,35 +20,36 @@ final class CallSweep<Store: ChangeSource> {
 
   private let owner: ArchiveRun<Store>
   private let nation: Nation
-  private var survey: CallSurvey<Store>
+  private var survey: ArchivableCallCollector<Store>
   private var collected: [Call] = []
   private var collectedBytes: Int = 0
 
   init(_ owner: ArchiveRun<Store>, _ nation: Nation) {
     self.owner = owner
     self.nation = nation
-    survey = CallSurvey(owner.cluster, owner.limit)
+    survey = ArchivableCallCollector(owner.cluster, owner.limit)
   }
 
-  private var cluster: Cluster<Store> { owner.cluster }
+  private var cluster: RetentionCluster<Store> { owner.cluster }
 
   func run() async throws {
     let start: Origin = try await cluster.firstChange(in: nation, after: .zero).origin
     // Prefix the cursor with the cluster's id. A restored cluster has a new id and may reuse revisions, so it starts
     // again from zero.
     let history: String = start.cluster.hex + " "
-    let cursor: String = try await cluster.text(JobRows.cursor(of: nation)) ?? ""
+    let cursor: String = try await cluster.text(RetentionJobKeys.cursor(of: nation)) ?? ""
     let next: Revision = try await sweepChanges(after: Revision(UInt64(cursor.trimmingPrefix(history)) ?? 0))
-    try await cluster.scan(JobRows.kept, of: nation, pageSize: Self.pageSize) { rows in
+    try await cluster.scan(RetentionJobKeys.kept, of: nation, pageSize: Self.pageSize) { rows in
       let calls: [ResourceAddress] = rows.filter { $0.modRevision <= start.revision }.compactMap {
         ResourceAddress(endOf: $0.key, in: nation)
       }
       let current: RowSet = try await cluster.read(resources: calls)
-      try await owner.job?.apply(calls.filter { !current.isUnarchived($0) }.map { [.set(JobRows.kept($0), nil)] })
+      try await owner.job?.apply(
+        calls.filter { !current.isUnarchived($0) }.map { [.set(RetentionJobKeys.kept($0), nil)] })
       try await collect(calls.filter(current.isUnarchived))
     }
     try await moveCollected()
-    try await owner.job?.set(JobRows.cursor(of: nation), to: "\(history)\(next.rawValue)")
+    try await owner.job?.set(RetentionJobKeys.cursor(of: nation), to: "\(history)\(next.rawValue)")
   }
 
   /// Collects the old calls that last changed after revision `start`, and returns the cursor for the next run. A call
@@ -69,12 +70,12 @@ final class CallSweep<Store: ChangeSource> {
         ResourceAddress(endOf: row.key, in: nation).map { ($0, row.revision) }
       }
       let current: RowSet = try await cluster.read(
-        listed.flatMap { [$0.call.head, $0.call.body, JobRows.kept($0.call)] })
+        listed.flatMap { [$0.call.head, $0.call.body, RetentionJobKeys.kept($0.call)] })
       var old: [ResourceAddress] = []
       for (call, revision) in listed where current.rows[call.head]?.revision == revision && current.isUnarchived(call) {
         if let changed = current.resource(call)?.changed, changed > owner.limit.cutoff {
           next = min(next, Revision(revision.rawValue - 1))
-        } else if current[JobRows.kept(call)] == nil {
+        } else if current[RetentionJobKeys.kept(call)] == nil {
           old.append(call)
         }
       }
@@ -88,12 +89,12 @@ final class CallSweep<Store: ChangeSource> {
     let isPlan: Bool = owner.options.isPlan
     let room: Int = owner.options.callsPerFile - collected.count
     try await owner.pace.run(Array(calls.prefix(room)), concurrency: Self.concurrentReads) {
-      [survey, cluster] address -> Result<Call, KeptReason> in
+      [survey, cluster] address -> Result<Call, NotArchivedReason> in
       do {
         var call: Call = try await survey.collect(address)
         if !isPlan { try await cluster.addWriters(to: &call.rows) }
         return .success(call)
-      } catch let reason as KeptReason {
+      } catch let reason as NotArchivedReason {
         return .failure(reason)
       }
     } take: { address, result in
@@ -110,15 +111,15 @@ final class CallSweep<Store: ChangeSource> {
     if calls.count > room { try await collect(Array(calls.dropFirst(room))) }
   }
 
-  private func keep(_ call: ResourceAddress, _ reason: KeptReason) async throws {
-    try await owner.job?.set(JobRows.kept(call), to: "")
+  private func keep(_ call: ResourceAddress, _ reason: NotArchivedReason) async throws {
+    try await owner.job?.set(RetentionJobKeys.kept(call), to: "")
     owner.report.keep(call, reason)
   }
 
   private func moveCollected() async throws {
     let calls: [Call] = exchange(&collected, with: [])
     collectedBytes = 0
-    survey = CallSurvey(cluster, owner.limit)
+    survey = ArchivableCallCollector(cluster, owner.limit)
     guard let job = owner.job, !calls.isEmpty else { return owner.report.calls += calls.count }
     let file: String = try await owner.write(
       ArchiveContents(calls: calls.reduce(into: [:]) { $0[$1.address] = $1.rows }), job)
@@ -131,7 +132,7 @@ final class CallSweep<Store: ChangeSource> {
 }
 
 extension RowSet {
-  /// True if the call exists and is not an archive stub. Also true for a corrupt call, so that ``CallSurvey`` reports
+  /// True if the call exists and is not an archive stub. Also true for a corrupt call, so that ``ArchivableCallCollector`` reports
   /// it.
   fileprivate func isUnarchived(_ address: ResourceAddress) -> Bool {
     guard let call = resource(address) else { return self[address.head] != nil }

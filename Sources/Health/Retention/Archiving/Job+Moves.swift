@@ -4,10 +4,10 @@ import QuartetClient
 import QuartetEncounters
 import QuartetModel
 
-extension Job {
+extension RetentionJob {
   /// Replaces a call with its stub. If the call has changed since it was read, restores all its rows and returns false.
-  func archive(_ call: CallSurvey<Store>.Call, in file: String) async throws -> Bool {
-    guard let move = CallMove(call.address, call.rows, in: file, secrets: cluster.secrets) else { return false }
+  func archive(_ call: ArchivableCallCollector<Store>.Call, in file: String) async throws -> Bool {
+    guard let move = CallArchiveEdits(call.address, call.rows, in: file, secrets: cluster.secrets) else { return false }
     let record: RequestRecord = RequestRecord(
       RetentionOperation.archive, id: .random(), by: cluster.agent, at: try await cluster.now())
     do {
@@ -23,7 +23,7 @@ extension Job {
   }
 
   /// Restores a call's archived rows. Returns the resources for which the cluster keeps its own, different version.
-  func recall(_ move: CallMove) async throws -> [ResourceAddress] {
+  func recall(_ move: CallArchiveEdits) async throws -> [ResourceAddress] {
     while true {
       var current: RowSet = try await cluster.read(resources: move.addresses)
       guard let call = current.resource(move.call.address) else {
@@ -68,7 +68,7 @@ extension Job {
   }
 
   private func finishMove(of call: ResourceAddress, _ file: String, _ storage: ArchiveStorage) async throws {
-    let move: CallMove = try storage.read(file).move(of: call, in: file, secrets: cluster.secrets)
+    let move: CallArchiveEdits = try storage.read(file).move(of: call, in: file, secrets: cluster.secrets)
     let isStub: Bool = try await cluster.read(resources: [call]).resource(call)?.archiveFile == file
     // Finish deleting only if both directories have a good copy of the file. Otherwise recall the call, so that the
     // cluster is its second copy.
@@ -82,8 +82,8 @@ extension Job {
 }
 
 extension ArchiveContents {
-  func move(of call: ResourceAddress, in file: String, secrets: IndexKeys) throws(ArchiveError) -> CallMove {
-    guard let move = CallMove(call, calls[call], in: file, secrets: secrets) else {
+  func move(of call: ResourceAddress, in file: String, secrets: IndexKeys) throws(ArchiveError) -> CallArchiveEdits {
+    guard let move = CallArchiveEdits(call, calls[call], in: file, secrets: secrets) else {
       throw ArchiveError(
         .notThere, "the file '\(file)' does not contain the call. If an erasure was undone, see cluster/ERASURE.md")
     }

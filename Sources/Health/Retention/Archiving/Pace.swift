@@ -1,5 +1,5 @@
 /// Limits the rate and concurrency of a job's work, so that the nodes keep capacity for live requests.
-struct Pace {
+struct JobRateLimiter {
   private let interval: Duration
   private var next: ContinuousClock.Instant = .now
 
@@ -17,18 +17,18 @@ struct Pace {
     _ items: [Item], concurrency: Int, _ work: @escaping @Sendable (Item) async throws -> Result,
     take: (Item, Result) async throws -> Void
   ) async throws {
-    try await withThrowingTaskGroup(of: Finished<Item, Result>.self) { group in
+    try await withThrowingTaskGroup(of: CompletedItem<Item, Result>.self) { group in
       for (count, item) in items.enumerated() {
         if count >= concurrency, let done = try await group.next() { try await take(done.item, done.result) }
         try await wait()
-        group.addTask { Finished(item: item, result: try await work(item)) }
+        group.addTask { CompletedItem(item: item, result: try await work(item)) }
       }
       for try await done in group { try await take(done.item, done.result) }
     }
   }
 }
 
-private struct Finished<Item: Sendable, Result: Sendable>: Sendable {
+private struct CompletedItem<Item: Sendable, Result: Sendable>: Sendable {
   let item: Item
   let result: Result
 }

@@ -10,7 +10,7 @@ package struct RecallReport: Sendable {
   package var problems: [String] = []
 }
 
-extension Cluster {
+extension RetentionCluster {
   /// Restores all of a patient's archived calls to the cluster, including those of merged records.
   package func recall(patient: ResourceID, from storage: ArchiveStorage) async throws -> RecallReport {
     _ = try await store.read(R4.Patient.self, patient, includingHidden: true, timeout: timeout)
@@ -41,7 +41,7 @@ extension Cluster {
     try await store.requireOwnKeys(timeout: timeout)
     // Return early if nothing is archived, because starting a job would abort any running archive job.
     guard try await !callsByFile().isEmpty else { return report }
-    try await Job.run(in: self) { job in
+    try await RetentionJob.run(in: self) { job in
       for (name, group) in try await callsByFile().sorted(by: { $0.key < $1.key }) {
         let contents: Result<ArchiveContents, any Error> = Result { try storage.read(name) }
         for call in group.map(\.address) {

@@ -11,7 +11,7 @@ package struct VerificationReport: Sendable {
   package var leftovers: [String] = []
 }
 
-extension Cluster {
+extension RetentionCluster {
   /// Decrypts every file, and checks that each stub's call is in its file. Memory grows with files, not with calls.
   package func verify(_ storage: ArchiveStorage, progress: (VerificationReport) -> Void = { _ in }) async throws
     -> VerificationReport
@@ -24,7 +24,7 @@ extension Cluster {
       report.stubs += stubs.count
       progress(report)
     }
-    if let last = try await text(JobRows.lastFile), try storage.copies(of: last).isEmpty {
+    if let last = try await text(RetentionJobKeys.lastFile), try storage.copies(of: last).isEmpty {
       report.problems.append("the latest file, '\(last)', is missing: mount the storage, or copy it from the other one")
     }
     try await storage.forEachName { copies in

@@ -14,7 +14,7 @@ package struct ErasureReport: Sendable {
   package var problems: [String] = []
 }
 
-extension Cluster {
+extension RetentionCluster {
   /// Checks the preconditions that do not depend on the patient: administrator permission, keys and archive
   /// directories.
   package func requireErasable(with storage: ArchiveStorage, holds: LegalHolds) async throws {
@@ -33,7 +33,7 @@ extension Cluster {
   ) async throws -> ErasureReport {
     try await requireErasable(with: storage, holds: holds)
     if let refusal = plan.refusal { throw refusal }
-    return try await Job.run(in: self) { job in
+    return try await RetentionJob.run(in: self) { job in
       var erasure: Erasure<Store> = Erasure(
         job: job, storage: storage, holds: holds, progress: progress, plan: plan,
         person: ErasedPerson(resources: Set(plan.resources + plan.records)))
@@ -49,7 +49,7 @@ extension Cluster {
 /// Each row is deleted before the rows through which it is found, so that an interrupted erasure can find what is left.
 /// The order is: locations, other resources, archive files, calls, and finally the patient.
 private struct Erasure<Store: ChangeSource> {
-  let job: Job<Store>
+  let job: RetentionJob<Store>
   let storage: ArchiveStorage
   let holds: LegalHolds
   let progress: (String) -> Void
@@ -57,7 +57,7 @@ private struct Erasure<Store: ChangeSource> {
   var person: ErasedPerson
   var report: ErasureReport = ErasureReport()
 
-  private var cluster: Cluster<Store> { job.cluster }
+  private var cluster: RetentionCluster<Store> { job.cluster }
 
   mutating func run(reason: String) async throws -> ErasureReport {
     report.problems = try await job.finishMoves(from: storage)
@@ -75,7 +75,7 @@ private struct Erasure<Store: ChangeSource> {
     // The scans above are slow, so check again for legal holds and new data before deleting anything.
     try await replan()
     try await cluster.add(places, to: &plan.rows)
-    try await job.apply((claims + remainsEdits(archived) + prescriptionEdits(plan.rows)).map { [$0] })
+    try await job.apply((claims + archivedCallCleanupEdits(archived) + prescriptionEdits(plan.rows)).map { [$0] })
     let linked: Set<String> = [R4.Location.type, R4.Slot.type, "Binary"]
     let last: Set<String> = [R4.Encounter.type, R4.Patient.type]
     try await job.apply(removals { linked.contains($0.type) } + removals { !linked.union(last).contains($0.type) })
@@ -181,7 +181,7 @@ private struct Erasure<Store: ChangeSource> {
 
   /// Returns the edits for what archived calls left in the cluster. Their requests get tombstones, because once the
   /// stubs are erased nothing else would reject a retry.
-  private func remainsEdits(_ archived: RowSet) -> [RowEdit] {
+  private func archivedCallCleanupEdits(_ archived: RowSet) -> [RowEdit] {
     let writes: [StoredRequest] = archived.requests.filter { $0.record.operation != Access.operation }
     return writes.map { .replaceIfUnchanged($0.row, old: nil, new: $0.tombstone) } + prescriptionEdits(archived)
       + archived.addresses.flatMap { $0.reservingID(false) }

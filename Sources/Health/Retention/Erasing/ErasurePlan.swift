@@ -50,7 +50,7 @@ extension Resource {
   }
 }
 
-extension Cluster {
+extension RetentionCluster {
   func tombstone(of resource: ResourceAddress) -> RowAddress {
     RowAddress(resource.nation, Keys.erased(resource.type, resource.id, secrets))
   }
@@ -90,7 +90,7 @@ extension Cluster {
   }
 
   private func collectRecord(into plan: inout ErasurePlan) async throws {
-    let damage: DamageLog = DamageLog()
+    let damage: CorruptRowLog = CorruptRowLog()
     let record: PatientRecord = try await store.reportingDamage { damage.note($0) }.record(
       of: plan.patient.id, timeout: timeout)
     if let row = damage.rows.first { throw EncounterError(.damaged, row.warning) }

@@ -154,7 +154,7 @@ package struct ArchiveStorage: Sendable {
 
   private func encrypt(_ contents: ArchiveContents, to key: PrivateKey) throws -> (body: [UInt8], imageBytes: Int) {
     let image: [UInt8] = try contents.image(using: files)
-    return (try Recipients(key: key).encrypt(Gzip.compress(image)), image.count)
+    return (try EncryptionRecipients(key: key).encrypt(Gzip.compress(image)), image.count)
   }
 
   /// Checks that files can be deleted in this file's folder. This stops an erasure early if it runs with the nightly

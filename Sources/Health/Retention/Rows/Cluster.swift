@@ -6,7 +6,7 @@ import QuartetModel
 import QuartetWire
 
 /// Gives archive, recall and erasure jobs access to the rows of all nations. Every read needs a quorum.
-package struct Cluster<Store: ChangeSource>: Sendable {
+package struct RetentionCluster<Store: ChangeSource>: Sendable {
   let store: EncounterStore<Store>
   let agent: Agent
   let timeout: Interval

@@ -5,7 +5,7 @@ import QuartetModel
 
 /// The keys of the retention jobs' bookkeeping rows. They hold only ids and are not encrypted, so key rotation skips
 /// them.
-enum JobRows {
+enum RetentionJobKeys {
   static func fence(of nation: Nation) -> RowAddress { RowAddress(nation, Key("quartet-retention/job")) }
   static func cursor(of nation: Nation) -> RowAddress { RowAddress(nation, Key("quartet-retention/cursor")) }
   /// The calls that the archive cursor has passed, but that could not be archived yet. Each run retries them.
@@ -26,29 +26,31 @@ package struct JobInterruption: Error {
 ///
 /// A job writes its fencing token into every nation, and each of its transactions checks that token. So a paused job
 /// cannot delete what a later one has recalled, a killed job blocks nobody, and an urgent recall never waits.
-struct Job<Store: ChangeSource>: Sendable {
+struct RetentionJob<Store: ChangeSource>: Sendable {
   private static var attemptsMax: Int { 100 }
 
-  let cluster: Cluster<Store>
+  let cluster: RetentionCluster<Store>
   private let token: [UInt8] = Array(Identifier.random().hex.utf8)
 
   /// Starts a job, fencing off any other, and runs `work`. Errors from `work` are wrapped in a ``JobInterruption``.
-  static func run<Result>(in cluster: Cluster<Store>, _ work: (Job) async throws -> Result) async throws -> Result {
-    let job: Job = try await Job(cluster)
+  static func run<Result>(in cluster: RetentionCluster<Store>, _ work: (RetentionJob) async throws -> Result)
+    async throws -> Result
+  {
+    let job: RetentionJob = try await RetentionJob(cluster)
     do { return try await work(job) } catch { throw JobInterruption(cause: error) }
   }
 
-  private init(_ cluster: Cluster<Store>) async throws {
+  private init(_ cluster: RetentionCluster<Store>) async throws {
     self.cluster = cluster
     for nation in Nation.allCases {
       try await cluster.store.store(of: nation).put(
-        JobRows.fence(of: nation).key, token, options: WriteOptions(timeout: cluster.timeout))
+        RetentionJobKeys.fence(of: nation).key, token, options: WriteOptions(timeout: cluster.timeout))
     }
     try await requireFence()
   }
 
   func requireFence() async throws {
-    let fences: [RowAddress] = Nation.allCases.map(JobRows.fence)
+    let fences: [RowAddress] = Nation.allCases.map(RetentionJobKeys.fence)
     let rows: RowSet = try await cluster.read(fences)
     guard fences.allSatisfy({ rows[$0] == token }) else {
       throw EncounterError(.leaseLost, "another archive run, recall or erasure has taken over")
@@ -65,7 +67,7 @@ struct Job<Store: ChangeSource>: Sendable {
   private func apply(_ batch: EditBatch) async throws {
     guard let nation = batch.nation else { return }
     let fence: Compare = Compare(
-      key: JobRows.fence(of: nation).key, relation: .equal, target: .value(Digest(of: token)))
+      key: RetentionJobKeys.fence(of: nation).key, relation: .equal, target: .value(Digest(of: token)))
     for _ in 0..<Self.attemptsMax {
       let before: RowSet = try await cluster.read(batch.rows)
       var after: RowSet = before

@@ -15,7 +15,7 @@ struct BackupThread {
 
   let settings: NodeConfiguration.Backup
   let name: String
-  /// The node's data directory, where the backup writer's state (`WriterMemory`) is saved across restarts.
+  /// The node's data directory, where the backup writer's state (`SavedBackupProgress`) is saved across restarts.
   let dataDirectory: String
   let queue: BlockingQueue<Job>
   let mailbox: Mailbox<ReactorMessage>
@@ -24,7 +24,7 @@ struct BackupThread {
 
   func run() {
     let files = PosixFiles()
-    var saved = WriterMemory(readFrom: dataDirectory, files)
+    var saved = SavedBackupProgress(readFrom: dataDirectory, files)
     var writer: BackupWriter?
     while let job = queue.takeFirst() {
       let present = writer ?? BackupWriter(setting(job.cluster), files: files, memory: saved)

@@ -88,7 +88,7 @@ extension NodeLoop {
     case .raft(let group, .leaderChanged(let leader?, _)):
       noteLeader(replicas.nodeName(of: leader, in: group), of: group)
     case .peerRefused(_, let refusal), .refusedBy(_, let refusal):
-      if isPartOfFounding(refusal, at: now) { return }
+      if isExpectedDuringBootstrap(refusal, at: now) { return }
     default: break
     }
     context.log.note(note, of: replicas)
@@ -102,7 +102,7 @@ extension NodeLoop {
     context.log.write(LogLine(.info, "keyspace \(replicas.keyspace(of: group)) is led by \(name)\(predecessor)"))
   }
 
-  private func isPartOfFounding(_ refusal: PeerRefusal, at now: Moment) -> Bool {
+  private func isExpectedDuringBootstrap(_ refusal: PeerRefusal, at now: Moment) -> Bool {
     switch refusal {
     // This is normal while new nodes wait for `cluster init`. A member that never joins is still logged, as a lost peer
     // with this reason.

@@ -59,7 +59,7 @@ extension NodeLoop {
     guard let tls = context.tls else { return }
     certificatesAsOf = replicas.controlRevision
     tls.follow(replicas.controlView)
-    var standings: [String: PeerCertificates.Standing] = [:]
+    var standings: [String: PeerCertificates.NationAndSupplier] = [:]
     for peer in replicas.controlView.peers { standings[peer.node.name] = replicas.placement(of: peer.node) }
     context.peerCertificates.expect(standings)
   }

@@ -17,7 +17,7 @@ final class NodeTLS: Sendable {
 
   private struct State {
     /// The certificate chain, up to and including the root.
-    var chain: [Part]
+    var chain: [ChainCertificate]
     /// Why changed TLS files could not be loaded, or nil if the last reload succeeded.
     var fault: String?
     var knowsRevocations = false
@@ -25,7 +25,7 @@ final class NodeTLS: Sendable {
     var refusals: UInt64 = 0
   }
 
-  private struct Part {
+  private struct ChainCertificate {
     let title: String
     let validity: Validity
     let keyHash: Digest
@@ -53,9 +53,9 @@ final class NodeTLS: Sendable {
 
   /// Verifies and returns the certificate chain, ignoring validity dates. They must not prevent a start, because the
   /// clock may not be set yet and a renewal needs no restart.
-  private static func chain(of context: TLSContext) throws(TLSError) -> [Part] {
+  private static func chain(of context: TLSContext) throws(TLSError) -> [ChainCertificate] {
     try context.roots.verify(context.chain, checksDates: false).map {
-      Part(title: $0.title, validity: $0.validity, keyHash: $0.keyHash)
+      ChainCertificate(title: $0.title, validity: $0.validity, keyHash: $0.keyHash)
     }
   }
 

@@ -11,7 +11,7 @@ import Synchronization
 /// The log holds no content of a patient's record, so restrictions do not apply to it. Reading it is itself logged,
 /// like a read of a list, rather than against one patient.
 struct AuditEvents {
-  let reader: Reader
+  let reader: FHIRReader
 
   static let type: String = "AuditEvent"
   fileprivate static let reasons: String = "http://terminology.hl7.org/CodeSystem/v3-ActReason"
@@ -54,10 +54,10 @@ struct AuditEvents {
     await reader.call.oversight?.record([try reader.call.access(to: .everybody(.england), shown: shown)])
   }
 
-  private func query(of question: Search.Question) async throws -> AccessQuery {
+  private func query(of question: Search.SearchArguments) async throws -> AccessQuery {
     var query = AccessQuery()
     if let text = try question.optional("patient", \.self) {
-      query.patient = Notation.reference(text, to: R4.Patient.type, base: reader.base)
+      query.patient = ReferenceSyntax.reference(text, to: R4.Patient.type, base: reader.base)
       if query.patient?.text != Access.everybody { query.patient = try await question.reference(to: R4.Patient.type) }
       reader.ledger.facts.withLock { $0.disclosure.asked = nil }
     }
@@ -72,7 +72,7 @@ struct AuditEvents {
     return query
   }
 
-  private func answer(_ question: Search.Question, _ page: Page) async throws -> Reader.Answer {
+  private func answer(_ question: Search.SearchArguments, _ page: Page) async throws -> FHIRReader.Answer {
     if let refusal { throw refusal }
     let (query, cursor) = (try await query(of: question), try question.optional("_cursor", \.self))
     try await noteRead(about: query.patient)

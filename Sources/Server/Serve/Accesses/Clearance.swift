@@ -9,20 +9,20 @@ import QuartetWire
 ///
 /// If the server guards restricted records, a caller needs a break-glass reason to see a record that is restricted or
 /// could not be checked. Code that returns a person's data consults this first, and builds its access log entries here.
-struct Clearance: Sendable {
-  private let call: Call
+struct RestrictionClearance: Sendable {
+  private let call: RequestContext
   private var restrictions: [Access.Subject: Restriction] = [:]
 
   static let advice: String = "give your reason in 'X-Break-Glass'. It is recorded with your name"
 
   /// Looks up which of the subjects are restricted.
   /// - Parameter store: must use the server's own permissions, and be as up to date as the data in the response.
-  init(for call: Call, about subjects: Set<Access.Subject>, in store: GuardedStore, timeout: Interval) async {
+  init(for call: RequestContext, about subjects: Set<Access.Subject>, in store: GuardedStore, timeout: Interval) async {
     self.call = call
     guard call.isGuarded else { return }
     // Use a short timeout if the caller gave a break-glass reason, because the result then only affects the access log.
     restrictions = await store.restrictions(
-      of: subjects, timeout: call.breakGlass == nil ? timeout : Oversight.patience)
+      of: subjects, timeout: call.breakGlass == nil ? timeout : AccessRecorder.patience)
   }
 
   /// Returns the combined restriction of the subjects.
@@ -74,7 +74,7 @@ extension Restriction {
   }
 }
 
-extension Pass {
+extension AuthenticatedCaller {
   /// True if the caller uses this resource type in its work, as opposed to auditing it. A caller that may read all
   /// keys, as an auditor may, qualifies only if it may also write the type.
   func works(on type: String, in nation: Nation) -> Bool {
@@ -85,7 +85,7 @@ extension Pass {
   }
 }
 
-extension Call {
+extension RequestContext {
   var isGuarded: Bool { oversight?.guardsRestricted == true }
 
   /// Returns the warnings, hiding the allergy substances that the caller may not see. Each substance that is shown is
@@ -93,7 +93,7 @@ extension Call {
   /// - Parameter isForCare: true if nothing may be hidden, as with the warnings of an operation.
   func disclosing(_ warnings: [EncounterWarning], isForCare: Bool) async -> [EncounterWarning] {
     let subjects = warnings.map { $0.owner.value.map { Access.Subject.patient($0, near: $0.home ?? .england) } }
-    let clearance = await Clearance(
+    let clearance = await RestrictionClearance(
       for: self, about: isForCare ? [] : Set(subjects.compactMap(\.self)), in: cluster, timeout: timeout)
     var warnings = warnings
     var accesses: [Access] = []
@@ -122,7 +122,7 @@ extension Call {
   func permitLifting(from subject: Access.Subject, to successor: Access.Subject? = nil, reason: String? = nil)
     async throws(Problem)
   {
-    let clearance = await Clearance(
+    let clearance = await RestrictionClearance(
       for: self, about: [subject, successor ?? subject], in: cluster, timeout: timeout / 2)
     let restriction = clearance.restriction(of: [subject])
     guard restriction != .unrestricted else { return }

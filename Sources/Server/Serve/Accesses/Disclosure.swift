@@ -40,19 +40,20 @@ struct Disclosure: Sendable {
 
   /// Masks what the caller may not see in the response, and records the rest in the access log.
   /// - Parameter store: must use the server's own permissions, and be as up to date as the data in the response.
-  func apply(to answer: JSONValue, of call: Call, in store: GuardedStore) async throws -> JSONValue {
+  func apply(to answer: JSONValue, of call: RequestContext, in store: GuardedStore) async throws -> JSONValue {
     answer.masking(try await withheld(from: call, in: store, isSearch: answer.isSearchResult))
   }
 
   /// Removes the resources that the caller needs for its work, such as open tasks. They need no restriction check and
   /// no access log entry of their own when a queue is polled.
-  mutating func removeWork(of call: Call, in store: GuardedStore) async throws {
+  mutating func removeWork(of call: RequestContext, in store: GuardedStore) async throws {
     let work = try await work(of: call, in: store)
     shown.removeAll { work.contains($0.name.reference) }
   }
 
   /// Checks and logs like ``apply(to:of:in:)``, but returns the references of the entries to mask.
-  func withheld(from call: Call, in store: GuardedStore, isSearch: Bool) async throws -> [String: Restriction] {
+  func withheld(from call: RequestContext, in store: GuardedStore, isSearch: Bool) async throws -> [String: Restriction]
+  {
     guard let oversight = call.oversight else { return [:] }
     if let list, shown.isEmpty, asked == nil, narrowed.isEmpty {
       await oversight.record([try call.access(to: .everybody(list.nation), shown: list.name)])
@@ -70,7 +71,7 @@ struct Disclosure: Sendable {
     // resource. Otherwise the check of a long record could time out.
     let narrowed = isListKept || narrowed.isEmpty ? [] : asked.map { [$0] } ?? Array(narrowed)
     let subjects = guarded.flatMap { items[$0].subjects ?? [] } + narrowed + [asked].compactMap(\.self)
-    let clearance = await Clearance(for: call, about: Set(subjects), in: store, timeout: call.timeout)
+    let clearance = await RestrictionClearance(for: call, about: Set(subjects), in: store, timeout: call.timeout)
     for index in guarded { items[index].restriction = await restriction(of: items[index], clearance, call, store) }
     // An imported Location may not name its patient, and could then belong to any entry. Give it the strictest
     // restriction in the response.
@@ -93,7 +94,7 @@ struct Disclosure: Sendable {
   /// Returns the references of the resources that the caller needs for its work, even if the patient is restricted:
   /// open tasks with their requests and locations, and the orders and messages on a service's list. These skip the
   /// restriction check, so that it cannot delay or withhold them.
-  private func work(of call: Call, in store: GuardedStore) async throws -> Set<String> {
+  private func work(of call: RequestContext, in store: GuardedStore) async throws -> Set<String> {
     guard call.isGuarded else { return Set(shown.filter { !Self.describesPerson($0.name.type) }.map(\.name.reference)) }
     func isWorked(_ version: StoredVersion) -> Bool {
       call.pass?.works(on: version.name.type, in: version.name.id.home ?? .england) ?? true
@@ -106,13 +107,16 @@ struct Disclosure: Sendable {
     let open = Set(tasks.filter { R4.Task(json: $0.json)?.status?.isOpen == true }.map(\.name.reference))
     return [R4.ServiceRequest.type, R4.Location.type].reduce(open) { known, type in
       let named = shown.filter { known.contains($0.name.reference) }.flatMap(\.json.references)
-      return known.union(named.compactMap { Notation.reference($0, to: type, base: call.base) }.map { "\(type)/\($0)" })
+      return known.union(
+        named.compactMap { ReferenceSyntax.reference($0, to: type, base: call.base) }.map { "\(type)/\($0)" })
     }
   }
 
   private static func describesPerson(_ type: String) -> Bool { [R4.Patient.type, R4.Encounter.type].contains(type) }
 
-  private func restriction(of item: Item, _ clearance: Clearance, _ call: Call, _ store: GuardedStore) async
+  private func restriction(
+    of item: Item, _ clearance: RestrictionClearance, _ call: RequestContext, _ store: GuardedStore
+  ) async
     -> Restriction
   {
     let (name, json) = (item.version.name, item.version.json)
@@ -138,7 +142,9 @@ struct Disclosure: Sendable {
 
   // MARK: The access log
 
-  private func accesses(for items: [Item], _ clearance: Clearance, _ call: Call) throws(Problem) -> [Access] {
+  private func accesses(for items: [Item], _ clearance: RestrictionClearance, _ call: RequestContext) throws(Problem)
+    -> [Access]
+  {
     var accesses: [Access] = []
     if let list { accesses.append(try call.access(to: .everybody(list.nation), shown: list.name)) }
     if let asked, shown.isEmpty, case let restriction = clearance.restriction(of: [asked]),
@@ -175,7 +181,7 @@ struct Disclosure: Sendable {
   }
 }
 
-extension Call {
+extension RequestContext {
   /// Returns an existing resource that a write has matched, masked if necessary. Showing it counts as a read, so it is
   /// checked and logged.
   func disclosing(_ version: StoredVersion) async -> JSONValue {

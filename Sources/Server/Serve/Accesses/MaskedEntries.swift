@@ -33,7 +33,8 @@ extension JSONValue {
     }
     let cause =
       withheld.values.contains(.unchecked) ? "could not be checked for a restriction: retry, or" : "are restricted:"
-    let issue = JSONValue.warning("suppressed", code: "restricted", "some entries \(cause) \(Clearance.advice)")
+    let issue = JSONValue.warning(
+      "suppressed", code: "restricted", "some entries \(cause) \(RestrictionClearance.advice)")
     entries.append([
       "fullUrl": .string("urn:uuid:\(Identifier.random())"),
       "resource": ["resourceType": "OperationOutcome", "issue": [issue]], "search": ["mode": "outcome"],

@@ -5,7 +5,7 @@ import QuartetJSON
 import Synchronization
 
 /// Records reads and refusals in the access log, and says whether restricted records need a break-glass reason.
-final class Oversight: Sendable {
+final class AccessRecorder: Sendable {
   /// The access log. It is written with the server's own permissions, because a reader may have no permission to write.
   let log: AccessLog<GuardedKeyspace>
   let guardsRestricted: Bool
@@ -84,7 +84,7 @@ final class Oversight: Sendable {
   }
 }
 
-extension Call {
+extension RequestContext {
   /// The caller's reason for accessing restricted records. Nil if it gave none, or if this server does not guard them.
   var breakGlass: String? { isGuarded ? text(ofHeader: "x-break-glass") : nil }
 

@@ -30,13 +30,13 @@ final class Board: Sendable {
 
   private let cluster: EncounterStore<Keyspace>
   private let isGuarded: Bool
-  private let troubles: StoreTroubles
+  private let troubles: NationHealthCheck
   private let status: @Sendable () async -> JSONValue
   private let isolatedSuppliers: @Sendable () -> [String]
   private let state = Mutex(State())
 
   init(
-    cluster: EncounterStore<Keyspace>, isGuarded: Bool, troubles: StoreTroubles,
+    cluster: EncounterStore<Keyspace>, isGuarded: Bool, troubles: NationHealthCheck,
     status: @escaping @Sendable () async -> JSONValue,
     isolatedSuppliers: @escaping @Sendable () -> [String]
   ) {
@@ -51,14 +51,14 @@ final class Board: Sendable {
 
   func close() { for viewer in state.withLock({ $0.viewers.values }) { viewer.views.finish() } }
 
-  func status(_ call: Call) async throws -> JSONValue {
+  func status(_ call: RequestContext) async throws -> JSONValue {
     if let refusal = call.pass?.refusal(of: .seeStatus, in: "") { throw refusal }
     var json: JSONValue = await status()
     json.setMember("isolated", to: .array(isolatedSuppliers().map { .string($0) }))
     return json
   }
 
-  static func details(_ call: Call) async throws -> JSONValue {
+  static func details(_ call: RequestContext) async throws -> JSONValue {
     guard let task = try call.query().first(where: { $0.name == "task" }).flatMap({ ResourceID($0.value) }) else {
       throw Problem.badRequest("'task' takes the id of a task")
     }
@@ -69,7 +69,7 @@ final class Board: Sendable {
     // No quorum answered, so fall back to a stale read. Dispatchers then work by radio and telephone, and still need
     // the call's details.
     var known: LastKnown<JSONValue> = try await call.cluster.lastKnown(maxAge: AbsenceWatch.staleAgeMax) { copies in
-      var stale: Call = call
+      var stale: RequestContext = call
       stale.cluster = copies.erased
       return try await CallDetails(stale).json(of: task, near: nation)
     }
@@ -78,11 +78,11 @@ final class Board: Sendable {
     return known.staleValue
   }
 
-  static func queues(_ call: Call) async -> JSONValue {
+  static func queues(_ call: RequestContext) async -> JSONValue {
     // Query all nations concurrently, so that unreachable ones delay the response by only one second in total.
     let searches = Nation.allCases.map { nation in
       Task {
-        try await Ledger(call.pass, pins: nil).guarding(call.cluster).queues(in: nation, timeout: .seconds(1))
+        try await ReadTracker(call.pass, pins: nil).guarding(call.cluster).queues(in: nation, timeout: .seconds(1))
       }
     }
     var (queues, silent, refused): ([JSONValue], [JSONValue], [JSONValue]) = ([], [], [])
@@ -104,7 +104,9 @@ final class Board: Sendable {
   }
 
   /// Answers `Task/$feed`, from the same stream of views that the service's boards receive.
-  func feed(_ call: Call, admit: @escaping @Sendable () throws -> Pass?) async throws -> HTTPResponse {
+  func feed(_ call: RequestContext, admit: @escaping @Sendable () throws -> AuthenticatedCaller?) async throws
+    -> HTTPResponse
+  {
     let start = try await TaskFeed(call)
     return try stream(of: start.service, for: call.pass?.caller.principal) { views, stream in
       var feed = start
@@ -122,8 +124,13 @@ final class Board: Sendable {
 
   /// Streams a service's board as server-sent events.
   /// - Parameter admit: authenticates the caller again before each event.
-  func events(_ call: Call, admit: @escaping @Sendable () throws -> Pass?) throws -> HTTPResponse {
-    guard let service = try call.query().first(where: { $0.name == "service" }).flatMap({ Notation.service($0.value) })
+  func events(_ call: RequestContext, admit: @escaping @Sendable () throws -> AuthenticatedCaller?) throws
+    -> HTTPResponse
+  {
+    guard
+      let service = try call.query().first(where: { $0.name == "service" }).flatMap({
+        ReferenceSyntax.service($0.value)
+      })
     else { throw Problem.badRequest("'service' takes NATION/ODS, such as england/RX6") }
     let access = try call.access(to: .everybody(service.nation), shown: "the board of \(service)")
     return try stream(of: service, for: call.pass?.caller.principal) { [self] views, stream in
@@ -205,7 +212,7 @@ final class Board: Sendable {
           } while (try? await Task.sleep(for: .seconds(2))) != nil
         }
       }
-      let unrestricted = isGuarded ? UnrestrictedCalls(in: service.nation) : nil
+      let unrestricted = isGuarded ? CallRestrictionCache(in: service.nation) : nil
       if let unrestricted { group.addTask { await unrestricted.keepChecking(in: self.cluster) } }
       var view = BoardView()
       for await _ in wakings {

@@ -5,13 +5,13 @@ import QuartetHTTP
 enum BoardFiles {
   /// Returns the Content-Security-Policy. It requires Trusted Types, so the browser refuses to turn any text into
   /// markup.
-  private static func policy(_ servers: [OtherServer]) -> String {
+  private static func policy(_ servers: [FailoverServer]) -> String {
     let sources = (["'self'"] + servers.map(\.origin)).joined(separator: " ")
     return "default-src 'none'; script-src 'self'; style-src 'self'; connect-src \(sources); base-uri 'none'; "
       + "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
   }
 
-  static func response(to path: [String], connectingTo servers: [OtherServer]) -> HTTPResponse? {
+  static func response(to path: [String], connectingTo servers: [FailoverServer]) -> HTTPResponse? {
     let file: (type: String, name: String)
     switch path {
     case ["board"]: file = ("text/html", "board.html")

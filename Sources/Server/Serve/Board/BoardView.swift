@@ -11,12 +11,12 @@ import Synchronization
 struct BoardView: Sendable {
   private var json: JSONValue = [:]
   /// The reads that produced this view. A viewer must have permission for all of them.
-  private var reads: [CallTexts.Read] = []
+  private var reads: [CallTextCache.Read] = []
   private var readAt: Moment?
-  private var texts = CallTexts()
+  private var texts = CallTextCache()
   private var queues: Queues?
   /// The tasks whose patients may be restricted, or nil if this server does not guard restricted records.
-  var guarded: UnrestrictedCalls.GuardedTasks?
+  var guarded: CallRestrictionCache.GuardedTasks?
 
   /// The dispatch and callback queues at one revision of the nation's keyspace. A truncated queue has `rowsMax + 1`
   /// items, which shows that more are waiting.
@@ -46,7 +46,7 @@ struct BoardView: Sendable {
   ]
 
   /// Returns the server-sent event for one viewer, without the locations and other texts that the viewer may not read.
-  func event(for pass: Pass?, isolated: [String] = []) throws(Problem) -> [UInt8] {
+  func event(for pass: AuthenticatedCaller?, isolated: [String] = []) throws(Problem) -> [UInt8] {
     if let refusal = pass?.refusal(of: reads) { throw refusal }
     var json = json
     json.setMember("isolated", to: .array(isolated.map { .string($0) }))
@@ -92,7 +92,7 @@ struct BoardView: Sendable {
 
   /// Adds the reason, if any, why operations fail although the lists can be read. A view that could not be refreshed is
   /// skipped, because it already shows a banner.
-  mutating func addTrouble(of nation: Nation, from troubles: StoreTroubles) async {
+  mutating func addTrouble(of nation: Nation, from troubles: NationHealthCheck) async {
     guard json["problem"] == nil, let cause = await troubles.cause(in: nation) else { return }
     json.setMember("trouble", to: .string("Operations fail in \(nation): \(cause)."))
   }
@@ -100,7 +100,7 @@ struct BoardView: Sendable {
   private func read(_ service: Service, from cluster: EncounterStore<some KeyValueStore>) async throws
     -> BoardView
   {
-    let ledger = Ledger(nil, pins: [:])
+    let ledger = ReadTracker(nil, pins: [:])
     let store = ledger.guarding(cluster.erased)
     let (rowsMax, patience) = (Self.rowsMax, Self.patience)
     let (tasks, callbacks, units) = try await ledger.whole {
@@ -140,7 +140,7 @@ struct BoardView: Sendable {
     return BoardView(json: json, reads: reads, readAt: Clock.now(), texts: texts, queues: queues)
   }
 
-  private static func row(_ item: QueueItem, _ texts: CallTexts, now: WallTime) -> JSONValue {
+  private static func row(_ item: QueueItem, _ texts: CallTextCache, now: WallTime) -> JSONValue {
     // Show a hand-over only until its one-minute lease expires. After that the board must offer the Claim button,
     // because claiming the task resolves the unfinished hand-over.
     let isHandedOver = item.isBeingHandedOver && item.lease?.until.milliseconds ?? 0 > now.milliseconds
@@ -164,7 +164,7 @@ struct BoardView: Sendable {
     ])
   }
 
-  private static func row(_ unit: BusyUnit, _ texts: CallTexts, in nation: Nation) -> JSONValue {
+  private static func row(_ unit: BusyUnit, _ texts: CallTextCache, in nation: Nation) -> JSONValue {
     // Look the category up in the other nations too, because a task from another nation keeps that nation's code.
     let priority = ([nation] + Nation.allCases).lazy.compactMap { Priority($0, unit.priorityCode ?? "") }.first
     return .object(present: [

@@ -9,7 +9,7 @@ import QuartetJSON
 /// Each part is read separately, with the caller's permissions. A part that cannot be shown carries the reason, so that
 /// it is never mistaken for "nothing recorded".
 struct CallDetails: Sendable {
-  private let call: Call
+  private let call: RequestContext
 
   private static let patience: Interval = .seconds(2)
   private static let versionsMax: UInt64 = 100
@@ -17,7 +17,7 @@ struct CallDetails: Sendable {
   private static let restricted: JSONValue = ["missing": "restricted"]
   private static let unchecked: JSONValue = ["missing": "unchecked"]
 
-  init(_ call: Call) { self.call = call }
+  init(_ call: RequestContext) { self.call = call }
 
   /// - Parameter nation: where to look for a task whose id names no nation.
   func json(of id: ResourceID, near nation: Nation?) async throws -> JSONValue {
@@ -28,13 +28,14 @@ struct CallDetails: Sendable {
     async let versions = part { try await self.history(upTo: current, in: $0) }
     var json: JSONValue = ["complaint": Self.unchecked, "patient": Self.unchecked, "allergies": Self.unchecked]
     var subjects = Access.Subject.all(of: current)
-    let clearance = await Clearance(for: call, about: Set(subjects), in: call.cluster, timeout: Self.patience)
+    let clearance = await RestrictionClearance(
+      for: call, about: Set(subjects), in: call.cluster, timeout: Self.patience)
     let restriction = clearance.restriction(of: subjects)
     let mask = clearance.refusal(restriction).map { _ in restriction.isRestricted ? Self.restricted : Self.unchecked }
     do {
       guard let id = task.encounter else { throw Problem.notFound("the task names no encounter") }
       let encounter = try await read { try await stored(R4.Encounter.type, id, near: home, in: $0) }
-      let store = Ledger(call.pass, pins: nil).guarding(call.cluster)
+      let store = ReadTracker(call.pass, pins: nil).guarding(call.cluster)
       async let reading = store.overview(of: encounter.name.id, task: current.name.id, timeout: Self.patience)
       json = await person(in: encounter, hasMoved: task.movedTo != nil, mask: mask, shown: &subjects)
       let overview = await reading
@@ -127,7 +128,7 @@ struct CallDetails: Sendable {
   private func read<Value>(
     from cluster: GuardedStore? = nil, _ body: (GuardedStore) async throws -> Value
   ) async throws -> Value {
-    let ledger = Ledger(call.pass, pins: [:])
+    let ledger = ReadTracker(call.pass, pins: [:])
     return try await ledger.whole { try await body(ledger.guarding(cluster ?? call.cluster)) }
   }
 
@@ -168,7 +169,9 @@ struct CallDetails: Sendable {
     if id == nil, let focus = task.focus {
       let request = try await stored(R4.ServiceRequest.type, focus, near: nation, in: store)
       let reference = request.json["locationReference"]?[0]
-      id = reference?["reference"]?.string.flatMap { Notation.reference($0, to: R4.Location.type, base: call.base) }
+      id = reference?["reference"]?.string.flatMap {
+        ReferenceSyntax.reference($0, to: R4.Location.type, base: call.base)
+      }
       if id == nil, let display = reference?["display"]?.string { return [display] }
     }
     return try await address(id, near: nation, in: store)
@@ -195,7 +198,7 @@ struct CallDetails: Sendable {
   private func person(in encounter: StoredVersion, hasMoved: Bool, mask: JSONValue?, shown: inout [Access.Subject])
     async -> JSONValue
   {
-    let store = Ledger(call.pass, pins: nil).guarding(call.cluster)
+    let store = ReadTracker(call.pass, pins: nil).guarding(call.cluster)
     async let search = store.safetySummary(of: encounter.name.id, timeout: Self.patience)
     let isForCare: Bool = call.needsAllergies(for: encounter)
     var records: [R4.Patient] = []
@@ -243,7 +246,7 @@ struct CallDetails: Sendable {
   /// Returns the other patient records that the call could be linked to. A restricted one has only its id and alerts.
   private func candidates(among found: SafetySummary) async -> [JSONValue] {
     let named = found.related.filter { $0.patient.isActive && PersonIdentity(patient: $0.patient.json).isKnown }
-    let clearance = await Clearance(
+    let clearance = await RestrictionClearance(
       for: call, about: Set(named.map { .patient($0.id, near: .england) }), in: call.cluster, timeout: Self.patience)
     let shown = named.filter {
       !$0.patient.alerts.contains(.restricted)
@@ -329,7 +332,7 @@ struct CallDetails: Sendable {
     let calls = try await store.versions(numbers, upTo: encounter, timeout: Self.patience)
       .compactMap { R4.Encounter(json: $0.json) }
     let first = overview.parts.compactMap { $0.json.elements("locationReference").last?["reference"]?.string }.first
-      .flatMap { Notation.reference($0, to: R4.Location.type, base: call.base) }
+      .flatMap { ReferenceSyntax.reference($0, to: R4.Location.type, base: call.base) }
     var lines: [String] = []
     for (old, new) in zip(calls, calls.dropFirst()) {
       if old.patient != new.patient { lines.append("The patient was changed.") }

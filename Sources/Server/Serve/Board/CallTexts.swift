@@ -8,10 +8,10 @@ import Synchronization
 
 /// Caches the locations, complaints and notes of the calls on a board, which rereads even a long queue several times a
 /// second.
-struct CallTexts: Sendable {
+struct CallTextCache: Sendable {
   typealias Read = (keyspace: String, query: ReadRequest.Query)
 
-  private struct Place {
+  private struct CachedLocation {
     let text: String
     let danger: String?
     let need: String?
@@ -21,7 +21,7 @@ struct CallTexts: Sendable {
   }
 
   /// A call's telephone numbers and notes. They are not shown if the patient is restricted.
-  struct Particulars {
+  struct ContactAndNotes {
     let telephone: String
     let notes: String
     let latestNote: String
@@ -36,11 +36,11 @@ struct CallTexts: Sendable {
   private static let complaintLengthMax: Int = 250
   private static let patience: Interval = .milliseconds(300)
 
-  private var places: [ResourceID: Place] = [:]
+  private var places: [ResourceID: CachedLocation] = [:]
   /// The complaint of each task's call, with empty text if it has none. A task has no entry until its call has been
   /// read.
   private var complaints: [ResourceID: (text: String, keyspace: String, notes: Int, patient: ResourceID?)] = [:]
-  private var particulars: [ResourceID: Particulars] = [:]
+  private var particulars: [ResourceID: ContactAndNotes] = [:]
   /// The waiting tasks as they were when their complaints were read.
   private var itemsRead: [ResourceID: QueueItem] = [:]
   /// The reads that produced the texts, by keyspace. A viewer needs permission for them to see that keyspace's texts.
@@ -57,7 +57,9 @@ struct CallTexts: Sendable {
 
   /// Returns the telephone numbers or notes that the viewer may see, by task. They are sent with the lists, so that the
   /// page can still print them when no server answers.
-  func particulars(_ text: KeyPath<Particulars, String>, for pass: Pass?, hiding hidden: Set<String>) -> JSONValue {
+  func particulars(_ text: KeyPath<ContactAndNotes, String>, for pass: AuthenticatedCaller?, hiding hidden: Set<String>)
+    -> JSONValue
+  {
     let (refused, refusedCalls) = (Self.refused(telephoneReads, to: pass), Self.refused(complaintReads, to: pass))
     let shown = particulars.filter {
       !hidden.contains($0.text) && !refused.contains($1.keyspace)
@@ -67,13 +69,13 @@ struct CallTexts: Sendable {
   }
 
   /// Returns the tasks whose locations the viewer may not read.
-  func withheldPlaces(from pass: Pass?) -> Set<String> {
+  func withheldPlaces(from pass: AuthenticatedCaller?) -> Set<String> {
     let refused = Self.refused(placeReads, to: pass)
     return refused.isEmpty ? [] : Set(places.filter { !$0.value.keyspaces.isDisjoint(with: refused) }.map(\.key.text))
   }
 
   /// Returns the complaints by task, with null for those that the viewer may not read.
-  func complaints(for pass: Pass?, hiding hidden: Set<String>) -> JSONValue {
+  func complaints(for pass: AuthenticatedCaller?, hiding hidden: Set<String>) -> JSONValue {
     let refused = Self.refused(complaintReads, to: pass)
     return .object(
       complaints.map {
@@ -81,7 +83,7 @@ struct CallTexts: Sendable {
       })
   }
 
-  private static func refused(_ reads: [String: [Read]], to pass: Pass?) -> Set<String> {
+  private static func refused(_ reads: [String: [Read]], to pass: AuthenticatedCaller?) -> Set<String> {
     Set(reads.filter { pass?.refusal(of: $0.value) != nil }.keys)
   }
 
@@ -89,9 +91,9 @@ struct CallTexts: Sendable {
   /// unreachable.
   mutating func readPlaces(
     of waiting: ArraySlice<QueueItem>, _ units: [BusyUnit], in nation: Nation,
-    from cluster: EncounterStore<some KeyValueStore>, _ ledger: Ledger, timeout: Interval
+    from cluster: EncounterStore<some KeyValueStore>, _ ledger: ReadTracker, timeout: Interval
   ) async throws {
-    var kept: [ResourceID: Place] = [:]
+    var kept: [ResourceID: CachedLocation] = [:]
     for item in waiting.dropFirst(Self.freshPlacesMax) where places[item.task]?.item.map(item.hasChanged) == false {
       // Always reread a location from another nation, because its "last known" mark can change at any time.
       if places[item.task]?.keyspaces == ["\(nation)"] { kept[item.task] = places[item.task] }
@@ -109,7 +111,7 @@ struct CallTexts: Sendable {
     }
     for (task, place) in found {
       let keyspaces = Set(place.sources.map { "\($0.home ?? nation)" })
-      kept[task] = Place(
+      kept[task] = CachedLocation(
         text: place.text, danger: place.danger, need: place.need, item: items[task], keyspaces: keyspaces)
     }
     places = kept
@@ -125,7 +127,7 @@ struct CallTexts: Sendable {
     let shown = Set(items.map(\.task) + units.map(\.task))
     complaints = complaints.filter { shown.contains($0.key) }
     particulars = particulars.filter { shown.contains($0.key) }
-    let ledger = Ledger(nil, pins: [:])
+    let ledger = ReadTracker(nil, pins: [:])
     let store = ledger.guarding(cluster.erased)
     let calls =
       items.map { (task: $0.task, encounter: $0.encounter) } + units.map { (task: $0.task, encounter: $0.encounter) }
@@ -169,7 +171,7 @@ struct CallTexts: Sendable {
   )
     async -> [ResourceID: StoredVersion]
   {
-    let ledger = Ledger(nil, pins: [:])
+    let ledger = ReadTracker(nil, pins: [:])
     let ids = Set(calls.compactMap { $0.patient.flatMap { ResourceID($0.text, at: home) } })
     var found: [ResourceID: StoredVersion] = [:]
     for ids in Dictionary(grouping: ids, by: \.home).values {
@@ -182,26 +184,26 @@ struct CallTexts: Sendable {
   }
 
   /// Returns nil for a restricted patient, and for a merged record, whose surviving record may be restricted.
-  private static func particulars(for call: R4.Encounter, of patient: StoredVersion) -> Particulars? {
+  private static func particulars(for call: R4.Encounter, of patient: StoredVersion) -> ContactAndNotes? {
     guard let alerts = R4.Patient(json: patient.json)?.alerts, !alerts.contains(.restricted), !alerts.contains(.merged),
       let home = patient.name.id.home
     else { return nil }
     let known = patient.json.elements("contact").flatMap(\.phones) + patient.json.phones
-    return Particulars(
+    return ContactAndNotes(
       telephone: (call.telephone ?? known.joined(separator: ", ")).shortened(to: TextLimit.code),
       notes: call.notes.reversed().map(\.text).joined(separator: "; ").cut(to: complaintLengthMax),
       latestNote: call.notes.last?.text.cut(to: complaintLengthMax) ?? "", keyspace: "\(home)")
   }
 }
 
-extension Ledger {
-  fileprivate var readsByKeyspace: [String: [CallTexts.Read]] {
+extension ReadTracker {
+  fileprivate var readsByKeyspace: [String: [CallTextCache.Read]] {
     Dictionary(grouping: facts.withLock { $0.reads }, by: \.keyspace)
   }
 }
 
-extension Pass {
-  func refusal(of reads: [CallTexts.Read]) -> Problem? {
+extension AuthenticatedCaller {
+  func refusal(of reads: [CallTextCache.Read]) -> Problem? {
     reads.lazy.compactMap { refusal(of: .read($0.query), in: $0.keyspace) }.first
   }
 }

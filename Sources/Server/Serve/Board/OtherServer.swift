@@ -4,7 +4,7 @@ import QuartetHTTP
 import QuartetJSON
 
 /// Another `quartet serve` of the same cluster, to which the board can fail over.
-package struct OtherServer: Sendable {
+package struct FailoverServer: Sendable {
   /// The server's scheme, host and port, in the form that browsers use in the `Origin` header.
   let origin: String
   /// The label of the supplier that runs it, if the administrator has named one.
@@ -32,7 +32,7 @@ package struct OtherServer: Sendable {
 
 /// The CORS rules that let the other servers' pages call this server. Browsers send no client certificate with these
 /// cross-origin requests.
-extension [OtherServer] {
+extension [FailoverServer] {
   /// True if the origin is one of these servers. `localhost` also matches a server that is listed as 127.0.0.1.
   func trusts(_ origin: String) -> Bool {
     let spellings = [origin.lowercased(), origin.lowercased().replacing("//localhost:", with: "//127.0.0.1:")]

@@ -11,10 +11,10 @@ import Synchronization
 struct TaskFeed: Sendable {
   let service: Service
   private let kind: R4.Task.Kind
-  private let includes: Includes
-  private var call: Call
+  private let includes: SearchIncludes
+  private var call: RequestContext
   /// The reads of the queue. The caller's permission for them is checked again before each event.
-  private var reads: [CallTexts.Read] = []
+  private var reads: [CallTextCache.Read] = []
   /// The queue as the caller knows it. It is nil if the caller needs the whole queue.
   private var known: (items: [QueueItem], revision: Revision)?
   private var isBehind: Bool = false
@@ -25,11 +25,11 @@ struct TaskFeed: Sendable {
 
   private var name: String { "\(kind.rawValue)/\(service)" }
 
-  init(_ call: Call) async throws {
+  init(_ call: RequestContext) async throws {
     var criteria = try call.query()
-    includes = try Includes(takenFrom: &criteria, of: R4.Task.type)
+    includes = try SearchIncludes(takenFrom: &criteria, of: R4.Task.type)
     guard criteria.count == 1, let kind = Self.kinds[criteria[0].name],
-      let service = Notation.service(criteria[0].value)
+      let service = ReferenceSyntax.service(criteria[0].value)
     else {
       throw Problem.badRequest("$feed takes 'dispatch-queue=NATION/ODS' or 'callback-queue=NATION/ODS', and '_include'")
     }
@@ -48,8 +48,10 @@ struct TaskFeed: Sendable {
     self.call.timeout = min(call.timeout, Self.patience)
   }
 
-  private func queue(limit: Int, at revision: Revision?) async throws -> (items: [QueueItem], reads: [CallTexts.Read]) {
-    let ledger = Ledger(call.pass, pins: revision.map { ["\(service.nation)": $0] } ?? [:])
+  private func queue(limit: Int, at revision: Revision?) async throws -> (
+    items: [QueueItem], reads: [CallTextCache.Read]
+  ) {
+    let ledger = ReadTracker(call.pass, pins: revision.map { ["\(service.nation)": $0] } ?? [:])
     let store = ledger.guarding(call.cluster)
     let items = try await ledger.whole {
       kind == .dispatch
@@ -65,7 +67,7 @@ struct TaskFeed: Sendable {
 
   /// Returns the event that brings the caller up to date with `view`.
   /// - Throws: if the feed must end, for example because the caller has lost a permission.
-  mutating func event(for view: BoardView, as pass: Pass?) async throws -> [UInt8] {
+  mutating func event(for view: BoardView, as pass: AuthenticatedCaller?) async throws -> [UInt8] {
     if let refusal = pass?.refusal(of: reads) { throw refusal }
     call.pass = pass
     guard let queues = view.liveQueues, let all = queues.items[kind] else { return behind(view.problem) }
@@ -113,7 +115,7 @@ struct TaskFeed: Sendable {
     func read(without silent: [Nation]) async throws -> [UInt8]? {
       do {
         return try await call.reading(pins: ["\(service.nation)": revision], without: silent) {
-          Reader.Answer(json: try await bundle(of: changes, waiting: waiting, by: $0))
+          FHIRReader.Answer(json: try await bundle(of: changes, waiting: waiting, by: $0))
         }.body
       } catch  where [.serviceUnavailable, .gone].contains(Problem(error).status) {
         return nil
@@ -125,7 +127,7 @@ struct TaskFeed: Sendable {
     return try await read(without: silent)
   }
 
-  private func bundle(of changes: [Change], waiting: Int, by reader: Reader) async throws -> JSONValue {
+  private func bundle(of changes: [Change], waiting: Int, by reader: FHIRReader) async throws -> JSONValue {
     reader.ledger.facts.withLock {
       $0.disclosure.list = .init(name: "the feed \(name)", type: R4.Task.type, nation: service.nation)
     }

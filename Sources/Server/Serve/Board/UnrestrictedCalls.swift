@@ -5,7 +5,7 @@ import Synchronization
 
 /// Caches which calls on a board belong to unrestricted patients. The checks run in the background, so that they never
 /// delay a new call. A call counts as restricted until it has been checked.
-final class UnrestrictedCalls: Sendable {
+final class CallRestrictionCache: Sendable {
   /// The tasks whose calls are restricted, or have not been checked yet.
   struct GuardedTasks: Sendable {
     let ids: Set<String>

@@ -9,7 +9,7 @@ import QuartetWire
 import Synchronization
 
 /// An authenticated caller, with the access rules that were in force when it was authenticated.
-struct Pass: Sendable {
+struct AuthenticatedCaller: Sendable {
   let caller: Caller
   let rules: AccessRules
 
@@ -24,8 +24,8 @@ struct Pass: Sendable {
 
 /// Authenticates callers against a periodically refreshed copy of the cluster's grants, tokens and revocations. It is
 /// not used for a cluster without TLS.
-final class Callers: Sendable {
-  private struct Known {
+final class Authenticator: Sendable {
+  private struct AccessSnapshot {
     var rules: AccessRules
     var revocations: Revocations
     var isolated: [String]
@@ -37,7 +37,7 @@ final class Callers: Sendable {
   private let system: any KeyValueStore
   private let server: Principal
   private let seen: SeenCertificates = SeenCertificates()
-  private let known = Mutex<Result<Known, Problem>>(
+  private let known = Mutex<Result<AccessSnapshot, Problem>>(
     .failure(.unavailable("this server has not yet read the access rules: retry shortly")))
 
   init(system: any KeyValueStore, server: Principal) {
@@ -93,7 +93,8 @@ final class Callers: Sendable {
     let isolated = rows.suppliers.filter { $0.value.state == .isolated }.keys.sorted()
     known.withLock {
       $0 = .success(
-        Known(rules: rows.accessAtServe, revocations: rows.revocations, isolated: isolated, revision: answer.revision))
+        AccessSnapshot(
+          rules: rows.accessAtServe, revocations: rows.revocations, isolated: isolated, revision: answer.revision))
     }
   }
 
@@ -110,7 +111,7 @@ final class Callers: Sendable {
 
   /// Returns the name that the caller's quota is counted under, or nil if it has no quota. All unauthenticated callers
   /// share the empty name.
-  func nameWithShare(of request: HTTPRequest) -> String? {
+  func quotaName(of request: HTTPRequest) -> String? {
     guard let pass = try? admit(request) else { return "" }
     let share = pass.rules.share(of: pass.caller)
     return share.isBounded ? share.name : nil
@@ -118,7 +119,7 @@ final class Callers: Sendable {
 
   /// Authenticates a request for patient data. Nodes' certificates are refused: the access rules let a node read the
   /// rows that it stores anyway, but this server would decrypt them for it.
-  func admit(_ request: HTTPRequest) throws(Problem) -> Pass {
+  func admit(_ request: HTTPRequest) throws(Problem) -> AuthenticatedCaller {
     let pass = try authenticate(request)
     guard pass.caller.principal.kind != .node else {
       let advice = "use a service's or a person's certificate, or a token"
@@ -131,7 +132,7 @@ final class Callers: Sendable {
   func requireAuthentication(of request: HTTPRequest) throws(Problem) { _ = try authenticate(request) }
 
   /// Identifies the caller. A token takes precedence over a certificate, because the certificate may belong to a proxy.
-  private func authenticate(_ request: HTTPRequest) throws(Problem) -> Pass {
+  private func authenticate(_ request: HTTPRequest) throws(Problem) -> AuthenticatedCaller {
     func refusal(_ message: String) -> Problem { Problem(.unauthorized, "unauthenticated", message) }
     let known = try known.withLock { $0 }.get()
     let now = Clock.wall().milliseconds
@@ -149,7 +150,7 @@ final class Callers: Sendable {
       guard let identity = request.identity else {
         throw refusal("present a client certificate of this cluster, or send a token as 'Authorization: Bearer TOKEN'")
       }
-      return Pass(caller: Caller(identity.name.principal, via: server), rules: known.rules)
+      return AuthenticatedCaller(caller: Caller(identity.name.principal, via: server), rules: known.rules)
     }
     let words = header.split(separator: " ")
     guard words.count < 2 || words[0].lowercased() == "bearer" else {
@@ -166,6 +167,6 @@ final class Callers: Sendable {
     guard now < token.expires.milliseconds else {
       throw badToken("the token of \(token.principal) expired at \(UTCText.time(token.expires))")
     }
-    return Pass(caller: Caller(token.principal, via: server), rules: known.rules)
+    return AuthenticatedCaller(caller: Caller(token.principal, via: server), rules: known.rules)
   }
 }

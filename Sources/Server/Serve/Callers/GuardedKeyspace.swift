@@ -13,9 +13,9 @@ typealias GuardedStore = EncounterStore<GuardedKeyspace>
 ///
 /// The encounters library ignores some failed reads. Recording them here, below the library, lets the server fail the
 /// request instead of returning an incomplete response.
-final class Ledger: Sendable {
+final class ReadTracker: Sendable {
   /// What has been recorded so far during the request.
-  struct Facts {
+  struct RecordedState {
     /// The revision of each keyspace's first read. All later reads of that keyspace are pinned to it.
     var pins: [String: Revision] = [:]
     /// The terms of the leaders that answered.
@@ -38,17 +38,17 @@ final class Ledger: Sendable {
     var reads: [(keyspace: String, query: ReadRequest.Query)] = []
   }
 
-  let pass: Pass?
+  let pass: AuthenticatedCaller?
   /// True if reads are pinned to one revision per keyspace. False for writes, which need the newest rows at each
   /// attempt.
   let isPinning: Bool
-  let facts: Mutex<Facts>
-  let damage = DamageLog()
+  let facts: Mutex<RecordedState>
+  let damage = CorruptRowLog()
 
-  init(_ pass: Pass?, pins: [String: Revision]?) {
+  init(_ pass: AuthenticatedCaller?, pins: [String: Revision]?) {
     self.pass = pass
     isPinning = pins != nil
-    facts = Mutex(Facts(pins: pins ?? [:]))
+    facts = Mutex(RecordedState(pins: pins ?? [:]))
   }
 
   func guarding(_ store: GuardedStore) -> GuardedStore {
@@ -83,7 +83,7 @@ final class Ledger: Sendable {
 /// The server sends requests to the cluster with its own certificate, so the cluster cannot check the caller.
 struct GuardedKeyspace: ChangeSource {
   let store: any KeyValueStore
-  let ledger: Ledger
+  let ledger: ReadTracker
   /// Used to detect a partitioned nation. Nil if all reads are stale anyway, so that their age is no sign of a
   /// partition.
   let contacts: RecentContacts?
@@ -202,14 +202,14 @@ extension ReadRequest.Query {
 extension EncounterStore {
   /// This store, type-erased to `GuardedStore`. It adds no permission checks or pinning.
   var erased: GuardedStore {
-    let ledger = Ledger(nil, pins: nil)
+    let ledger = ReadTracker(nil, pins: nil)
     return ledger.guarding(sharing(stores.map { GuardedKeyspace(store: $0, ledger: ledger, contacts: nil) }, as: nil))
   }
 
   /// Like `erased`, but reads all nations except `home` from one node's last known state. A crew needs an address even
   /// during a network partition.
   func withLastCopies(outside home: Nation?) -> GuardedStore {
-    let ledger = Ledger(nil, pins: nil)
+    let ledger = ReadTracker(nil, pins: nil)
     var store = over { nation, keyspace in
       let copy: any KeyValueStore = LastKnownKeyspace(keyspace, maxAge: AbsenceWatch.staleAgeMax)
       return GuardedKeyspace(store: nation == home ? keyspace : copy, ledger: ledger, contacts: nil)

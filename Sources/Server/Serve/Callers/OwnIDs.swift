@@ -4,7 +4,7 @@ import QuartetHTTP
 import QuartetRights
 
 /// Resolves callers' own ids. A caller that has PUT a resource under its own id may use that in place of the stored id.
-extension Call {
+extension RequestContext {
   var sender: Sender { Sender(software: pass?.caller.principal.description ?? Sender.unauthenticated) }
 
   /// Looks up the caller's own ids and identifiers. This uses the server's permissions, which is safe because the

@@ -63,7 +63,7 @@ enum Capabilities {
 
   private static func capabilities(of type: String, base: String) -> JSONValue {
     var interactions = ["read", "vread", "history-instance", "search-type"]
-    let isWritten = !LiveWork.unwritableTypes.contains(type)
+    let isWritten = !PlainWriteRules.unwritableTypes.contains(type)
     if isWritten { interactions += ["create", "update"] }
     if type == R4.Encounter.type { interactions.append("delete") }
     let parameters = Search.all(of: type).flatMap { search in
@@ -74,14 +74,15 @@ enum Capabilities {
         ]
       }
     }
-    let filters = Refinement.Filter.all(of: type).filter { filter in
+    let filters = SearchRefinement.Filter.all(of: type).filter { filter in
       !parameters.contains { $0["name"]?.string == filter.name }
     }.map { filter -> JSONValue in
       ["name": .string(filter.name), "type": .string(filter.kind.rawValue), "documentation": "It narrows a search."]
     }
     let reads = [R4.Patient.type: ["everything", "match"], R4.Encounter.type: ["everything"]][type] ?? []
     let own: [String] =
-      Operation.all.filter { $0.type == type }.map(\.name) + (SafetyRead.types.contains(type) ? [SafetyRead.name] : [])
+      Operation.all.filter { $0.type == type }.map(\.name)
+      + (SafetySummaryEndpoint.types.contains(type) ? [SafetySummaryEndpoint.name] : [])
     let operations =
       reads.map { ($0, "http://hl7.org/fhir/OperationDefinition/\(type)-\($0)") }
       + own.map { ($0, "\(base)/OperationDefinition/\($0)") }
@@ -90,7 +91,7 @@ enum Capabilities {
       "versioning": isWritten ? "versioned-update" : "versioned", "readHistory": true,
       "updateCreate": .bool(isWritten), "conditionalCreate": .bool(isWritten), "conditionalUpdate": .bool(isWritten),
       "conditionalRead": "not-match",
-      "searchInclude": .list(Includes.values(of: type).map { .string($0) }),
+      "searchInclude": .list(SearchIncludes.values(of: type).map { .string($0) }),
       "searchParam": .array(parameters + filters),
       "operation": .list(operations.map { ["name": .string($0), "definition": .string($1)] }),
     ])
@@ -98,7 +99,8 @@ enum Capabilities {
 
   private static func definitions(base: String) -> [JSONValue] {
     var read: JSONValue = definition(
-      SafetyRead.name, SafetyRead.summary, on: SafetyRead.types, inputs: [], outputs: SafetyRead.outputs, base: base)
+      SafetySummaryEndpoint.name, SafetySummaryEndpoint.summary, on: SafetySummaryEndpoint.types, inputs: [],
+      outputs: SafetySummaryEndpoint.outputs, base: base)
     read.setMember("affectsState", to: false)
     return Operation.all.map {
       definition(

@@ -15,7 +15,7 @@ extension OpenAPI {
   }
 
   /// The kind of a route, which determines the shared headers that it has.
-  enum Access: CaseIterable {
+  enum RouteKind: CaseIterable {
     case metadata, read, feed, write
     /// An operation. It requires `X-Request-ID`, so its route declares that header instead of using the shared,
     /// optional one.
@@ -44,7 +44,7 @@ extension OpenAPI {
 
   static var sharedParameters: JSONValue {
     var all: JSONValue = [:]
-    for header in Access.allCases.flatMap(\.requestHeaders) {
+    for header in RouteKind.allCases.flatMap(\.requestHeaders) {
       all.setMember(header.name, to: parameter(header.name, in: "header", header.description, schema: header.schema))
     }
     return all
@@ -53,7 +53,7 @@ extension OpenAPI {
   static var sharedResponseHeaders: JSONValue {
     let ofSomeRoutes: [Header] = [.retryAfter, .entityTag, .location, .withheld]
     var all: JSONValue = [:]
-    for header in Access.allCases.flatMap(\.responseHeaders) + ofSomeRoutes {
+    for header in RouteKind.allCases.flatMap(\.responseHeaders) + ofSomeRoutes {
       all.setMember(header.name, to: ["description": .string(header.description), "schema": header.schema])
     }
     return all

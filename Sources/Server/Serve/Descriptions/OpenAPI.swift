@@ -44,13 +44,13 @@ enum OpenAPI {
     for one in searches.flatMap(\.parameters) where seen.insert(one.name).inserted {
       criteria.append(parameter(one.name, in: "query", one.form, schema: one.times.contains(2) ? list(of: text) : text))
     }
-    let filters = Refinement.Filter.all(of: type)
+    let filters = SearchRefinement.Filter.all(of: type)
     for one in filters where seen.insert(one.name).inserted {
       criteria.append(parameter(one.name, in: "query", "Narrows a search: \(one.kind.form)", schema: list(of: text)))
     }
     let orders = filters.filter { $0.kind == .date }.flatMap { [$0.name, "-\($0.name)"] }
     if !orders.isEmpty { criteria.append(parameter("_sort", in: "query", "", schema: choice(orders))) }
-    let includes = Includes.values(of: type)
+    let includes = SearchIncludes.values(of: type)
     if !includes.isEmpty { criteria.append(parameter("_include", in: "query", "", schema: list(of: choice(includes)))) }
     let summary = "Searches in one of these ways: " + searches.map(\.text).joined(separator: "; ")
     let search: JSONValue =
@@ -67,7 +67,7 @@ enum OpenAPI {
       onType.setMember("post", to: create("create\(type)", type, [], takes: body, gives: whole))
       onType.setMember("put", to: update("update\(type)ByIdentifier", type, [identifier], whole))
     }
-    if Writer.updatedTypes.contains(type) {
+    if FHIRWriter.updatedTypes.contains(type) {
       onInstance.setMember("put", to: update("update\(type)", type, [id], whole))
     }
     if type == R4.Encounter.type {
@@ -82,10 +82,11 @@ enum OpenAPI {
       )
       paths.append(JSONMember("/\(type)/{id}/$everything", ["get": everything]))
     }
-    if SafetyRead.types.contains(type) {
+    if SafetySummaryEndpoint.types.contains(type) {
       let summary = route(
-        "\(SafetyRead.name)Of\(type)", type, SafetyRead.summary, [id], gives: content(parameters(SafetyRead.outputs)))
-      paths.append(JSONMember("/\(type)/{id}/$\(SafetyRead.name)", ["get": summary]))
+        "\(SafetySummaryEndpoint.name)Of\(type)", type, SafetySummaryEndpoint.summary, [id],
+        gives: content(parameters(SafetySummaryEndpoint.outputs)))
+      paths.append(JSONMember("/\(type)/{id}/$\(SafetySummaryEndpoint.name)", ["get": summary]))
     }
     return paths
   }
@@ -96,13 +97,13 @@ enum OpenAPI {
       "type", in: "path",
       "Nearly any type of R4: `metadata` lists them. If a resource needs an operation, the refusal names it.", true)
     let any = content(["type": "object", "additionalProperties": true])
-    let question = OperationExamples.parameters(["resource": OperationExamples.patient], for: MatchQuestion.inputs)
+    let question = OperationExamples.parameters(["resource": OperationExamples.patient], for: MatchParameters.inputs)
     let queues = ["dispatch-queue", "callback-queue"].map {
       parameter($0, in: "query", "NATION/ODS. Give one of the two.")
     }
     let feed =
       queues + [
-        parameter("_include", in: "query", "", schema: list(of: choice(Includes.values(of: R4.Task.type)))),
+        parameter("_include", in: "query", "", schema: list(of: choice(SearchIncludes.values(of: R4.Task.type)))),
         parameter("Last-Event-ID", in: "header", "The id of the last event that was received."),
       ]
     let version = parameter("version", in: "path", "", true)
@@ -111,7 +112,7 @@ enum OpenAPI {
         "/Patient/$match", "post",
         route(
           "match", "Patient", "Finds a person's records.", [],
-          takes: content(parameters(MatchQuestion.inputs), example: question), gives: bundle)
+          takes: content(parameters(MatchParameters.inputs), example: question), gives: bundle)
       ),
       (
         "/Task/$feed", "get",
@@ -165,7 +166,7 @@ enum OpenAPI {
 
   private static func update(_ name: String, _ tag: String, _ parameters: [JSONValue], _ body: JSONValue) -> JSONValue {
     let headers: [Header] = [.entityTag, .location]
-    let created = response("It is created.", body, headers: Access.write.responseHeaders + headers)
+    let created = response("It is created.", body, headers: RouteKind.write.responseHeaders + headers)
     return route(
       name, tag, "Stores a new version, or creates it.", parameters + [ifMatch], access: .write, takes: body,
       gives: body, headers: headers, or: JSONMember("201", created))
@@ -187,7 +188,7 @@ enum OpenAPI {
   private static let outcome = content(resource("OperationOutcome"))
 
   private static func route(
-    _ name: String, _ tag: String, _ summary: String, _ parameters: [JSONValue], access: Access = .read,
+    _ name: String, _ tag: String, _ summary: String, _ parameters: [JSONValue], access: RouteKind = .read,
     takes body: JSONValue? = nil, gives answer: JSONValue, as status: String = "200", headers: [Header] = [],
     or otherSuccess: JSONMember? = nil
   ) -> JSONValue {

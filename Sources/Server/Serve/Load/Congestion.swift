@@ -4,7 +4,7 @@ import QuartetBase
 ///
 /// The server counts as congested if recent operations were slow and also waited for a thread. Slowness alone is not
 /// enough, because refusing reads does not help with a slow disk or an unreachable nation.
-struct Congestion {
+struct CongestionDetector {
   private static let durationMax: Interval = .milliseconds(100)
   private static let delayMax: Interval = .microseconds(500)
   private static let memory: Interval = .seconds(1)

@@ -15,7 +15,7 @@ struct FairQueue<Job> {
 
   static var waitingMax: Int { 256 }
 
-  var congestion: Congestion = Congestion()
+  var congestion: CongestionDetector = CongestionDetector()
   private var running: [ReadLane: Int] = [:]
   private var runningByPool: [ReadLane.Pool: Int] = [:]
   private var waiting: [ReadLane: [Waiting]] = [:]

@@ -4,14 +4,14 @@ import Synchronization
 
 /// Counts and times the server's responses by operation.
 final class RequestMetrics: Sendable {
-  private struct Figures {
+  private struct OperationMetrics {
     var durations: LatencyHistogram = LatencyHistogram()
     var errors: Int = 0
   }
 
   private struct State {
     var byStatus: [Int: Int] = [:]
-    var byOperation: [String: Figures] = [:]
+    var byOperation: [String: OperationMetrics] = [:]
   }
 
   private static let operations: Set<String> = Set(Operation.all.map { "$" + $0.name })
@@ -23,7 +23,7 @@ final class RequestMetrics: Sendable {
     state.withLock { state in
       state.byStatus[status, default: 0] += 1
       guard let operation else { return }
-      state.byOperation[operation, default: Figures()].durations.record(duration)
+      state.byOperation[operation, default: OperationMetrics()].durations.record(duration)
       if status >= 500 { state.byOperation[operation]?.errors += 1 }
     }
   }
@@ -59,7 +59,7 @@ final class RequestMetrics: Sendable {
     let state: State = state.withLock { $0 }
     text.begin("serve_answers_total", .counter, "Responses by HTTP status.")
     for (status, count) in state.byStatus.sorted(by: <) { text.sample(["status": "\(status)"], count) }
-    let operations: [(key: String, value: Figures)] = state.byOperation.sorted { $0.key < $1.key }
+    let operations: [(key: String, value: OperationMetrics)] = state.byOperation.sorted { $0.key < $1.key }
     text.begin("serve_request_duration_seconds", .histogram, "Latency by operation.")
     for (operation, figures) in operations { figures.durations.write(["operation": operation], to: &text) }
     text.begin("serve_request_errors_total", .counter, "Responses with a 5xx status, by operation.")

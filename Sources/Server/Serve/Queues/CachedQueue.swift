@@ -35,7 +35,7 @@ final class CachedQueue: Sendable {
   /// The keys whose change invalidates this entry, as normalised by ``dependency(of:)``.
   let dependencies: Set<Key>
   /// The reads that produced the response. Each caller must have permission for all of them.
-  let reads: [CallTexts.Read]
+  let reads: [CallTextCache.Read]
   let disclosure: Disclosure
   /// When the entry goes out of date without any write, because a callback becomes due again and changes the order.
   let expiry: Instant?
@@ -45,7 +45,7 @@ final class CachedQueue: Sendable {
 
   /// Returns nil unless the response is cacheable: it must be complete, and depend only on one nation's
   /// ``watchedKeys``.
-  init?(_ answer: Reader.Answer, _ response: HTTPResponse, _ page: Page, _ facts: Ledger.Facts) {
+  init?(_ answer: FHIRReader.Answer, _ response: HTTPResponse, _ page: Page, _ facts: ReadTracker.RecordedState) {
     guard let nation = facts.disclosure.list?.nation, facts.pins.count == 1, let revision = facts.pins["\(nation)"],
       facts.terms.count == 1, let term = facts.terms.first,
       !answer.json.elements("entry").contains(where: { $0["search"]?["mode"] == "outcome" })

@@ -2,7 +2,7 @@ import QuartetEncounters
 import QuartetJSON
 
 // The filters of each resource type. Their names and fields follow FHIR R4's search parameters.
-extension Refinement.Filter {
+extension SearchRefinement.Filter {
   static func all(of type: String) -> [Self] { table[type] ?? [] }
 
   private init(_ name: String, _ kind: Kind = .token, members: String...) {

@@ -3,7 +3,7 @@ import QuartetEncounters
 import QuartetJSON
 
 /// The related resources that a search requests with `_include`.
-struct Includes: Sendable {
+struct SearchIncludes: Sendable {
   private enum Target: CaseIterable { case request, place, patient, encounter }
 
   private var targets: Set<Target> = []
@@ -47,7 +47,7 @@ struct Includes: Sendable {
     criteria.removeAll { names.contains($0.name) }
   }
 
-  func entries(for matches: [StoredVersion], by reader: Reader) async throws -> [JSONValue] {
+  func entries(for matches: [StoredVersion], by reader: FHIRReader) async throws -> [JSONValue] {
     guard !targets.isEmpty else { return [] }
     var included: [StoredVersion] = []
     if targets.contains(.request) || targets.contains(.place) {
@@ -74,15 +74,15 @@ struct Includes: Sendable {
   }
 
   private func read(
-    _ type: String, namedBy matches: [StoredVersion], _ reader: Reader, reference: (JSONValue) -> JSONValue?
+    _ type: String, namedBy matches: [StoredVersion], _ reader: FHIRReader, reference: (JSONValue) -> JSONValue?
   ) async throws -> [StoredVersion] {
     var seen: Set<String> = []
-    var names: [Reader.Name] = []
+    var names: [FHIRReader.Name] = []
     for match in matches {
       let home = match.name.id.home
       guard
         let id = reference(match.json)?["reference"]?.string.flatMap({
-          Notation.reference($0, to: type, base: reader.base)
+          ReferenceSyntax.reference($0, to: type, base: reader.base)
         }),
         seen.insert("\(id) \(id.home ?? home ?? .england)").inserted
       else { continue }

@@ -3,7 +3,7 @@ import QuartetEncounters
 import QuartetJSON
 
 /// The parameters of `Patient/$match`.
-struct MatchQuestion: Sendable {
+struct MatchParameters: Sendable {
   let patient: R4.Patient
   let isOnlyCertain: Bool
   let count: Int?
@@ -21,8 +21,8 @@ struct MatchQuestion: Sendable {
   }
 }
 
-extension Reader {
-  func match(_ question: MatchQuestion) async throws -> Answer {
+extension FHIRReader {
+  func match(_ question: MatchParameters) async throws -> Answer {
     let all = try await store.match(question.patient, timeout: timeout).patients
     let ranked = all.filter { $0.isSamePerson || !question.isOnlyCertain }.sorted { $0.percent > $1.percent }
     let matches = ranked.prefix(question.count ?? .max)

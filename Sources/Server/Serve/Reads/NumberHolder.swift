@@ -14,7 +14,7 @@ extension EncounterStore {
   func person(with number: PatientNumber, prefersVerified: Bool = true, timeout: Interval) async throws
     -> (record: StoredVersion, identity: PersonIdentity, isStale: Bool)?
   {
-    let damage = DamageLog()
+    let damage = CorruptRowLog()
     let store = reportingDamage { damage.note($0) }
     let found = try await store.findPatients(number, timeout: timeout)
     var people = try await store.people(among: found, timeout: timeout).filter(\.identity.isActive)

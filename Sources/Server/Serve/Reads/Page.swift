@@ -10,7 +10,7 @@ import Synchronization
 /// not shift between pages.
 struct Page: Sendable {
   /// What is known about the length of a list.
-  struct Extent {
+  struct ResultCount {
     /// The entries that were found, including those of earlier pages.
     var count: Int
     var isWhole: Bool = true
@@ -36,7 +36,7 @@ struct Page: Sendable {
   private(set) var ignored: [String] = []
   private(set) var count: Int = 50
   private(set) var offset: Int = 0
-  /// How many candidates the earlier pages of a ``Scan`` have passed. Without it, a scan skips `offset` matches.
+  /// How many candidates the earlier pages of a ``SearchScan`` have passed. Without it, a scan skips `offset` matches.
   private(set) var cursor: Int?
   /// The time by which the earlier pages ordered a callback queue. With a later one, a callback that has become due
   /// again would move onto those pages, and be skipped.
@@ -63,7 +63,7 @@ struct Page: Sendable {
         guard !silent.isEmpty || ["true", "false"].contains(value) else {
           throw .badRequest("'_partial' takes true or false")
         }
-      case "_total" where value == "none", _ where Presentation.parameters.contains(name): break
+      case "_total" where value == "none", _ where ResponseFormat.parameters.contains(name): break
       case "_total" where ["accurate", "estimate"].contains(value), "_totalMethod" where value == "count":
         needsTotal = true
       default: criteria.append((name, value))
@@ -112,7 +112,9 @@ struct Page: Sendable {
     ignored = names.sorted()
   }
 
-  func bundle(_ type: String, _ entries: [JSONValue], of extent: Extent, by reader: Reader) -> Reader.Answer {
+  func bundle(_ type: String, _ entries: [JSONValue], of extent: ResultCount, by reader: FHIRReader)
+    -> FHIRReader.Answer
+  {
     let pins = reader.ledger.facts.withLock { $0.pins }
     var next: [QueryItem] = offset + count < extent.count ? [("_page", nextPosition(at: pins))] : []
     if !next.isEmpty, let time = reader.ledger.facts.withLock({ $0.orderedAt }) {
@@ -122,8 +124,8 @@ struct Page: Sendable {
     return bundle(type, entries, total: extent.isWhole ? extent.count : nil, next: next, by: reader)
   }
 
-  func bundle(_ type: String, _ entries: [JSONValue], total: Int?, next: [QueryItem], by reader: Reader)
-    -> Reader.Answer
+  func bundle(_ type: String, _ entries: [JSONValue], total: Int?, next: [QueryItem], by reader: FHIRReader)
+    -> FHIRReader.Answer
   {
     func link(_ relation: String, _ items: [QueryItem]) -> JSONValue {
       let query = items.map { "\(PercentEncoding.encode($0.name))=\(PercentEncoding.encode($0.value))" }
@@ -136,7 +138,7 @@ struct Page: Sendable {
       if !reader.silent.isEmpty { items.append(("_partial", reader.silent.map(\.description).joined(separator: ","))) }
       links.append(link("next", items + next))
     }
-    return Reader.Answer(
+    return FHIRReader.Answer(
       json: .object(present: [
         "resourceType": "Bundle", "type": .string(type), "total": total.map { .integer($0) },
         "link": .array(links),

@@ -5,7 +5,7 @@ import QuartetJSON
 import Synchronization
 
 /// Answers the reads of one request.
-struct Reader: Sendable {
+struct FHIRReader: Sendable {
   struct Answer: Sendable {
     var json: JSONValue
     var headers: HTTPHeaders = [:]
@@ -23,12 +23,12 @@ struct Reader: Sendable {
 
   typealias Name = (type: String, id: ResourceID)
 
-  let call: Call
+  let call: RequestContext
   /// The store with the server's own permissions and no pinned revisions, for checks that may fail without failing the
   /// request.
   let unpinned: GuardedStore
   let store: GuardedStore
-  let ledger: Ledger
+  let ledger: ReadTracker
   let base: String
   let timeout: Interval
   /// The unreachable nations that this response leaves out, because the caller accepts a partial result.
@@ -72,7 +72,7 @@ struct Reader: Sendable {
         "response": ["status": isFirst ? "201" : "200", "etag": .string(version.name.entityTag)],
       ]
     }
-    var answer = page.bundle("history", entries, of: Page.Extent(count: Int(current.name.version)), by: self)
+    var answer = page.bundle("history", entries, of: Page.ResultCount(count: Int(current.name.version)), by: self)
     // Report warnings as tags, because only a search result may contain an OperationOutcome entry.
     for warning in R4.Encounter(json: current.json)?.archiveWarnings ?? [] {
       answer.json.tag(warning.code.name, "\(warning)")
@@ -101,20 +101,24 @@ struct Reader: Sendable {
 
   func everything(ofPatient id: ResourceID, _ page: Page) async throws -> Answer {
     try await require(R4.Patient.type, id)
-    let candidates: Candidates = try await store.candidates(inRecordOf: id, timeout: timeout)
-    return try await Scan(page: page, refinement: Refinement(), reader: self) { _ in candidates }.answer()
+    let candidates: SearchCandidates = try await store.candidates(inRecordOf: id, timeout: timeout)
+    return try await SearchScan(page: page, refinement: SearchRefinement(), reader: self) { _ in candidates }.answer()
   }
 
   /// Makes one page of a list. `names` is the whole list, or its first ``Page/rowsNeeded``.
-  func bundle(of names: [Name], _ page: Page, isWhole: Bool = true, including includes: Includes? = nil) async throws
+  func bundle(of names: [Name], _ page: Page, isWhole: Bool = true, including includes: SearchIncludes? = nil)
+    async throws
     -> Answer
   {
     guard names.count <= Page.rowsMax else { throw Problem.listTooLong }
     let found: [StoredVersion] = try await store.current(Array(page.cut(names)), timeout: timeout)
-    return try await bundle(found, page, of: Page.Extent(count: names.count, isWhole: isWhole), including: includes)
+    return try await bundle(
+      found, page, of: Page.ResultCount(count: names.count, isWhole: isWhole), including: includes)
   }
 
-  func bundle(_ matches: [StoredVersion], _ page: Page, of extent: Page.Extent, including includes: Includes?)
+  func bundle(
+    _ matches: [StoredVersion], _ page: Page, of extent: Page.ResultCount, including includes: SearchIncludes?
+  )
     async throws -> Answer
   {
     let (found, relinked) = await correctingOrders(in: matches)
@@ -131,7 +135,7 @@ struct Reader: Sendable {
   }
 
   private func correctingOrders(in versions: [StoredVersion]) async -> ([StoredVersion], [EncounterWarning]) {
-    await Ledger(call.pass, pins: nil).guarding(unpinned).correctingOrders(in: versions, timeout: timeout / 2)
+    await ReadTracker(call.pass, pins: nil).guarding(unpinned).correctingOrders(in: versions, timeout: timeout / 2)
   }
 
   func warn(of found: [EncounterWarning]) async {

@@ -4,7 +4,7 @@ import QuartetHTTP
 import QuartetJSON
 
 /// Filters and sorts the results of an index lookup by the resources' fields.
-struct Refinement: Sendable {
+struct SearchRefinement: Sendable {
   /// A search parameter that is evaluated on each resource, and so needs no index.
   struct Filter: Sendable {
     enum Kind: String {
@@ -83,8 +83,10 @@ struct Refinement: Sendable {
       guard let date = SearchDate(text) else { return nil }
       return { SearchDate.span(of: $0).map(date.admits) == true }
     case .reference:
-      guard let id = Notation.reference(text, to: R4.Encounter.type, base: base) else { return nil }
-      return { Notation.reference($0["reference"]?.string ?? "", to: R4.Encounter.type, base: base)?.text == id.text }
+      guard let id = ReferenceSyntax.reference(text, to: R4.Encounter.type, base: base) else { return nil }
+      return {
+        ReferenceSyntax.reference($0["reference"]?.string ?? "", to: R4.Encounter.type, base: base)?.text == id.text
+      }
     }
   }
 }

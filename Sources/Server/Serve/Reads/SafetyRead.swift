@@ -4,7 +4,7 @@ import QuartetJSON
 import Synchronization
 
 /// Answers `$safetySummary` on a call or a prescription item.
-enum SafetyRead {
+enum SafetySummaryEndpoint {
   static let name: String = "safetySummary"
   static let types: [String] = [R4.Encounter.type, R4.MedicationRequest.type]
   static let summary: String =
@@ -35,20 +35,21 @@ enum SafetyRead {
     Parameter(name, "Reference", documentation).times(0, .max)
   }
 
-  static func answer(_ type: String, _ id: ResourceID, by reader: Reader) async throws -> Reader.Answer {
-    let call: Call = reader.call
+  static func answer(_ type: String, _ id: ResourceID, by reader: FHIRReader) async throws -> FHIRReader.Answer {
+    let call: RequestContext = reader.call
     let stored: StoredVersion = try await reader.store.newest(type, id, timeout: reader.timeout)
     let home: Nation = stored.name.id.home ?? .england
     // Use a separate store, so that the summary can report failed reads as gaps. `reader.store` would fail the whole
     // request.
-    let store: GuardedStore = Ledger(call.pass, pins: nil).guarding(reader.unpinned)
+    let store: GuardedStore = ReadTracker(call.pass, pins: nil).guarding(reader.unpinned)
     var summary: SafetySummary =
       type == R4.Encounter.type
       ? try await store.safetySummary(of: stored.name.id, timeout: reader.timeout)
       : try await store.safetySummary(ofItem: stored.name.id, timeout: reader.timeout)
 
     let subjects: [Access.Subject] = Access.Subject.all(of: stored) + summary.records.map { .patient($0, near: home) }
-    let clearance = await Clearance(for: call, about: Set(subjects), in: reader.unpinned, timeout: reader.timeout / 2)
+    let clearance = await RestrictionClearance(
+      for: call, about: Set(subjects), in: reader.unpinned, timeout: reader.timeout / 2)
     let restriction: Restriction = clearance.restriction(of: subjects)
     var isWhole: Bool = true
     if let refusal = clearance.refusal(restriction) {
@@ -64,7 +65,7 @@ enum SafetyRead {
       try clearance.accesses(
         to: subjects, restriction, shown: "the \(isWhole ? "safety summary" : "allergies") of \(stored.name.reference)",
         types: [isWhole ? name : R4.AllergyIntolerance.type]))
-    return Reader.Answer(json: .parameters(outputs, values(of: summary)))
+    return FHIRReader.Answer(json: .parameters(outputs, values(of: summary)))
   }
 
   /// The values of each output, in the order of ``outputs``.
@@ -95,7 +96,7 @@ extension SafetySummary.AllergyStatus {
   var coding: JSONValue { .coding("allergy-status", name, display: text) }
 }
 
-extension Call {
+extension RequestContext {
   /// True if the caller needs the patient's allergies for current care, so that they are shown even for a restricted
   /// record. The call or prescription item must be open, and the caller must work with allergies.
   func needsAllergies(for work: StoredVersion) -> Bool {
@@ -106,7 +107,7 @@ extension Call {
   }
 }
 
-extension Reader {
+extension FHIRReader {
   /// Returns the entries of a pharmacy's list, each with its allergy status and any partial supply. Also adds a warning
   /// for each allergy.
   func pharmacyEntries(_ items: [StoredVersion]) async -> [JSONValue] {
@@ -116,7 +117,7 @@ extension Reader {
       call.pass?.works(on: $0.name.type, in: $0.name.id.home ?? .england) != false
     }
     guard isForCare || !call.isGuarded else { return items.map { entry($0) } }
-    let orders: [ListedOrder] = await Ledger(call.pass, pins: nil).guarding(unpinned).addingSafetyFacts(
+    let orders: [ListedOrder] = await ReadTracker(call.pass, pins: nil).guarding(unpinned).addingSafetyFacts(
       to: items.map { ListedOrder(id: $0.name.id, json: $0.json) }, timeout: timeout / 2)
     let warnings = await call.disclosing(orders.flatMap(\.warningsWithSubstances), isForCare: true)
     ledger.facts.withLock { $0.warnings += warnings }

@@ -4,26 +4,26 @@ import Synchronization
 /// Builds one page of a search whose candidates must be read to find out whether they match.
 ///
 /// It reads them in small batches, so that other requests can run in between, and keeps only the page's resources.
-struct Scan {
+struct SearchScan {
   private static let sliceLength: Int = 64
   /// Lists up to this length are read in full, so that every page has `total` and names all resources that only
   /// possibly belong to the patient.
   private static let shortListMax: Int = Page.countMax
 
   let page: Page
-  let refinement: Refinement
-  let reader: Reader
+  let refinement: SearchRefinement
+  let reader: FHIRReader
   /// Returns the candidates in their order: all, or at least `limit`.
-  let find: (_ limit: Int) async throws -> Candidates
+  let find: (_ limit: Int) async throws -> SearchCandidates
 
   private var needsAll: Bool { page.isCounted || refinement.isSorted }
 
-  func answer(including includes: Includes? = nil) async throws -> Reader.Answer {
+  func answer(including includes: SearchIncludes? = nil) async throws -> FHIRReader.Answer {
     let cursor: Int? = refinement.isSorted ? nil : page.cursor
     var position: Int = cursor ?? 0
     let likelyEnd: Int = (cursor ?? page.offset) + page.count + Self.shortListMax
     var limit: Int = (needsAll ? Page.rowsMax : min(likelyEnd, Page.rowsMax)) + 1
-    var candidates: Candidates = try await find(limit)
+    var candidates: SearchCandidates = try await find(limit)
     if needsAll, candidates.names.count > Page.rowsMax { throw Problem.listTooLong }
     let readsAll: Bool = needsAll || candidates.names.count <= Self.shortListMax
     var matches = Matches(page: page, refinement: refinement, count: cursor == nil ? 0 : page.offset)
@@ -37,7 +37,7 @@ struct Scan {
         candidates = try await find(limit)
         continue
       }
-      let slice: ArraySlice<Reader.Name> = candidates.names.prefix(limit)[position...].prefix(Self.sliceLength)
+      let slice: ArraySlice<FHIRReader.Name> = candidates.names.prefix(limit)[position...].prefix(Self.sliceLength)
       let selection = try await candidates.select(try await reader.store.current(Array(slice), timeout: reader.timeout))
       if !refinement.isEmpty {
         let subjects: [Access.Subject] = selection.members.flatMap(Access.Subject.all)
@@ -51,7 +51,8 @@ struct Scan {
     let isAtEnd: Bool = position >= candidates.names.count && candidates.names.count < limit
     if cursor != nil || !isAtEnd { doubtful += candidates.possibleRecords }
     await reader.warn(of: candidates.warnings)
-    let extent = Page.Extent(count: matches.count, isWhole: isAtEnd, nextCursor: readsAll ? nil : matches.nextPosition)
+    let extent = Page.ResultCount(
+      count: matches.count, isWhole: isAtEnd, nextCursor: readsAll ? nil : matches.nextPosition)
     var answer = try await reader.bundle(try await matches.onPage(by: reader), page, of: extent, including: includes)
     answer.tag(doubtful: doubtful)
     return answer
@@ -61,19 +62,19 @@ struct Scan {
 /// Counts the matches of a scan, and keeps what its page needs.
 private struct Matches {
   let page: Page
-  let refinement: Refinement
+  let refinement: SearchRefinement
   var count: Int
   /// The index among the candidates of the first match after this page.
   var nextPosition: Int?
   var kept: [StoredVersion] = []
   /// The name and sort key of every match of a sorted search. Any may end up on the page, whose resources are read
   /// again then.
-  var unsorted: [(name: Reader.Name, place: Int64)] = []
+  var unsorted: [(name: FHIRReader.Name, place: Int64)] = []
 
-  mutating func add(_ versions: [StoredVersion], from slice: ArraySlice<Reader.Name>) {
+  mutating func add(_ versions: [StoredVersion], from slice: ArraySlice<FHIRReader.Name>) {
     let end: Int = page.offset + page.count
     for version in versions where refinement.admits(version.json) {
-      let name: Reader.Name = (version.name.type, version.name.id)
+      let name: FHIRReader.Name = (version.name.type, version.name.id)
       if refinement.isSorted {
         unsorted.append((name, refinement.place(of: version.json)))
       } else if (page.offset..<end).contains(count) {
@@ -86,9 +87,9 @@ private struct Matches {
     }
   }
 
-  func onPage(by reader: Reader) async throws -> [StoredVersion] {
+  func onPage(by reader: FHIRReader) async throws -> [StoredVersion] {
     guard refinement.isSorted else { return kept }
-    let names: [Reader.Name] = page.cut(unsorted.sorted { $0.place < $1.place }).map(\.name)
+    let names: [FHIRReader.Name] = page.cut(unsorted.sorted { $0.place < $1.place }).map(\.name)
     return try await reader.store.current(names, timeout: reader.timeout)
   }
 }

@@ -17,10 +17,10 @@ struct Search: Sendable {
   }
 
   /// The arguments of one search request, with methods to parse them.
-  struct Question: Sendable {
+  struct SearchArguments: Sendable {
     fileprivate let search: Search
     fileprivate let criteria: [QueryItem]
-    let reader: Reader
+    let reader: FHIRReader
     let limit: Int
 
     var store: GuardedStore { reader.store }
@@ -60,14 +60,14 @@ struct Search: Sendable {
     }
 
     /// Returns the candidates of one type in the whole record of the patient whom the first parameter names.
-    func ofPatient(_ type: String) async throws -> Candidates {
+    func ofPatient(_ type: String) async throws -> SearchCandidates {
       do {
         let patient = try await reference(to: R4.Patient.type)
         _ = try await store.read(R4.Patient.self, patient, timeout: timeout)
         return try await store.candidates(inRecordOf: patient, only: type, limit: limit, timeout: timeout)
       } catch let error as EncounterError where error.code == .notFound {
         reader.ledger.facts.withLock { $0.isPatientUnknown = true }
-        return Candidates(type, [])
+        return SearchCandidates(type, [])
       }
     }
 
@@ -79,33 +79,38 @@ struct Search: Sendable {
         }
         return try await reader.ask(about: type, holder.record.name.id)
       }
-      return try await reader.ask(about: type, try value { Notation.reference($0, to: type, base: reader.base) })
+      return try await reader.ask(about: type, try value { ReferenceSyntax.reference($0, to: type, base: reader.base) })
     }
   }
 
   let type: String
   let parameters: [Parameter]
   /// Returns the candidates in their order: all, or at least `limit`.
-  private let find: @Sendable (Question) async throws -> Candidates
+  private let find: @Sendable (SearchArguments) async throws -> SearchCandidates
   /// True if every candidate is a match, so that pages can be cut from the index without reading resources.
   private let isExact: Bool
   /// If set, builds the response instead of `find`. Used for resources that are generated on request, such as
   /// AuditEvent.
-  var make: (@Sendable (Question, Page) async throws -> Reader.Answer)?
+  var make: (@Sendable (SearchArguments, Page) async throws -> FHIRReader.Answer)?
 
   /// The parameters that select a service's list of many patients, such as a queue, rather than one patient's data.
   private static let listParameters: Set<String> = [
     "open-at", "dispatch-queue", "callback-queue", "unit", "pharmacy", "outbox", "service",
   ]
 
-  init(_ type: String, _ parameters: Parameter..., find: @escaping @Sendable (Question) async throws -> [ResourceID]) {
+  init(
+    _ type: String, _ parameters: Parameter..., find: @escaping @Sendable (SearchArguments) async throws -> [ResourceID]
+  ) {
     self.type = type
     self.parameters = parameters
-    self.find = { Candidates(type, try await find($0)) }
+    self.find = { SearchCandidates(type, try await find($0)) }
     isExact = true
   }
 
-  init(scanning type: String, _ parameter: Parameter, find: @escaping @Sendable (Question) async throws -> Candidates) {
+  init(
+    scanning type: String, _ parameter: Parameter,
+    find: @escaping @Sendable (SearchArguments) async throws -> SearchCandidates
+  ) {
     self.type = type
     parameters = [parameter]
     self.find = find
@@ -133,7 +138,7 @@ struct Search: Sendable {
 
   init(of type: String, answering page: inout Page, isLenient: Bool) throws(Problem) {
     let searches = Self.all(of: type)
-    let narrowing = Refinement.names(of: type)
+    let narrowing = SearchRefinement.names(of: type)
     var known: [String] { searches.flatMap(\.parameters).map(\.name) + narrowing }
     page.criteria = page.criteria.map(Self.plain)
     if isLenient { page.ignore(Set(page.criteria.map(\.name)).subtracting(known)) }
@@ -159,17 +164,17 @@ struct Search: Sendable {
     criteria.filter { item in !parameters.contains { $0.name == item.name } }
   }
 
-  func run(_ page: Page, including includes: Includes, by reader: Reader) async throws -> Reader.Answer {
+  func run(_ page: Page, including includes: SearchIncludes, by reader: FHIRReader) async throws -> FHIRReader.Answer {
     var filters: [QueryItem] = others(among: page.criteria)
     for place in filters.indices where filters[place].name == "encounter" {
-      guard let id = Notation.reference(filters[place].value, to: R4.Encounter.type, base: reader.base) else {
+      guard let id = ReferenceSyntax.reference(filters[place].value, to: R4.Encounter.type, base: reader.base) else {
         continue
       }
       filters[place].value = try await reader.call.storedID(R4.Encounter.type, id).text
     }
-    let refinement = try Refinement(filters, of: type, base: reader.base)
-    func question(limit: Int) -> Question {
-      Question(search: self, criteria: page.criteria, reader: reader, limit: limit)
+    let refinement = try SearchRefinement(filters, of: type, base: reader.base)
+    func question(limit: Int) -> SearchArguments {
+      SearchArguments(search: self, criteria: page.criteria, reader: reader, limit: limit)
     }
     reader.ledger.facts.withLock { $0.orderedAt = page.orderedAt }
     if let make { return try await make(question(limit: page.rowsNeeded), page) }
@@ -181,19 +186,19 @@ struct Search: Sendable {
           isFilteredByContent: others(among: page.criteria).contains { !["status", "_sort"].contains($0.name) })
       }
     }
-    func candidates(limit: Int) async throws -> Candidates {
+    func candidates(limit: Int) async throws -> SearchCandidates {
       do {
         return try await find(question(limit: limit))
       } catch let error as EncounterError where error.code == .notFound {
         // A search by reference to a resource that does not exist has no matches.
-        return Candidates(type, [])
+        return SearchCandidates(type, [])
       }
     }
     guard isExact, refinement.isEmpty else {
-      let scan = Scan(page: page, refinement: refinement, reader: reader, find: candidates)
+      let scan = SearchScan(page: page, refinement: refinement, reader: reader, find: candidates)
       return try await scan.answer(including: includes)
     }
-    let names: [Reader.Name] = try await candidates(limit: page.rowsNeeded).names
+    let names: [FHIRReader.Name] = try await candidates(limit: page.rowsNeeded).names
     return try await reader.bundle(of: names, page, isWhole: names.count < page.rowsNeeded, including: includes)
   }
 }

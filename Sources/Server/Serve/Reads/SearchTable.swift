@@ -17,7 +17,8 @@ extension Search {
   private static func byID(of type: String) -> Search {
     Search(type, Parameter(name: "_id", kind: "token", form: "ID[,ID]")) { question in
       var ids: [ResourceID] = []
-      for id in try question.all("_id", isList: true, { Notation.reference($0, to: type, base: question.reader.base) })
+      for id in try question.all(
+        "_id", isList: true, { ReferenceSyntax.reference($0, to: type, base: question.reader.base) })
       {
         do {
           let id = try await question.reader.call.storedID(type, id)
@@ -71,8 +72,10 @@ extension Search {
       }
     } + [
       Search("Encounter", text("open-at")) {
-        try await $0.store.openEncounters(at: try $0.value(Notation.service), limit: $0.limit, timeout: $0.timeout)
-          .map(\.encounter)
+        try await $0.store.openEncounters(
+          at: try $0.value(ReferenceSyntax.service), limit: $0.limit, timeout: $0.timeout
+        )
+        .map(\.encounter)
       }
     ]
 
@@ -103,7 +106,7 @@ extension Search {
     Search(
       "Task", text("dispatch-queue"), Parameter(name: "due-before", kind: "special", form: "DATE", times: 0...1)
     ) {
-      let service = try $0.value(Notation.service)
+      let service = try $0.value(ReferenceSyntax.service)
       guard
         let due = try $0.optional(
           "due-before", { SearchDate($0.first?.isNumber == true ? "lt" + $0 : $0)?.upperBoundAlone })
@@ -114,7 +117,7 @@ extension Search {
     },
     Search("Task", text("callback-queue")) { question in
       let (items, now) = try await question.store.callbacksInKeyOrder(
-        of: try question.value(Notation.service), atLeast: question.limit, timeout: question.timeout)
+        of: try question.value(ReferenceSyntax.service), atLeast: question.limit, timeout: question.timeout)
       let retries: [Instant] = items.filter { $0.originalDeadline != nil }.compactMap(\.deadline)
       let time: Instant = question.reader.ledger.facts.withLock { facts in
         let time: Instant = facts.orderedAt ?? now
@@ -125,12 +128,14 @@ extension Search {
       return items.withRetriesInPlace(at: time).prefix(question.limit).map(\.task)
     },
     Search("Task", text("unit", "NATION/ODS/CALLSIGN")) {
-      try await $0.store.task(of: try $0.value(Notation.unit), timeout: $0.timeout).map { [$0] } ?? []
+      try await $0.store.task(of: try $0.value(ReferenceSyntax.unit), timeout: $0.timeout).map { [$0] } ?? []
     },
   ]
 
   /// Parses the healthcare service, and the time range in the date parameter `name`. Returns nil if the range is empty.
-  private static func period(_ question: Question, _ name: String) async throws -> (Nation, String, Instant, Instant)? {
+  private static func period(_ question: SearchArguments, _ name: String) async throws -> (
+    Nation, String, Instant, Instant
+  )? {
     let (nation, service) = try question.value {
       halves($0, at: "/").flatMap { name, id in Nation(name).map { ($0, id) } }
     }

@@ -7,7 +7,7 @@ import QuartetRights
 
 /// Answers a Bundle of the type batch. Each entry is a request of its own, and they run in their order.
 struct Batch: Sendable {
-  let call: Call
+  let call: RequestContext
 
   /// No further entries are started once the responses total this size, or the batch has run for twice the request
   /// timeout.
@@ -69,8 +69,8 @@ struct Batch: Sendable {
       guard let path = request.pathSegments?.filter({ !$0.isEmpty }), !path.isEmpty else {
         throw Problem.badRequest("'request.url' takes a path below the base, such as Patient/ID")
       }
-      let presentation = try Presentation(request)
-      let own = Call(
+      let presentation = try ResponseFormat(request)
+      let own = RequestContext(
         request: request, pass: call.pass, base: call.base, cluster: call.cluster, timeout: call.timeout,
         oversight: call.oversight)
       var response: HTTPResponse
@@ -88,7 +88,7 @@ struct Batch: Sendable {
   }
 
   private static func entry(of response: HTTPResponse) -> JSONValue {
-    var resource = try? JSONValue(parsing: response.body, limits: Presentation.answerLimits)
+    var resource = try? JSONValue(parsing: response.body, limits: ResponseFormat.answerLimits)
     var outcome: JSONValue?
     let warnings = response.headers.values(of: "x-warning-text").map { $0.split(separator: ": ", maxSplits: 1) }
     if resource?["resourceType"] == "OperationOutcome" {

@@ -1,7 +1,7 @@
 import QuartetHTTP
 import QuartetJSON
 
-extension Call {
+extension RequestContext {
   /// A URL in a body gets the limit that the HTTP layer sets for a request line.
   static let urlBytesMax: Int = HTTPLimits().requestLineBytesMax
 

@@ -34,10 +34,10 @@ enum EntityTags: Hashable, Sendable {
   }
 }
 
-extension Call {
+extension RequestContext {
   /// Returns 304 if `If-None-Match` matches the response's ETag, and otherwise the response. `If-Modified-Since` is
   /// ignored, because two versions may be stored within one second.
-  func unlessKnown(_ response: HTTPResponse) -> HTTPResponse {
+  func applyingIfNoneMatch(_ response: HTTPResponse) -> HTTPResponse {
     let known = EntityTags.bare("if-none-match", in: request.headers)
     guard !known.isEmpty, let tag = EntityTags.bare("etag", in: response.headers).first,
       known == ["*"] || known.contains(tag)

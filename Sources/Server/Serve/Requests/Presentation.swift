@@ -5,7 +5,7 @@ import QuartetJSON
 
 /// The response format that a caller requests, such as `_pretty` or `_elements`. It never changes which resources are
 /// returned.
-struct Presentation: Sendable {
+struct ResponseFormat: Sendable {
   /// The query parameters that are not search criteria. They include `_`, which jQuery adds to bypass caches.
   static let parameters: Set<String> = ["_format", "_pretty", "_summary", "_elements", "_"]
 
@@ -59,7 +59,7 @@ struct Presentation: Sendable {
     if isPlainJSON { response.headers.set("content-type", "application/json; charset=utf-8") }
     let isCut = (elements != nil || dropsNarrative) && response.status.code < 300
     // Ignore `_pretty` for large responses, because indentation can make deeply nested JSON fifty times as long.
-    let isPretty = isPretty && response.body.count <= Call.bodyLimits.bytesMax / 2
+    let isPretty = isPretty && response.body.count <= RequestContext.bodyLimits.bytesMax / 2
     guard isPretty || isCut, var json = try? JSONValue(parsing: response.body, limits: Self.answerLimits) else {
       return
     }
@@ -101,8 +101,8 @@ struct Presentation: Sendable {
 
 extension HTTPRequest {
   func decodedQuery() throws(Problem) -> [QueryItem] {
-    guard (query ?? "").utf8.count <= Call.urlBytesMax else {
-      throw .tooMuch("a query or condition takes \(Call.urlBytesMax) bytes at most")
+    guard (query ?? "").utf8.count <= RequestContext.urlBytesMax else {
+      throw .tooMuch("a query or condition takes \(RequestContext.urlBytesMax) bytes at most")
     }
     guard let items = queryItems else { throw .badRequest("the query is not percent-encoded UTF-8") }
     return items

@@ -4,7 +4,7 @@ import QuartetHTTP
 import QuartetImport
 import QuartetJSON
 
-extension Call {
+extension RequestContext {
   static let bodyLimits = JSONLimits(bytesMax: 1 << 20, depthMax: 64, valuesMax: 50_000)
   private static let referencesMax: Int = 128
   private static let identifiersMax: Int = 16
@@ -60,7 +60,7 @@ extension Call {
 
   /// Validates a resource for a plain write, and returns it with warnings about invalid codes and identifiers. In a
   /// Patient or AllergyIntolerance these are errors, because they could hide the patient or allergy from a prescriber.
-  static func validatedWithDoubts(_ json: JSONValue) throws(Problem) -> (resource: JSONValue, doubts: [String]) {
+  static func validatedWithWarnings(_ json: JSONValue) throws(Problem) -> (resource: JSONValue, doubts: [String]) {
     let isStrict = [R4.Patient.type, R4.AllergyIntolerance.type].contains(json["resourceType"]?.string)
     return try validated(json, by: ResourceValidator(identifierSeverity: isStrict ? .error : .warning))
   }

@@ -5,7 +5,7 @@ import QuartetImport
 import QuartetJSON
 import QuartetRights
 
-extension Call {
+extension RequestContext {
   /// Returns the write's idempotency key from `X-Request-ID`, or nil if the caller gives none.
   ///
   /// A value that is not a UUID may come from a counter that restarts. So it is hashed together with the caller,
@@ -30,7 +30,7 @@ extension Call {
 
 extension HTTPResponse {
   /// Echoes the request's id headers, by which callers and proxies match a response to its request.
-  mutating func echoNames(of request: HTTPRequest) {
+  mutating func echoRequestIDs(of request: HTTPRequest) {
     for name in ["x-request-id", "x-correlation-id"] where headers[name] == nil {
       if let text = request.headers[name], (1...200).contains(text.utf8.count) { headers.set(name, text) }
     }

@@ -56,7 +56,7 @@ struct Arguments: Sendable {
   func optionalText(_ name: String) throws -> String? { try all(name, \.string).first }
   func flag(_ name: String) throws -> Bool? { try all(name, \.bool).first }
   func instant(_ name: String) throws -> Instant? { try all(name) { $0.string.flatMap { Instant($0) } }.first }
-  func service(_ name: String) throws -> Service { try one(name) { $0.string.flatMap(Notation.service) } }
+  func service(_ name: String) throws -> Service { try one(name) { $0.string.flatMap(ReferenceSyntax.service) } }
 
   func choice<Choice: RawRepresentable<String>>(_ name: String, or standard: Choice? = nil) throws -> Choice {
     if let standard, !has(name) { return standard }
@@ -73,11 +73,11 @@ struct Arguments: Sendable {
   /// Returns a parameter's resources. They may lack required fields, which the operation fills in or reports as
   /// missing.
   func resources<Resource: R4Resource>(_ name: String) throws -> [Resource] {
-    try all(name) { Resource(json: try Call.validated($0, .partial)) }
+    try all(name) { Resource(json: try RequestContext.validated($0, .partial)) }
   }
 
   func resource<Resource: R4Resource>(_ name: String) throws -> Resource {
-    try one(name) { Resource(json: try Call.validated($0, .partial)) }
+    try one(name) { Resource(json: try RequestContext.validated($0, .partial)) }
   }
 
   func optionalResource<Resource: R4Resource>(_ name: String) throws -> Resource? {
@@ -88,7 +88,7 @@ struct Arguments: Sendable {
   var lease: UInt64 { get throws { try one("lease", \.uint64) } }
   var optionalLease: UInt64? { get throws { try all("lease", \.uint64).first } }
   var seconds: Int64? { get throws { try all("seconds", \.int64).first } }
-  var unit: Unit { get throws { try one("unit") { $0.string.flatMap(Notation.unit) } } }
+  var unit: Unit { get throws { try one("unit") { $0.string.flatMap(ReferenceSyntax.unit) } } }
   var nation: Nation { get throws { try one("nation") { $0.string.flatMap { Nation($0) } } } }
   var due: Instant { get throws { try one("due") { $0.string.flatMap { Instant($0) } } } }
 

@@ -5,7 +5,7 @@ import QuartetImport
 import QuartetJSON
 
 /// One resource that a caller wants created.
-struct Submission: Sendable {
+struct SubmittedResource: Sendable {
   let json: JSONValue
   var doubts: [String] = []
   /// Other entries of a transaction may refer to this resource by its `fullURL` or its `sourceID`.
@@ -33,7 +33,7 @@ struct Submission: Sendable {
   init(_ write: PlainWrite) throws(Problem) {
     var resource = write.resource
     resource.setMember("id", to: nil)
-    (json, doubts) = try Call.validatedWithDoubts(resource)
+    (json, doubts) = try RequestContext.validatedWithWarnings(resource)
     sourceID = write.resource["id"]?.string
     fullURL = write.fullURL
     condition = SaveResources.Condition(write.condition, for: type)
@@ -66,14 +66,14 @@ extension SaveResources.Condition {
 }
 
 /// Handles plain writes and transactions. A POST of one resource is treated as a transaction with one entry.
-extension Writer {
+extension FHIRWriter {
   /// Parses a condition, given as `QUERY`, `TYPE?QUERY` or a full URL.
   static func condition(_ text: String) throws(Problem) -> [QueryItem] {
     let isAlone = text.prefix { $0 != "?" }.contains("=")
     let query = isAlone ? text : String(text.drop { $0 != "?" }.dropFirst())
     let items = try HTTPRequest(method: .get, path: "/", query: query).decodedQuery()
     guard !items.isEmpty else { throw .badRequest("a condition takes a query, such as identifier=SYSTEM|VALUE") }
-    return items.filter { !Presentation.parameters.contains($0.name) }
+    return items.filter { !ResponseFormat.parameters.contains($0.name) }
   }
 
   func write(_ write: PlainWrite) async throws -> HTTPResponse {
@@ -146,7 +146,7 @@ extension Writer {
   // MARK: Saving
 
   /// The result of a plain write or transaction, with one name for each entry.
-  struct Saved {
+  struct SaveResult {
     var names: [VersionedID]
     var isNew: [Bool]
     var warnings: [EncounterWarning]
@@ -177,11 +177,11 @@ extension Writer {
     }
   }
 
-  private func save(_ writes: [PlainWrite], isTransaction: Bool) async throws -> Saved {
+  private func save(_ writes: [PlainWrite], isTransaction: Bool) async throws -> SaveResult {
     guard writes.allSatisfy(\.isOfCall), writes.count(where: { $0.type == R4.Patient.type }) <= 1 else {
       return try await receive(writes)
     }
-    let submissions = try Problem.forEach(of: writes) { write, _ in try Submission(write) }
+    let submissions = try Problem.forEach(of: writes) { write, _ in try SubmittedResource(write) }
     let placeholders = Set(writes.compactMap(\.fullURL))
     for (place, submission) in submissions.enumerated() where isTransaction {
       guard submission.json.references.allSatisfy({ !$0.hasPrefix("urn:uuid:") || placeholders.contains($0) }) else {
@@ -200,24 +200,26 @@ extension Writer {
   }
 
   /// Returns the nation that has carried this request out before, if any.
-  func homeOfEarlierCopy() async throws -> Nation? {
+  func nationOfEarlierAttempt() async throws -> Nation? {
     request.isNew ? nil : try await store.home(ofRequest: request.id, timeout: min(call.timeout, .seconds(1)))
   }
 
-  private func save(_ submissions: [Submission]) async throws -> Saved {
+  private func save(_ submissions: [SubmittedResource]) async throws -> SaveResult {
     if let repeated = try await repeated(submissions) { return repeated }
     var refusal: (error: EncounterError, found: Int)?
     while true {
-      let resolver = try await Resolver(writer: self, submissions)
+      let resolver = try await ReferenceResolver(writer: self, submissions)
       let found = resolver.existing.count { $0 != nil }
-      guard found < submissions.count else { return Saved(existing: resolver.existing, warnings: resolver.warnings) }
+      guard found < submissions.count else {
+        return SaveResult(existing: resolver.existing, warnings: resolver.warnings)
+      }
       // The last attempt failed as a duplicate. If a concurrent request created a match, this lookup has found more
       // resources than before, and a retry makes progress. Otherwise give up.
       if let refusal, refusal.found >= found { throw try await explained(refusal.error, of: submissions) }
       do {
         var performed = try await Self.refusingMissingReferences { try await perform(try await resolver.entries()) }
         performed.warnings += resolver.warnings
-        return Saved(performed, isNew: resolver.existing.map { $0 == nil })
+        return SaveResult(performed, isNew: resolver.existing.map { $0 == nil })
       } catch let error as EncounterError
         where error.code == .duplicate && submissions.contains(where: { $0.condition != nil })
       {
@@ -228,22 +230,24 @@ extension Writer {
 
   /// Returns the earlier result if this request is a retry that needs lookups, or else nil. Fresh lookups must not
   /// decide its result, because a patient number may by now lead to another record, even in another nation.
-  private func repeated(_ submissions: [Submission]) async throws -> Saved? {
-    guard submissions.contains(where: \.needsLookUp), let nation = try await homeOfEarlierCopy() else { return nil }
-    if submissions.count == 1, let resolver = try? await Resolver(writer: self, submissions),
+  private func repeated(_ submissions: [SubmittedResource]) async throws -> SaveResult? {
+    guard submissions.contains(where: \.needsLookUp), let nation = try await nationOfEarlierAttempt() else {
+      return nil
+    }
+    if submissions.count == 1, let resolver = try? await ReferenceResolver(writer: self, submissions),
       let found = resolver.existing[0], try await hasMade(found.name)
     {
-      return Saved(existing: [found], warnings: resolver.warnings)
+      return SaveResult(existing: [found], warnings: resolver.warnings)
     }
     var saving = SaveResources(at: nation, submissions.map { SaveResources.Entry($0.json, placeholder: $0.fullURL) })
     saving.isKnownRepeat = true
     let performed = try await store.perform(saving, as: request)
-    return Saved(performed, isNew: submissions.map { _ in true })
+    return SaveResult(performed, isNew: submissions.map { _ in true })
   }
 
   /// Turns a duplicate error into a retryable one if no patient with the number exists yet. A number is claimed before
   /// its record is stored, so a concurrent request may be between those two steps.
-  private func explained(_ refusal: EncounterError, of submissions: [Submission]) async throws -> any Error {
+  private func explained(_ refusal: EncounterError, of submissions: [SubmittedResource]) async throws -> any Error {
     guard let patient = submissions.first(where: { $0.type == R4.Patient.type && $0.condition != nil }) else {
       return refusal
     }
@@ -254,7 +258,7 @@ extension Writer {
   }
 
   private func perform(_ entries: [SaveResources.Entry]) async throws -> Performed<Written> {
-    try await requireFittingIdentifiers(in: entries.map(\.resolved))
+    try await requireConsistentIdentifiers(in: entries.map(\.resolved))
     let saving = SaveResources(at: try await home(of: entries), entries)
     var request = request
     if let start = saving.openingTime(now: request.at) {
@@ -267,7 +271,7 @@ extension Writer {
   /// Chooses the nation in which to store the entries: that of a `home` tag or a new patient's number, then that of the
   /// referenced encounter, then that of the referenced patient, and otherwise England.
   private func home(of entries: [SaveResources.Entry]) async throws -> Nation {
-    let contentHome = ContentHome(nhs: .england)
+    let contentHome = HomeNationDetector(nhs: .england)
     // Look at the other resources before a new Patient, because a `home` tag takes precedence over a patient's number.
     let ordered = entries.filter { R4.Patient(json: $0.json) == nil } + entries.filter { $0.existing == nil }
     if let nation = ordered.lazy.compactMap({ contentHome.statedHome(of: $0.json) }).first { return nation }
@@ -277,7 +281,7 @@ extension Writer {
       if let nation = entries.compactMap(\.existing).first(where: { $0.type == type })?.id.home { return nation }
       let references = entries.compactMap { $0.resolved[member]?["reference"]?.string }
       guard let reference = references.first(where: { $0.hasPrefix("\(type)/") }) else { continue }
-      guard let id = Notation.reference(reference, to: type, base: call.base) else { continue }
+      guard let id = ReferenceSyntax.reference(reference, to: type, base: call.base) else { continue }
       if let nation = try await locate(type, id).home { return nation }
     }
     return .england

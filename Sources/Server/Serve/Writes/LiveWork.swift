@@ -3,7 +3,7 @@ import QuartetJSON
 
 /// Recognises resources that somebody must act on, such as open tasks, prescriptions and bookings. A plain POST or PUT
 /// never stores these, because only their operations check for a duplicate ambulance, an allergy or a taken slot.
-enum LiveWork {
+enum PlainWriteRules {
   /// The types that a plain write can never store. An AuditEvent could be mistaken for an access log entry, and a
   /// Bundle would hide its patients from the restriction check.
   static let unwritableTypes: Set<String> = [

@@ -6,8 +6,8 @@ import QuartetJSON
 /// The definition of a FHIR operation. Its route, input validation and OperationDefinition are derived from this.
 struct Operation: Sendable {
   /// One invocation of an operation, with its arguments.
-  struct Order: Sendable {
-    let writer: Writer
+  struct OperationRequest: Sendable {
+    let writer: FHIRWriter
     let given: Arguments
     fileprivate let subject: ResourceID?
 
@@ -25,7 +25,7 @@ struct Operation: Sendable {
         return try await writer.patient(with: number, at: name)
       }
       let id = try given.one(name) {
-        $0["reference"]?.string.flatMap { Notation.reference($0, to: type, base: writer.call.base) }
+        $0["reference"]?.string.flatMap { ReferenceSyntax.reference($0, to: type, base: writer.call.base) }
       }
       return try await writer.locate(type, id)
     }
@@ -42,7 +42,7 @@ struct Operation: Sendable {
   let summary: String
   let inputs: [Parameter]
   let outputs: [Parameter]
-  private let perform: @Sendable (Order) async throws -> HTTPResponse
+  private let perform: @Sendable (OperationRequest) async throws -> HTTPResponse
 
   private static let paperTime = Parameter("at", "instant", "When it happened, if it is copied from a paper form.")
     .optional
@@ -51,7 +51,7 @@ struct Operation: Sendable {
   /// Defines an operation with its own `run` closure, for example one that needs several transactions.
   init<Output: OperationOutput>(
     _ name: String, on type: String, takesID: Bool = true, _ summary: String, _ inputs: [Parameter],
-    run: @escaping @Sendable (Order) async throws -> Performed<Output>
+    run: @escaping @Sendable (OperationRequest) async throws -> Performed<Output>
   ) {
     self.name = name
     self.type = type
@@ -59,7 +59,8 @@ struct Operation: Sendable {
     self.summary = summary
     self.inputs = inputs + [Self.paperTime]
     let readsAllergies: Bool = [IssuePrescription.name, RecordDispense.name].contains(name)
-    let outputs: [Parameter] = Output.outputs + [Self.warning] + (readsAllergies ? [SafetyRead.allergyStatus] : [])
+    let outputs: [Parameter] =
+      Output.outputs + [Self.warning] + (readsAllergies ? [SafetySummaryEndpoint.allergyStatus] : [])
     self.outputs = outputs
     perform = { order in
       let performed = try await run(order)
@@ -74,7 +75,7 @@ struct Operation: Sendable {
 
   init<Work: EncounterOperation>(
     on type: String, takesID: Bool = true, _ summary: String, _ inputs: [Parameter],
-    make: @escaping @Sendable (Order) async throws -> Work
+    make: @escaping @Sendable (OperationRequest) async throws -> Work
   ) where Work.Result: OperationOutput {
     self.init(Work.name, on: type, takesID: takesID, summary, inputs) {
       try await $0.writer.store.perform(try await make($0), as: $0.writer.request)
@@ -83,7 +84,7 @@ struct Operation: Sendable {
 
   var route: String { "\(type)/\(takesID ? "ID/" : "")$\(name)" }
 
-  func run(on id: ResourceID?, by writer: Writer) async throws -> HTTPResponse {
+  func run(on id: ResourceID?, by writer: FHIRWriter) async throws -> HTTPResponse {
     let given = try Arguments(writer.call.request.body.isEmpty ? nil : try writer.call.body("Parameters"), for: inputs)
     var writer = writer
     if let time = try given.instant(Self.paperTime.name) {
@@ -91,6 +92,6 @@ struct Operation: Sendable {
     }
     let subject: ResourceID? = if let id { try await writer.locate(type, id) } else { nil }
     if let subject { writer = try await writer.expecting(type, subject) }
-    return try await perform(Order(writer: writer, given: given, subject: subject))
+    return try await perform(OperationRequest(writer: writer, given: given, subject: subject))
   }
 }

@@ -46,7 +46,7 @@ extension Operation {
     ) {
       let details = try $0.given.all("details") { R4.Patient(json: $0.unserved) }.first ?? R4.Patient(unknown: nil)
       var taking = try TakeCall(at: $0.given.service("service"), about: details, $0.given.resource("encounter"))
-      taking.isValid = { (try? Call.validated($0, .partial)) != nil }
+      taking.isValid = { (try? RequestContext.validated($0, .partial)) != nil }
       return taking
     },
     Operation(

@@ -35,10 +35,10 @@ struct PlainWrite: Sendable {
     ifMatch = try EntityTags("if-match", of: request)
     ifNoneMatch = isPut ? try EntityTags("if-none-match", of: request) : nil
     if id == nil {
-      condition = try request.decodedQuery().filter { !Presentation.parameters.contains($0.name) }
-      if !isPut, let text = request.headers["if-none-exist"] { condition += try Writer.condition(text) }
+      condition = try request.decodedQuery().filter { !ResponseFormat.parameters.contains($0.name) }
+      if !isPut, let text = request.headers["if-none-exist"] { condition += try FHIRWriter.condition(text) }
     }
-    if let refusal = LiveWork.refusal(of: resource) { throw .notAllowed(refusal, allow: "GET") }
+    if let refusal = PlainWriteRules.refusal(of: resource) { throw .notAllowed(refusal, allow: "GET") }
     guard isPut || ifMatch == nil else { throw .badRequest("'If-Match' is not allowed when creating a resource") }
     guard !isPut || id != nil || !condition.isEmpty else {
       throw .notAllowed("a PUT needs an id, or the condition 'identifier=SYSTEM|VALUE'", allow: "GET, POST")

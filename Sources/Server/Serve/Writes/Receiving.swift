@@ -6,12 +6,12 @@ import QuartetImport
 import QuartetJSON
 
 /// Stores plain writes under the same rules as `quartet fhir import`, treating the caller as the source system.
-extension Writer {
+extension FHIRWriter {
   /// Limits the attempts after losing a race to create a resource. Each retry finds what the other request has created.
   private static let attemptsMax: Int = 4
 
-  func receive(_ writes: [PlainWrite]) async throws -> Saved {
-    let checked: [(entry: SentEntry, doubts: [String])] = try Problem.forEach(of: writes) { write, _ in
+  func receive(_ writes: [PlainWrite]) async throws -> SaveResult {
+    let checked: [(entry: FHIRTransactionEntry, doubts: [String])] = try Problem.forEach(of: writes) { write, _ in
       try sentEntry(write)
     }
     let names: [SourceID] = checked.compactMap(\.entry.name)
@@ -39,28 +39,30 @@ extension Writer {
     }
   }
 
-  private func repeated(_ writes: [PlainWrite]) async throws -> Saved? {
-    guard let nation = try await homeOfEarlierCopy() else { return nil }
+  private func repeated(_ writes: [PlainWrite]) async throws -> SaveResult? {
+    guard let nation = try await nationOfEarlierAttempt() else { return nil }
     let operation: ReceiveResources = ReceiveResources(writes.map(\.arguments), from: call.sender, at: nation)
     return try await saved(repeated: store.perform(operation, as: request))
   }
 
-  private func saved(repeated performed: Performed<Written>) async throws -> Saved {
+  private func saved(repeated performed: Performed<Written>) async throws -> SaveResult {
     var isNew: [Bool] = []
     for name in performed.result.resources { isNew.append(name.version == 1 ? try await hasMade(name) : false) }
-    return Saved(performed, isNew: isNew)
+    return SaveResult(performed, isNew: isNew)
   }
 
-  private func attempt(_ writes: [PlainWrite], _ given: [SentEntry], doubts: [[String]]) async throws -> Saved {
+  private func attempt(_ writes: [PlainWrite], _ given: [FHIRTransactionEntry], doubts: [[String]]) async throws
+    -> SaveResult
+  {
     var lookups: ArraySlice<SenderLookup> = try await call.cluster.lookUp(
       given.compactMap(\.name), of: call.sender, needsAllNations: true, timeout: call.timeout / 2)[...]
-    var entries: [SentEntry] = try Problem.forEach(of: writes) { write, place in
+    var entries: [FHIRTransactionEntry] = try Problem.forEach(of: writes) { write, place in
       try matching(given[place], write, given[place].name == nil ? nil : lookups.popFirst())
     }
     return try await Self.refusingMissingReferences {
       var operation: ReceiveResources = try await plan(writes, entries)
       if try await matchInRecords(&entries, operation) { operation = try await plan(writes, entries) }
-      try await requireFittingIdentifiers(in: operation.entries.map(\.json))
+      try await requireConsistentIdentifiers(in: operation.entries.map(\.json))
       for (place, entry) in operation.entries.enumerated() {
         if entry.action != .create, writes[place].ifNoneMatch != nil {
           throw Problem.wrongVersion("\(entry.reference) exists, which 'If-None-Match' rules out")
@@ -68,17 +70,17 @@ extension Writer {
         if entry.action == .replace { try await permitReplacing(entry) }
         operation.warnings += doubts[place].map { EncounterWarning(.doubtfulCode, $0, about: [entry.reference]) }
       }
-      operation.warnings += operation.entries.compactMap(LiveWork.warning)
+      operation.warnings += operation.entries.compactMap(PlainWriteRules.warning)
       var request: Request = request
       request.isDivisible = true
       let performed: Performed<Written> = try await store.perform(operation, as: request)
       guard !performed.isRepeat else { return try await saved(repeated: performed) }
       try await logChange(of: operation.patients.dropFirst(), in: performed.nation)
-      return Saved(performed, isNew: operation.entries.map { $0.action == .create })
+      return SaveResult(performed, isNew: operation.entries.map { $0.action == .create })
     }
   }
 
-  private func plan(_ writes: [PlainWrite], _ entries: [SentEntry]) async throws -> ReceiveResources {
+  private func plan(_ writes: [PlainWrite], _ entries: [FHIRTransactionEntry]) async throws -> ReceiveResources {
     var planner: TransactionPlanner<GuardedKeyspace> = try await TransactionPlanner(
       entries, of: request, base: call.base, store: store, directory: call.cluster)
     return try planner.operation(for: writes.map(\.arguments), secrets: store.secrets)
@@ -86,7 +88,8 @@ extension Writer {
 
   /// Searches the patient's record for identifier conditions that had no match in the index of the caller's own
   /// identifiers. Updates `entries`, and returns true if any now has a match.
-  private func matchInRecords(_ entries: inout [SentEntry], _ planned: ReceiveResources) async throws -> Bool {
+  private func matchInRecords(_ entries: inout [FHIRTransactionEntry], _ planned: ReceiveResources) async throws -> Bool
+  {
     let new: Set<ResourceID> = Set(planned.entries.filter { $0.action == .create }.map(\.record))
     let wanted: [Int] = entries.indices.filter {
       entries[$0].name?.isIdentifier == true && planned.entries[$0].action == .create
@@ -113,7 +116,7 @@ extension Writer {
   }
 
   /// Throws if a subject's reference points to one patient while its identifier is one that the caller gave to another.
-  func requireFittingIdentifiers(in resources: [JSONValue]) async throws {
+  func requireConsistentIdentifiers(in resources: [JSONValue]) async throws {
     let sent: Set<SourceID> = Set(resources.flatMap(call.sender.names))
     var subjects: [SourceID: Set<ResourceID>] = [:]
     for subject in resources.compactMap({ PatientReference(in: $0) }) {
@@ -131,7 +134,7 @@ extension Writer {
     }
   }
 
-  private func sentEntry(_ write: PlainWrite) throws(Problem) -> (entry: SentEntry, doubts: [String]) {
+  private func sentEntry(_ write: PlainWrite) throws(Problem) -> (entry: FHIRTransactionEntry, doubts: [String]) {
     try Self.requireWhole(write.resource)
     guard write.ifMatch == nil || write.ifMatch == .any || write.ifMatch?.single != nil,
       write.ifNoneMatch ?? .any == .any
@@ -140,8 +143,8 @@ extension Writer {
     // FHIR R4 says to ignore the id in a POST, so drop an invalid one. Keep a valid one, because other entries may
     // refer to it.
     if ResourceID(resource["id"]?.string ?? "") == nil { resource.setMember("id", to: nil) }
-    let (json, doubts): (JSONValue, [String]) = try Call.validatedWithDoubts(resource)
-    var entry: SentEntry = SentEntry(json)
+    let (json, doubts): (JSONValue, [String]) = try RequestContext.validatedWithWarnings(resource)
+    var entry: FHIRTransactionEntry = FHIRTransactionEntry(json)
     entry.fullURL = write.fullURL
     entry.replaces = write.isPut
     entry.isConditionalCreate = !write.isPut && !write.condition.isEmpty
@@ -173,8 +176,10 @@ extension Writer {
 
   /// Applies FHIR R4's rules for updates and conditional writes to the result of looking up the entry's id or
   /// identifier.
-  private func matching(_ given: SentEntry, _ write: PlainWrite, _ lookup: SenderLookup?) throws(Problem) -> SentEntry {
-    var entry: SentEntry = given
+  private func matching(_ given: FHIRTransactionEntry, _ write: PlainWrite, _ lookup: SenderLookup?) throws(Problem)
+    -> FHIRTransactionEntry
+  {
+    var entry: FHIRTransactionEntry = given
     entry.match = try lookup?.onlyMatch(of: write.type)
     entry.seen = lookup?.seen ?? []
     if write.id == nil, entry.match?.json?.isEnteredInError == true, !write.resource.isEnteredInError {

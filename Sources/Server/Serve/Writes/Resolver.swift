@@ -9,11 +9,11 @@ import QuartetJSON
 ///
 /// It finds the existing resources that match conditional creates. It also rewrites references that use patient
 /// numbers, searches or the caller's own ids, so that they use stored ids.
-struct Resolver: Sendable {
+struct ReferenceResolver: Sendable {
   typealias Found = (id: ResourceID, json: JSONValue)
 
-  private let writer: Writer
-  private let submissions: [Submission]
+  private let writer: FHIRWriter
+  private let submissions: [SubmittedResource]
   /// For each submission, the existing resource that matches its condition, if any.
   private(set) var existing: [StoredVersion?]
   /// Warnings for the caller. For example, a matched patient is not updated, so a newly submitted alert is not stored.
@@ -31,7 +31,7 @@ struct Resolver: Sendable {
 
   private var timeout: Interval { writer.call.timeout }
 
-  init(writer: Writer, _ submissions: [Submission]) async throws {
+  init(writer: FHIRWriter, _ submissions: [SubmittedResource]) async throws {
     self.writer = writer
     self.submissions = submissions
     existing = submissions.map { _ in nil }
@@ -60,7 +60,7 @@ struct Resolver: Sendable {
 
   /// Throws if the patient number in the subject contradicts its reference. `SaveResources` checks this for new
   /// entries, but not for those that match an existing resource.
-  private func requireOwnNumber(in submission: Submission) async throws {
+  private func requireOwnNumber(in submission: SubmittedResource) async throws {
     let member = submission.json.patientMember
     guard let patient, let subject = submission.json[member], let number = subject.patientNumber else { return }
     let own = PersonIdentity(patient: try await writer.store.newest(R4.Patient.type, patient, timeout: timeout).json)
@@ -72,7 +72,7 @@ struct Resolver: Sendable {
   }
 
   func entries() async throws -> [SaveResources.Entry] {
-    var resolver: Resolver = self
+    var resolver: ReferenceResolver = self
     var entries: [SaveResources.Entry] = []
     for (submission, found) in zip(submissions, existing) {
       var entry = SaveResources.Entry(submission.json, placeholder: submission.fullURL)
@@ -90,7 +90,7 @@ struct Resolver: Sendable {
 
   // MARK: Conditions
 
-  private mutating func existingPatient(_ submission: Submission) async throws -> StoredVersion? {
+  private mutating func existingPatient(_ submission: SubmittedResource) async throws -> StoredVersion? {
     guard case .number(let number) = submission.condition,
       let (record, identity, isStale) = try await writer.store.person(with: number, timeout: timeout)
     else { return nil }
@@ -111,7 +111,7 @@ struct Resolver: Sendable {
     return record
   }
 
-  private mutating func namedPatient(of submission: Submission) async throws -> ResourceID? {
+  private mutating func namedPatient(of submission: SubmittedResource) async throws -> ResourceID? {
     let member = submission.json.patientMember
     var entry = SaveResources.Entry(submission.json)
     if let subject = submission.json[member] {
@@ -180,7 +180,7 @@ struct Resolver: Sendable {
     case .conditional(let type, let query):
       // Skip conditions that are resolved elsewhere: patient numbers are looked up across all callers, and other
       // identifiers of `SaveResources.types` are searched for in the patient's record.
-      let condition = (try? Writer.condition(query)) ?? []
+      let condition = (try? FHIRWriter.condition(query)) ?? []
       guard !SaveResources.types.contains(type) || SaveResources.Condition(condition, for: type) == nil,
         case .identifier(let system?, let value) = SaveResources.Condition(condition)
       else { return nil }
@@ -199,7 +199,7 @@ struct Resolver: Sendable {
 
   // MARK: References
 
-  private mutating func resolving(_ json: JSONValue, in submission: Submission) async throws -> JSONValue {
+  private mutating func resolving(_ json: JSONValue, in submission: SubmittedResource) async throws -> JSONValue {
     if var elements = json.array {
       for place in elements.indices { elements[place] = try await resolving(elements[place], in: submission) }
       return .array(elements)
@@ -226,7 +226,7 @@ struct Resolver: Sendable {
     return resolved
   }
 
-  private mutating func target(of text: String, in submission: Submission) async throws -> String {
+  private mutating func target(of text: String, in submission: SubmittedResource) async throws -> String {
     let stated: JSONValue = ["reference": .string(text)]
     switch ReferenceText(text) {
     case .relative(let type, let id):
@@ -246,7 +246,7 @@ struct Resolver: Sendable {
     case .conditional(let type, let query):
       if let own = try ownTarget(of: stated) { return own }
       // Leave an unsupported condition as it is. `SaveResources` rejects it if it is the subject or the encounter.
-      guard let condition = SaveResources.Condition((try? Writer.condition(query)) ?? [], for: type) else {
+      guard let condition = SaveResources.Condition((try? FHIRWriter.condition(query)) ?? [], for: type) else {
         return text
       }
       if case .number(let number) = condition { return try await reference(toPatientWith: number, at: submission.type) }
@@ -294,8 +294,8 @@ struct Resolver: Sendable {
   }
 }
 
-extension Writer {
-  func record(of patient: ResourceID, _ type: String) async throws -> [Resolver.Found] {
+extension FHIRWriter {
+  func record(of patient: ResourceID, _ type: String) async throws -> [ReferenceResolver.Found] {
     let timeout = call.timeout
     guard type == R4.Encounter.type else {
       return try await store.record(of: patient, only: type, withRelated: false, timeout: timeout).resources.map {
@@ -305,7 +305,7 @@ extension Writer {
     let names = try await store.encounters(of: patient, limit: Page.rowsMax, timeout: timeout).map {
       (type, $0.encounter)
     }
-    var found: [Resolver.Found] = []
+    var found: [ReferenceResolver.Found] = []
     for start in stride(from: 0, to: names.count, by: Page.countMax) {
       let some = Array(names[start...].prefix(Page.countMax))
       found += try await store.current(some, timeout: timeout).map { ($0.name.id, $0.json) }

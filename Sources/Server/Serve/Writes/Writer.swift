@@ -6,8 +6,8 @@ import QuartetJSON
 
 /// Carries out one write request. The operation's arguments depend only on the request, so that every server recognises
 /// a retry as the same operation.
-struct Writer: Sendable {
-  let call: Call
+struct FHIRWriter: Sendable {
+  let call: RequestContext
   let store: GuardedStore
   var request: Request
 
@@ -17,7 +17,7 @@ struct Writer: Sendable {
   /// if one does not answer. Otherwise a retry could reach a different nation's resource.
   func locate(_ type: String, _ id: ResourceID) async throws -> ResourceID {
     let id = try await call.storedID(type, id)
-    let ledger = Ledger(call.pass, pins: [:])
+    let ledger = ReadTracker(call.pass, pins: [:])
     return try await ledger.whole { try await ledger.guarding(call.cluster).locate(type, id, timeout: call.timeout) }
   }
 
@@ -27,14 +27,16 @@ struct Writer: Sendable {
       return try await write(PlainWrite(given, id: named, in: call.request))
     }
     guard given["id"]?.string == id.text else { throw Problem.badRequest("the body's id must be the one in the path") }
-    let json = try Call.validatedWithDoubts(given).resource
+    let json = try RequestContext.validatedWithWarnings(given).resource
     let located = try await locate(type, id)
     let writer = try await expecting(type, located, stating: given)
     if type == R4.Encounter.type { return try await writer.amendComplaint(of: located, to: json, given) }
     let performed = try await Self.refusingMissingReferences(besides: "\(type)/\(id)") {
       if type == R4.Patient.type { return try await writer.amend(located, to: given) }
       var revision = ReviseFinding(located, to: json)
-      do { revision.resolved = try await Resolver(writer: self, [Submission(json)]).entries()[0].resolved } catch {
+      do {
+        revision.resolved = try await ReferenceResolver(writer: self, [SubmittedResource(json)]).entries()[0].resolved
+      } catch {
         // Tolerate references that do not resolve, because older releases stored conditional references without a
         // match. `ReviseFinding` does not change the subject anyway.
         guard Problem(error).status == .unprocessableContent else { throw error }
@@ -55,7 +57,7 @@ struct Writer: Sendable {
   /// Evaluates `If-None-Match`, and an `If-Match` with `*` or several tags, against the current version. For such an
   /// `If-Match`, the returned writer expects that version.
   /// - Parameter resource: the submitted resource. With `If-Match: *`, its `meta.versionId`, if any, still applies.
-  func expecting(_ type: String, _ id: ResourceID, stating resource: JSONValue = [:]) async throws -> Writer {
+  func expecting(_ type: String, _ id: ResourceID, stating resource: JSONValue = [:]) async throws -> FHIRWriter {
     let wanted = try EntityTags("if-match", of: call.request)
     let unwanted = try EntityTags("if-none-match", of: call.request)
     guard unwanted != nil || wanted != nil && wanted?.single == nil else { return self }
@@ -96,7 +98,7 @@ struct Writer: Sendable {
   /// Replaces a patient's record. The change is validated against the version that the caller names, which is
   /// immutable, rather than against the current one.
   func amend(_ id: ResourceID, to given: JSONValue) async throws -> Performed<VersionedID> {
-    let (request, json) = (try versioned(by: given), try Call.validated(given, .whole))
+    let (request, json) = (try versioned(by: given), try RequestContext.validated(given, .whole))
     guard let patient = R4.Patient(json: json), json["id"].map({ $0.string == id.text }) ?? true else {
       throw Problem.badRequest("the patient's id must be the one in the path")
     }
@@ -141,7 +143,7 @@ struct Writer: Sendable {
   }
 
   static func requireWhole(_ resource: JSONValue) throws(Problem) {
-    guard !Presentation.isSubset(resource) else {
+    guard !ResponseFormat.isSubset(resource) else {
       throw .invalid(
         "meta.tag", "this is a subset, and storing it would lose the rest: read it without '_elements' and '_summary'")
     }

@@ -25,7 +25,7 @@ package struct BackupPace: Sendable {
   }
 
   /// The reason for starting a new full backup.
-  package enum Renewal: Sendable {
+  package enum FullBackupReason: Sendable {
     /// A new full backup was requested. The current one remains valid.
     case wanted
     /// The state was wrong and has been rebuilt, so the current backup must not be continued.
@@ -37,7 +37,7 @@ package struct BackupPace: Sendable {
     package var source: Source
     /// Whether this is a scheduled run. If false, the task only continues a backup that has a backlog.
     package var isDue = true
-    package var renewal: Renewal?
+    package var renewal: FullBackupReason?
     package var digests: [StateDigest] = []
 
     package init(_ source: Source) { self.source = source }
@@ -68,7 +68,7 @@ package struct BackupPace: Sendable {
   private var isWorking = false
   private var problem = ""
   private var progress: [GroupID: Progress] = [:]
-  private var renewals: [GroupID: Renewal] = [:]
+  private var renewals: [GroupID: FullBackupReason] = [:]
   private var rebuilds: [GroupID: UInt64] = [:]
   private var digests: [GroupID: [StateDigest]] = [:]
 

@@ -5,7 +5,7 @@ import QuartetBase
 /// Clients follow the leader, so a node that was full as leader looks healthy as soon as it has handed over. It
 /// therefore counts as full for a while longer. That time doubles whenever it fills again, so load cannot chase
 /// leadership around, while a node that was full only once is soon available.
-struct FullNodes: Sendable {
+struct NodesAtCapacity: Sendable {
   private static let holds: ClosedRange<Interval> = Interval.seconds(5)...Interval.seconds(640)
 
   private var nodes: [NodeID: (last: Moment, hold: Interval)] = [:]

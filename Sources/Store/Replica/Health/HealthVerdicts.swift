@@ -15,7 +15,7 @@ struct HealthVerdicts: Sendable {
   /// The nodes that are failing now, and since when.
   private(set) var failingSince: [NodeID: Moment] = [:]
   private(set) var lastFailed: [NodeID: Moment] = [:]
-  var full: FullNodes = FullNodes()
+  var full: NodesAtCapacity = NodesAtCapacity()
   /// When a majority of the nodes was first and last reported unreachable, which indicates a network fault. This stays
   /// set for one `reportLifetime` afterwards, because reports are withdrawn one by one, and the last few would
   /// otherwise mark healthy nodes as failing.

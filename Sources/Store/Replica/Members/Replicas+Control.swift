@@ -65,7 +65,7 @@ extension Replicas {
     let asOf = knowsCommit ? basis(slot, at: now) : nil
     guard control.own?.revision != groups[slot].revision else {
       control.ownAsOf = asOf ?? control.ownAsOf
-      return weighOwnRows(at: now, into: &effects)
+      return adoptOwnRowsIfCurrent(at: now, into: &effects)
     }
     control.reading = (nextJob, groups[slot].revision, asOf)
     let query = ReadRequest.Query.range(RangeQuery(range: ControlKey.range))
@@ -93,12 +93,12 @@ extension Replicas {
     control.own = own
     control.ownAsOf = reading.asOf
     control.problem = found.more ? "it is too large for one read; move other keys out of 'c/'" : ""
-    weighOwnRows(at: now, into: &effects)
+    adoptOwnRowsIfCurrent(at: now, into: &effects)
   }
 
   /// Adopts the local replica's metadata if it is newer, or if the leader has confirmed it since a peer's copy was
   /// adopted.
-  private mutating func weighOwnRows(at now: Moment, into effects: inout [ReplicaEffect]) {
+  private mutating func adoptOwnRowsIfCurrent(at now: Moment, into effects: inout [ReplicaEffect]) {
     guard control.isOutdatedByOwn, let own = control.own else { return }
     do { try adoptControl(own, at: now, into: &effects) } catch { control.problem = "\(error)" }
   }

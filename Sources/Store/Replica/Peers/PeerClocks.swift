@@ -26,13 +26,13 @@ struct PeerClocks: Sendable {
     case sound, doubtful, putBack
   }
 
-  private struct Known: Sendable {
+  private struct LastReading: Sendable {
     let store: Identifier
     let process: Identifier
     let clock: PeerClock
   }
 
-  private var known: [Known] = []
+  private var known: [LastReading] = []
   /// The peer whose clock suggests a rollback, and when that was noticed.
   private var doubt: (store: Identifier, since: Moment)?
 
@@ -53,7 +53,7 @@ struct PeerClocks: Sendable {
   mutating func judge(_ peer: PeerHello, _ clock: PeerClock, drift: Int64, at now: Moment) -> Verdict {
     let before = known.first { $0.store == peer.store }
     known.removeAll { $0.store == peer.store }
-    known.append(Known(store: peer.store, process: peer.nonce, clock: clock))
+    known.append(LastReading(store: peer.store, process: peer.nonce, clock: clock))
     guard let before, doubt?.store != peer.store else { return doubt == nil ? .sound : .doubtful }
     guard isAhead(peer, clock, of: before, drift: drift, at: now) else {
       // A peer that has restarted cannot detect a short rollback, so it cannot clear the suspicion.
@@ -69,7 +69,9 @@ struct PeerClocks: Sendable {
   /// Whether a suspected rollback has timed out without another peer clearing it.
   func isDoubtOver(at now: Moment) -> Bool { doubt.map { now - $0.since >= Self.doubtMax } ?? false }
 
-  private func isAhead(_ peer: PeerHello, _ clock: PeerClock, of before: Known, drift: Int64, at now: Moment) -> Bool {
+  private func isAhead(_ peer: PeerHello, _ clock: PeerClock, of before: LastReading, drift: Int64, at now: Moment)
+    -> Bool
+  {
     let (first, last) = (before.clock.reading, clock.reading)
     let isSame = before.process == peer.nonce
     let there = isSame ? last.running - first.running : Self.passed(first.wall, last.wall)

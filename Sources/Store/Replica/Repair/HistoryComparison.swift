@@ -36,7 +36,7 @@ struct HistoryComparison {
   func difference(after revision: Revision, known: Revision?) throws(Failure) -> HistoryDifference? {
     let mine = try ofOwn { (reader) throws(ReadError) in try reader.header() }
     let theirs = try ofSnapshot { (reader) throws(ReadError) in try reader.header() }
-    let rule = Rule(own: mine.compacted, snapshot: theirs.compacted)
+    let rule = RowMatcher(own: mine.compacted, snapshot: theirs.compacted)
     let found = try firstDifference(after: revision, through: mine.revision, rule)
     guard var from = [found, known].compactMap({ $0 }).min() else { return nil }
     // The divergence may have begun earlier. Search backwards in doubling windows until one matches. A window without
@@ -54,7 +54,7 @@ struct HistoryComparison {
   }
 
   private func firstDifference(
-    after revision: Revision, through end: Revision, _ rule: Rule
+    after revision: Revision, through end: Revision, _ rule: RowMatcher
   ) throws(Failure) -> Revision? {
     var position = revision
     while position < end {
@@ -103,7 +103,7 @@ struct HistoryComparison {
 
   /// Compares rows, given the revision through which each side is compacted. Replicas remove superseded rows at
   /// different times, so a row that compaction may have removed does not count as a difference.
-  struct Rule {
+  struct RowMatcher {
     let own: Revision
     let snapshot: Revision
 

@@ -86,7 +86,7 @@ extension Replicas {
   // MARK: Setting a history aside
 
   /// Whether a received snapshot may replace the replica's state.
-  enum HistoryVerdict {
+  enum SnapshotInstallDecision {
     /// Not yet: entries must first be applied, compared or checkpointed.
     case wait
     /// Do not install the snapshot: the state has divergent writes that cannot be set aside.
@@ -99,7 +99,7 @@ extension Replicas {
   /// first.
   mutating func judgeHistory(
     _ slot: Int, _ receiving: SnapshotReceiving, at now: Moment, into effects: inout [ReplicaEffect]
-  ) -> HistoryVerdict {
+  ) -> SnapshotInstallDecision {
     // Skip the comparison if the state is corrupt or disagrees with the majority's digest, because it may not reflect
     // the log.
     let isReadable = availability(slot).allows(.apply)
@@ -159,9 +159,9 @@ extension Replicas {
 
   mutating func asideDone(_ done: AsideDone, at now: Moment, into effects: inout [ReplicaEffect]) {
     switch done {
-    case .listed(let kept): sawAside(kept)
+    case .listed(let kept): updateAsideList(kept)
     case .compared(let group, let transfer, let difference, let kept):
-      sawAside(kept)
+      updateAsideList(kept)
       guard let slot = slot(group), groups[slot].receiving?.transfer == transfer else { return }
       let applied = groups[slot].applied
       groups[slot].receiving?.isComparing = false
@@ -170,7 +170,7 @@ extension Replicas {
     }
   }
 
-  private mutating func sawAside(_ kept: [SetAside]) {
+  private mutating func updateAsideList(_ kept: [SetAside]) {
     for slot in groups.indices {
       let own = kept.filter { $0.group == groups[slot].group }
       if groups[slot].aside != own { groups[slot].aside = own }

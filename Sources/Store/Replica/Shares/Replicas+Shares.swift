@@ -27,20 +27,22 @@ extension Replicas {
       effects.append(.slowDown(connection: token.connection, by: Spending.time(for: cost, atRate: rate)))
     }
 
-    let shortage: Shortage?
-    if isUsedUp, !passesAsUpkeep(slot, command, by: caller, share, at: now) {
+    let shortage: QuotaRefusal?
+    if isUsedUp, !bypassesRateLimit(slot, command, by: caller, share, at: now) {
       shortage = .share(.bytes, rate)
     } else {
       // Charge the quota before the checks below, so that refused requests are rate-limited too.
       groups[slot].spending[share.name, default: Spending()].spend(cost, atRate: rate, at: now)
-      shortage = lackOfMemory(slot, command, share) ?? takePlace(slot, for: command, share, at: now)
+      shortage =
+        idempotencyKeyShortage(slot, command, share) ?? reserveSessionOrLease(slot, for: command, share, at: now)
     }
     guard let shortage else { return true }
 
     let check = RepeatChecks.Check(
       client: token, name: share.name, resource: shortage.metShare, bodyChecksum: command.bodyChecksum,
       refusal: shortage.failure(of: share.name, in: groups[slot].keyspace))
-    if let names = namesOfEarlierTry(slot, command.envelope, by: caller), groups[slot].repeats.add(check, as: nextJob) {
+    if let names = idsOfEarlierAttempt(slot, command.envelope, by: caller), groups[slot].repeats.add(check, as: nextJob)
+    {
       effects.append(.read(ReadJob(id: nextJob, group: groups[slot].group, work: .remembered(names))))
       nextJob += 1
     } else {
@@ -51,16 +53,16 @@ extension Replicas {
 
   /// Whether the command may bypass the rate limit. It must renew or end the caller's own session or lease, and must
   /// not repeat a command that has just bypassed it.
-  private mutating func passesAsUpkeep(
+  private mutating func bypassesRateLimit(
     _ slot: Int, _ command: Command, by caller: Caller, _ share: Share, at now: Moment
   ) -> Bool {
     guard let upkeep = command.upkeep, let held = groups[slot].holdings.held[upkeep.id],
       held.owner == (held.resource == .leases ? caller.writer.name : caller.writer.sender)
     else { return false }
-    return groups[slot].spending[share.name, default: Spending()].letPass(upkeep, at: now)
+    return groups[slot].spending[share.name, default: Spending()].allowBypass(upkeep, at: now)
   }
 
-  private func lackOfMemory(_ slot: Int, _ command: Command, _ share: Share) -> Shortage? {
+  private func idempotencyKeyShortage(_ slot: Int, _ command: Command, _ share: Share) -> QuotaRefusal? {
     guard share.isBounded, command.envelope.keepFor > Holdings.briefMemory else { return nil }
     let all = groups[slot].header.remembered
     guard all < Self.rememberedOfOthersMax else { return .keyspace(.remembered) }
@@ -71,7 +73,9 @@ extension Replicas {
 
   /// Reserves quota for the session or lease that the command opens, if any. Returns the limit that prevents this, or
   /// nil.
-  private mutating func takePlace(_ slot: Int, for command: Command, _ share: Share, at now: Moment) -> Shortage? {
+  private mutating func reserveSessionOrLease(_ slot: Int, for command: Command, _ share: Share, at now: Moment)
+    -> QuotaRefusal?
+  {
     guard let resource = command.body.openedResource else { return nil }
     let isAtShare = groups[slot].holdings.count(of: resource, heldBy: share.name) >= share.amounts[resource]
     if isAtShare {
@@ -105,7 +109,7 @@ extension Replicas {
 
   /// Returns the request id and session sequence number under which an earlier attempt may have been applied, or nil if
   /// the write cannot be a retry.
-  private func namesOfEarlierTry(_ slot: Int, _ envelope: Envelope, by caller: Caller) -> Envelope? {
+  private func idsOfEarlierAttempt(_ slot: Int, _ envelope: Envelope, by caller: Caller) -> Envelope? {
     var names = Envelope(request: envelope.request)
     if let session = groups[slot].holdings.held[envelope.session], session.owner == caller.writer.sender,
       envelope.sequence <= session.highestSequence
@@ -140,12 +144,12 @@ extension Replicas {
     let share = control.access.share(of: caller)
     guard groups[slot].watches.counts[share.name, default: 0] >= share.amounts[.watchers] else { return nil }
     groups[slot].spending[share.name, default: Spending()].noteRefusal(for: .watchers, at: now)
-    return Shortage.share(.watchers, share.amounts[.watchers]).failure(of: share.name, in: groups[slot].keyspace)
+    return QuotaRefusal.share(.watchers, share.amounts[.watchers]).failure(of: share.name, in: groups[slot].keyspace)
   }
 }
 
 /// The limit that causes a request to be refused.
-private enum Shortage {
+private enum QuotaRefusal {
   /// The caller has used up its quota, whose size is given.
   case share(SharedResource, Int)
   /// The keyspace is full, apart from the reserve for administrators.
@@ -179,12 +183,12 @@ extension CommandBody {
 }
 
 extension Command {
-  fileprivate var upkeep: Spending.Upkeep? {
-    if case .closeSession = body { return Spending.Upkeep(id: envelope.session, ends: true) }
+  fileprivate var upkeep: Spending.RenewalOrClose? {
+    if case .closeSession = body { return Spending.RenewalOrClose(id: envelope.session, ends: true) }
     guard case .transaction(let transaction) = body else { return nil }
     switch transaction.leaseStep {
-    case .renew(let id): return Spending.Upkeep(id: id.rawValue, ends: false)
-    case .revoke(let id): return Spending.Upkeep(id: id.rawValue, ends: true)
+    case .renew(let id): return Spending.RenewalOrClose(id: id.rawValue, ends: false)
+    case .revoke(let id): return Spending.RenewalOrClose(id: id.rawValue, ends: true)
     case .grant, .inspect, .list, .expire, nil: return nil
     }
   }

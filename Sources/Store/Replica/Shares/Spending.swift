@@ -5,7 +5,7 @@ import QuartetWire
 /// The write rate limiter for one caller at one leader. It also records which quotas the caller has recently exceeded.
 struct Spending: Sendable {
   /// A command that renews or ends a session or a lease.
-  struct Upkeep: Hashable, Sendable {
+  struct RenewalOrClose: Hashable, Sendable {
     let id: UInt64
     let ends: Bool
   }
@@ -25,7 +25,7 @@ struct Spending: Sendable {
   private var bytesOfWindowBefore: Int = 0
   private var lastMet: [SharedResource: Moment] = [:]
   /// The renewals and closings that have bypassed the rate limit since `passedSince`.
-  private var passed: Set<Upkeep> = []
+  private var passed: Set<RenewalOrClose> = []
   private var passedSince: Moment = .zero
   private(set) var refusals: UInt64 = 0
   private(set) var lastActive: Moment = .zero
@@ -64,7 +64,7 @@ struct Spending: Sendable {
 
   /// Lets a renewal or closing bypass the rate limit once per `upkeepPause`, and returns false for further attempts. A
   /// throttled caller thus keeps its leases, but cannot flood the log with renewals.
-  mutating func letPass(_ upkeep: Upkeep, at now: Moment) -> Bool {
+  mutating func allowBypass(_ upkeep: RenewalOrClose, at now: Moment) -> Bool {
     if now - passedSince >= Self.upkeepPause {
       passed = []
       passedSince = now

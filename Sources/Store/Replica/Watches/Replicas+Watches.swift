@@ -64,7 +64,8 @@ extension Replicas {
   }
 
   mutating func watchRead(
-    _ slot: Int, _ reading: WatchTable.Reading, _ done: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]
+    _ slot: Int, _ reading: WatchTable.PendingChangeRead, _ done: ReadDone, at now: Moment,
+    into effects: inout [ReplicaEffect]
   ) {
     // Discard the result if the state file was replaced after the read began.
     let result = done.id < groups[slot].firstJob ? .failed(.storage(.locked(holder: nil))) : done.result

@@ -36,7 +36,7 @@ struct WatchTable: Sendable {
   }
 
   /// One read of the state file, shared by polls with the same query.
-  struct Reading: Sendable {
+  struct PendingChangeRead: Sendable {
     let query: ChangeQuery
     var polls: [Poll]
     var isFar = false
@@ -46,7 +46,7 @@ struct WatchTable: Sendable {
     var revision = Revision.zero
   }
 
-  private struct Watched: Sendable {
+  private struct WatchedRange: Sendable {
     let range: KeyRange
     /// Nothing in the range has changed after this revision.
     var touched: Revision
@@ -55,12 +55,12 @@ struct WatchTable: Sendable {
     var held: [Poll] = []
   }
 
-  private var watched: [Watched] = []
+  private var watched: [WatchedRange] = []
   private var places: [KeyRange: Int] = [:]
   /// The last applied revision that `watched` reflects.
   private var seen = Revision.zero
-  private var ready: [Reading] = []
-  private var readings: [(job: UInt64, reading: Reading)] = []
+  private var ready: [PendingChangeRead] = []
+  private var readings: [(job: UInt64, reading: PendingChangeRead)] = []
   private var count = 0
   /// The number of pending polls per authenticated caller.
   private(set) var counts: [String: Int] = [:]
@@ -77,7 +77,7 @@ struct WatchTable: Sendable {
     guard count < Self.pollsMax, places[range] != nil || watched.count < Self.rangesMax else { return false }
     if places[range] == nil {
       places[range] = watched.count
-      watched.append(Watched(range: range, touched: revision, lastAsked: poll.arrived))
+      watched.append(WatchedRange(range: range, touched: revision, lastAsked: poll.arrived))
     }
     guard let place = places[range] else { preconditionFailure("a range that was just added is missing") }
     count += 1
@@ -93,7 +93,7 @@ struct WatchTable: Sendable {
     if let place = ready.indices.suffix(16).last(where: { ready[$0].query == poll.query }) {
       ready[place].polls.append(poll)
     } else {
-      ready.append(Reading(query: poll.query, polls: [poll]))
+      ready.append(PendingChangeRead(query: poll.query, polls: [poll]))
     }
   }
 
@@ -135,7 +135,7 @@ struct WatchTable: Sendable {
     return reading.query
   }
 
-  mutating func finishReading(_ job: UInt64) -> Reading? {
+  mutating func finishReading(_ job: UInt64) -> PendingChangeRead? {
     guard let place = readings.firstIndex(where: { $0.job == job }) else { return nil }
     uncount(readings[place].reading.polls)
     return readings.remove(at: place).reading

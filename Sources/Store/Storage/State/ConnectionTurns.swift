@@ -4,11 +4,11 @@ import Glibc
 ///
 /// The writer has priority. Waiting readers are released as soon as everything is committed, so they never wait for a
 /// checkpoint or a snapshot.
-final class ConnectionTurns: @unchecked Sendable {
+final class SharedConnectionLock: @unchecked Sendable {
   enum Admission {
     /// Everything is committed, so the reader can use its own connection.
     case notNeeded
-    /// The reader has the connection until it calls ``ConnectionTurns/leave(isHolding:)``.
+    /// The reader has the connection until it calls ``SharedConnectionLock/leave(isHolding:)``.
     case entered
     /// The wait timed out, possibly because the disk has hung.
     case overdue

@@ -35,7 +35,7 @@ final class KeyIndex {
   private static let inRange = "key >= ?1 AND key < ?2"
 
   /// A query prepared in both ascending and descending order.
-  private struct Walk {
+  private struct OrderedScan {
     let forward: Statement
     let backward: Statement
 
@@ -54,9 +54,9 @@ final class KeyIndex {
     let countPast: Statement
     let countRecent: Statement
     let wholeRow: Statement
-    let wholeRows: Walk
-    let current: Walk
-    let recent: Walk
+    let wholeRows: OrderedScan
+    let current: OrderedScan
+    let recent: OrderedScan
 
     init(_ connection: Connection) throws(SQLiteError) {
       let living = "SELECT key, id FROM live WHERE \(inRange)"
@@ -71,14 +71,15 @@ final class KeyIndex {
       // Use a left join, so that a missing row is detected as corruption. An inner join would silently skip it.
       let whole = "SELECT \(RowTable.columns(keyedBy: "live")) FROM live LEFT JOIN rows ON rows.id = live.id"
       wholeRow = try connection.prepare("\(whole) WHERE live.key = ?1")
-      wholeRows = try Walk("\(whole) WHERE live.key >= ?1 AND live.key < ?2", by: ["live.key"], connection)
-      current = try Walk(living, connection)
-      recent = try Walk("\(living) UNION SELECT key, id FROM rows WHERE id > ?3 AND id & 1 AND \(inRange)", connection)
+      wholeRows = try OrderedScan("\(whole) WHERE live.key >= ?1 AND live.key < ?2", by: ["live.key"], connection)
+      current = try OrderedScan(living, connection)
+      recent = try OrderedScan(
+        "\(living) UNION SELECT key, id FROM rows WHERE id > ?3 AND id & 1 AND \(inRange)", connection)
     }
   }
 
   /// The statements that add an entry to a table and remove one.
-  private struct Changes {
+  private struct WriteStatements {
     let add: Statement
     let remove: Statement
 
@@ -90,10 +91,10 @@ final class KeyIndex {
 
   let form: Form
   private let earlierEntry: Statement
-  private let everything: Walk
+  private let everything: OrderedScan
   private let reads: LiveReads?
-  private let live: Changes?
-  private let history: (links: Changes, past: Changes)?
+  private let live: WriteStatements?
+  private let history: (links: WriteStatements, past: WriteStatements)?
 
   init(_ connection: Connection, isWritable: Bool) throws(SQLiteError) {
     let isLive = try StateFile.hasLiveIndex(connection)
@@ -102,14 +103,14 @@ final class KeyIndex {
     let past = isLive ? "past" : "rows INDEXED BY rows_by_key"
     earlierEntry = try connection.prepare("SELECT id FROM \(past) WHERE key = ?1 AND id <= ?2 ORDER BY id DESC LIMIT 1")
     let living = isLive ? "SELECT key, id FROM live WHERE \(Self.inRange) UNION " : ""
-    everything = try Walk("\(living)SELECT key, id FROM \(past) WHERE \(Self.inRange)", connection)
+    everything = try OrderedScan("\(living)SELECT key, id FROM \(past) WHERE \(Self.inRange)", connection)
     reads = isLive ? try LiveReads(connection) : nil
-    live = isWritable && form != .allVersions ? try Changes("live", removing: "key = ?1", connection) : nil
+    live = isWritable && form != .allVersions ? try WriteStatements("live", removing: "key = ?1", connection) : nil
     history =
       isWritable && isLive
       ? (
-        try Changes("links", removing: "id = ?1", connection),
-        try Changes("past", removing: "key = ?1 AND id = ?2", connection)
+        try WriteStatements("links", removing: "id = ?1", connection),
+        try WriteStatements("past", removing: "key = ?1 AND id = ?2", connection)
       ) : nil
   }
 

@@ -44,7 +44,7 @@ package struct RowBatch: Sendable {
 /// The data read from a state file for a backup, in one read transaction.
 package struct RowExport {
   /// The id and checksum of the newest row at or before a revision. Comparing anchors detects divergent histories.
-  package struct Anchor: Hashable, Sendable {
+  package struct RowFingerprint: Hashable, Sendable {
     package var id = RowID(rawValue: 0)
     package var checksum: UInt64 = 0
 
@@ -63,8 +63,8 @@ package struct RowExport {
   /// The last row that compaction has processed. No later row has been deleted.
   package var swept: RowID
   /// The anchors at the two ends of the batch.
-  package var start: Anchor
-  package var end: Anchor
+  package var start: RowFingerprint
+  package var end: RowFingerprint
 }
 
 /// A reader of a state that can be backed up.
@@ -102,11 +102,11 @@ extension SQLiteStateReader: RowExporter {
     }
   }
 
-  private func anchor(at revision: Revision) throws(SQLiteError) -> RowExport.Anchor {
+  private func anchor(at revision: Revision) throws(SQLiteError) -> RowExport.RowFingerprint {
     let newest = try connection.prepare("SELECT id FROM rows WHERE id <= ?1 ORDER BY id DESC LIMIT 1")
     try newest.bind(1, RowID(lastOf: revision).rawValue)
-    guard try newest.step() else { return RowExport.Anchor() }
-    return RowExport.Anchor(try rows.row(RowID(rawValue: newest.int64(0))))
+    guard try newest.step() else { return RowExport.RowFingerprint() }
+    return RowExport.RowFingerprint(try rows.row(RowID(rawValue: newest.int64(0))))
   }
 
   /// Returns the idempotency keys stored after `revision`. SQLite gives each new row the highest rowid, so the table is

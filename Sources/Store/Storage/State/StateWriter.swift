@@ -42,7 +42,7 @@ final class StateWriter {
   private(set) var commitCount: Int = 0
   private(set) var failure: StorageError?
 
-  private let turns: ConnectionTurns = ConnectionTurns()
+  private let turns: SharedConnectionLock = SharedConnectionLock()
   private let readTables: ReadTables
   private var committedFeatureLevel: UInt16
   /// The effects applied since the last commit. A rollback undoes them all, so the first `heldCount`, which belong to

@@ -7,7 +7,7 @@ import QuartetEncounters
 /// and every prescription, dispense or booking requested after it must have been refused or given a warning.
 struct AlertLedger {
   /// The alerts and patient merges that had been acknowledged at one point in time.
-  private struct Knowledge {
+  private struct AcknowledgedAlerts {
     var alerts: [ResourceID: [PatientAlert]] = [:]
     var survivors: [ResourceID: ResourceID] = [:]
 
@@ -28,8 +28,8 @@ struct AlertLedger {
     IssuePrescription.name, RecordDispense.name, BookAppointment.name, RebookAppointment.name, TakeOverBooking.name,
   ]
 
-  private var known: Knowledge = Knowledge()
-  private var wishes: [(name: String, requests: [Identifier], known: Knowledge)] = []
+  private var known: AcknowledgedAlerts = AcknowledgedAlerts()
+  private var wishes: [(name: String, requests: [Identifier], known: AcknowledgedAlerts)] = []
 
   mutating func acknowledged(_ alert: PatientAlert, of patient: ResourceID) {
     if known.alerts[patient]?.contains(alert) != true { known.alerts[patient, default: []].append(alert) }

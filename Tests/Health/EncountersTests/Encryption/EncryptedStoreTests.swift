@@ -98,7 +98,7 @@ struct EncryptedStoreTests {
     let pointer = Keys.ofEncounter(first.opened.encounter.id, R4.Task.type, second.task)
     put(forged, at: pointer)
 
-    let log = DamageLog()
+    let log = CorruptRowLog()
     let fresh = ward.desk(desk.secrets).reportingDamage { log.note($0) }
     let node = try await england.get(key).node
     let error = await #expect(throws: EncounterError.self) {

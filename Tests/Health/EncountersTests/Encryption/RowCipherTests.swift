@@ -30,7 +30,8 @@ struct RowCipherTests {
     let packed = value("66a62fd2e4b4d5d3b58133a940c5229ceae8dba42e9476", codec: 1)
     #expect(try cipher.open(packed, at: key) == #"{"resourceType":"Task","status":"requested","intent":"order"}"#)
     #expect(
-      "\(Digest(of: PackingDictionary.bytes))" == "0be1d2c71ecede53763792d70a102f4f20c877017677991deeea37b6a017d8c0")
+      "\(Digest(of: CompressionDictionary.bytes))" == "0be1d2c71ecede53763792d70a102f4f20c877017677991deeea37b6a017d8c0"
+    )
   }
 
   @Test("Empty, incompressible and the largest values come back")

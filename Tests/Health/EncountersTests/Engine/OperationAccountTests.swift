@@ -5,18 +5,18 @@ import QuartetTesting
 import Testing
 
 @Suite("What an operation did, as a revert tells it")
-struct OperationAccountTests {
+struct OperationSummaryTests {
   private let ward = Ward()
 
-  /// Runs an operation, and returns the `OperationAccount` built from the rows that it changed.
-  private func account(of operation: some EncounterOperation) async throws -> OperationAccount {
+  /// Runs an operation, and returns the `OperationSummary` built from the rows that it changed.
+  private func account(of operation: some EncounterOperation) async throws -> OperationSummary {
     let england = ward.keyspace(.england)
     let before = england.rows
     let revision = try #require(try await ward.store.perform(operation, as: ward.request()).revision)
     let after = england.rows
     let put = after.filter { $0.modRevision == revision }.map { row($0.key, $0.value, version: $0.version) }
     let deleted = before.filter { old in !after.contains { $0.key == old.key } }.map { row($0.key, nil, version: 0) }
-    return try #require(OperationAccount(put + deleted, earlier: values(of: before)))
+    return try #require(OperationSummary(put + deleted, earlier: values(of: before)))
   }
 
   private func values(of rows: [KeyValue]) -> [Key: Value] {
@@ -59,13 +59,13 @@ struct OperationAccountTests {
       row("r/Task/3 (a drill); nothing else", nil, version: 0),
       row("q/disp/england/RX6/1", nil, version: 0),
     ]
-    let account = try #require(OperationAccount([record] + damage, earlier: earlier))
+    let account = try #require(OperationSummary([record] + damage, earlier: earlier))
     let expected = [
       "Patient/1 (no status → unreadable)", "Task/\(task) (requested C1 RX6 → cancelled)", "new Task/1",
       "Task/2 deleted", "row with an odd key deleted",
     ]
     #expect(account.effects.map(\.text) == expected)
     #expect(account.effects.compactMap(\.remedy).count == 1)
-    #expect(account.deletionCount == 3 && OperationAccount(damage, earlier: earlier) == nil)
+    #expect(account.deletionCount == 3 && OperationSummary(damage, earlier: earlier) == nil)
   }
 }

@@ -126,7 +126,7 @@ struct SharedRowTests {
       let page = try await ward.keyspace(nation).changes(query, options: ReadOptions()).page
       for rows in Dictionary(grouping: page.rows, by: \.revision).values
       where rows.contains(where: { RowCipher.covers($0.key) }) {
-        let trace = try #require(OperationTrace(rows))
+        let trace = try #require(LibraryWriteKind(rows))
         #expect((trace == .beside) == rows.contains { $0.key == Keys.archiveHorizon })
         if let operation = UndoneOperation(rows, in: nation) { undone.append(operation.erased) }
       }

@@ -15,7 +15,7 @@ struct HistoryComparisonTests {
   private func parts(
     _ mine: [StateRow], _ theirs: [StateRow], compacted own: UInt64 = 0, _ snapshot: UInt64 = 0
   ) -> UInt64? {
-    HistoryComparison.Rule(own: Revision(own), snapshot: Revision(snapshot))
+    HistoryComparison.RowMatcher(own: Revision(own), snapshot: Revision(snapshot))
       .firstDifference(mine[...], theirs[...])?.rawValue
   }
 

@@ -67,7 +67,7 @@ extension EncounterStore {
     async throws(EncounterError) -> PatientRecord
   {
     let scanning = try await nationsToRebuild(timeout: timeout)
-    return try await unlessDamageIsUntold { (store) async throws(EncounterError) in
+    return try await failingOnUnreportedCorruption { (store) async throws(EncounterError) in
       var search = try await RecordSearch(store, patient, only: type, withRelated: withRelated, scanning: scanning) {
         timeout
       }

@@ -80,13 +80,13 @@ struct RecordReader<Store: KeyValueStore> {
   }
 
   private mutating func standing(of reference: PatientReference, in encounter: StoredJSON)
-    async throws(EncounterError) -> LinkStanding
+    async throws(EncounterError) -> PatientLinkStatus
   {
     guard !reference.json.namesSamePatient(as: encounter.json["subject"]) else { return .asNamed }
     while true {
       let standing = links.standing(of: reference.json, in: encounter.id, near: encounter.nation)
       if links.isComplete { return standing }
-      for (nation, keys) in links.takeLacking() { links.learn(try await rows(keys, of: nation), keys, of: nation) }
+      for (nation, keys) in links.takeMissingKeys() { links.learn(try await rows(keys, of: nation), keys, of: nation) }
     }
   }
 

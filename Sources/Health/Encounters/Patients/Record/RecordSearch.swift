@@ -20,7 +20,7 @@ struct RecordSearch<Store: KeyValueStore> {
   private(set) var ids: [ResourceID] = []
   private var records: [RecordReader<Store>.Record] = []
   /// The records that may be the person's too, but were never merged.
-  private(set) var related: [RecordReader<Store>.Related] = []
+  private(set) var related: [RecordReader<Store>.RelatedPatient] = []
   /// Candidates for ``related`` that were not examined, because there were too many.
   private var overlooked: [ResourceID] = []
   private var warnings: [EncounterWarning] = []
@@ -210,8 +210,9 @@ struct RecordSearch<Store: KeyValueStore> {
 
   /// Like ``record()``, but returns the candidates and a filter, for a caller that loads the resources itself in
   /// batches.
-  mutating func listing(where isWanted: @escaping (JSONValue) -> Bool) async throws(EncounterError) -> Candidates {
-    var listing = Candidates(names: try await orderedCandidates().map { ($0.type, $0.id) }, warnings: warnings)
+  mutating func listing(where isWanted: @escaping (JSONValue) -> Bool) async throws(EncounterError) -> SearchCandidates
+  {
+    var listing = SearchCandidates(names: try await orderedCandidates().map { ($0.type, $0.id) }, warnings: warnings)
     listing.warnings += try await archiveWarnings()
     listing.doubtful = overlooked.map { "\(R4.Patient.type)/\($0)" }
     listing.possibleRecords = related.filter { !$0.isCertain }.map { "\(R4.Patient.type)/\($0.record.id)" }
@@ -219,7 +220,7 @@ struct RecordSearch<Store: KeyValueStore> {
     return listing
   }
 
-  private func select(from versions: [StoredVersion]) async throws(EncounterError) -> Candidates.Selection {
+  private func select(from versions: [StoredVersion]) async throws(EncounterError) -> SearchCandidates.Selection {
     let resources: [StoredJSON] = versions.map {
       StoredJSON(type: $0.name.type, id: $0.name.id, nation: $0.name.id.home ?? .england, json: $0.json)
     }
@@ -227,7 +228,7 @@ struct RecordSearch<Store: KeyValueStore> {
     var search: RecordSearch = self
     let found: PatientRecord = try await search.judge(resources)
     let own: Set<RowAddress> = Set(found.resources.map(\.address))
-    return Candidates.Selection(
+    return SearchCandidates.Selection(
       members: zip(versions, resources).filter { own.contains($1.address) }.map(\.0),
       doubtful: found.doubtful + found.entries.filter { !$0.isCertain }.map(\.reference))
   }

@@ -7,7 +7,7 @@ import QuartetModel
 // this one rule.
 extension RecordReader {
   /// An unmerged patient record that is certainly or possibly the same person's.
-  struct Related {
+  struct RelatedPatient {
     /// The related record or, if that has itself been merged, its survivor.
     var record: Record
     /// True if the record is certainly the patient's. If false, its contents must never be presented as the patient's.
@@ -42,7 +42,7 @@ extension RecordReader {
   mutating func related(
     to patient: R4.Patient, merged: [Record] = [], besides own: Set<Person> = [], callers: [ResourceID] = [],
     suspected: [ResourceID] = [], having alert: PatientAlert? = nil
-  ) async throws(EncounterError) -> (records: [Related], overlooked: [ResourceID]) {
+  ) async throws(EncounterError) -> (records: [RelatedPatient], overlooked: [ResourceID]) {
     var identity = PersonIdentity(patient: patient.json, at: store.clock())
     for record in merged { identity.add(record.identity) }
     let described = [patient] + merged.filter(\.identity.isKnown).prefix(4).map(\.resource)
@@ -57,7 +57,7 @@ extension RecordReader {
     let examined = candidates.prefix(alert == nil ? Self.relatedMax : .max)
     try await preload(examined.map { ResourceName(type: R4.Patient.type, id: $0) })
 
-    var found: [Related] = []
+    var found: [RelatedPatient] = []
     for id in examined {
       guard let record = try await self.patient(id) else { continue }
       let survivor = try await person(of: record)
@@ -67,7 +67,7 @@ extension RecordReader {
       }
       let isCaller = callers.contains(id) && record.identity.canDescribe(identity)
       guard !own.contains(survivor.key), hasNumber || named.contains(id),
-        !identity.wasTracedApart(from: survivor.identity)
+        !identity.hasDifferentVerifiedNumber(from: survivor.identity)
       else { continue }
       var theirs = survivor.identity
       theirs.add(record.identity)
@@ -76,18 +76,21 @@ extension RecordReader {
       let isByNumber =
         identity.sharesNumberBeyondDoubt(with: record.identity) && identity.contradictions(with: theirs).isEmpty
         && identity.agreesInNumber(with: theirs) ?? !record.identity.verified.isEmpty
-      let related = Related(record: survivor, isCertain: isByNumber || isCaller && !theirs.isKnown, isCaller: isCaller)
+      let related = RelatedPatient(
+        record: survivor, isCertain: isByNumber || isCaller && !theirs.isKnown, isCaller: isCaller)
       let place = found.firstIndex { $0.record.key == survivor.key }
       if place == nil { found.append(related) }
       if let place, related.isCertain { found[place] = related }
     }
-    return (Self.doubtingContradictory(found, for: identity), Array(candidates.dropFirst(examined.count)))
+    return (Self.downgradingAmbiguousMatches(found, for: identity), Array(candidates.dropFirst(examined.count)))
   }
 
   /// Downgrades certain matches to possible ones if different people share a national number by mistake. A record that
   /// has the number and no other details would match both people equally well. This applies whether it is the patient's
   /// own record or a related one that lacks the details.
-  private static func doubtingContradictory(_ all: [Related], for patient: PersonIdentity) -> [Related] {
+  private static func downgradingAmbiguousMatches(_ all: [RelatedPatient], for patient: PersonIdentity)
+    -> [RelatedPatient]
+  {
     let strangers = all.map(\.record.identity).filter { !patient.contradictions(with: $0).isEmpty }
     return all.map { one in
       var one = one
