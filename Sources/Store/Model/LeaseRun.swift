@@ -2,15 +2,16 @@ import QuartetBase
 
 /// Runs a transaction that uses leases.
 ///
-/// A lease is a session with a set of keys. It lives until an entry ends it, also beyond its time. The set may name keys that
-/// were put again or deleted since, so only a key's live row tells whether it ends with the lease.
+/// A lease is stored as a session with a set of keys. It exists until a log entry ends it, even after its time to live
+/// has passed. The set may list keys that have since been overwritten or deleted, so a key is deleted with the lease
+/// only if its current row still refers to that lease.
 struct LeaseRun<View: StateView> {
   /// The most leases that one log entry expires. At 128 keys per lease, this limits a revision to 8,192 rows.
   private static var endedMax: Int { 64 }
 
   private let context: EvaluationContext
   private let view: View
-  /// The sessions and leases that are left after this entry's expiries.
+  /// The number of sessions and leases that remain after this log entry has removed expired ones.
   private let sessionCount: UInt64
   private(set) var effects: [StateEffect] = []
   private var ordinal: UInt32 = 0

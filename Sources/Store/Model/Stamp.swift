@@ -12,7 +12,7 @@ public struct ProvenWriter: Hashable, Sendable, CustomStringConvertible {
     self.via = via
   }
 
-  /// The holder of the certificate that the command came with. Sessions belong to it.
+  /// The principal whose certificate authenticated the command. Sessions are owned by this principal.
   package var sender: String { via.isEmpty ? name : via }
   public var description: String { via.isEmpty ? name : "\(name) via \(via)" }
 
@@ -33,7 +33,7 @@ public struct Stamp: Hashable, Sendable {
   public let time: WallTime
   public let writer: ProvenWriter
 
-  /// The time is limited to the 48 bits that a state file keeps.
+  /// Clamps the time to 48 bits, the size in which a state file stores it.
   public init(time: WallTime, writer: ProvenWriter) {
     self.time = WallTime(milliseconds: min(max(time.milliseconds, 0), 1 << 48 - 1))
     self.writer = writer

@@ -6,7 +6,7 @@ public import QuartetBase
 /// acknowledged entries, and could help to elect a leader that lacks those entries. So after every start, a replica
 /// stays out of consensus until enough other voters have reported their term and last log entry:
 /// - While it queries them (``Inquiry``), it does not vote, campaign, follow a leader or acknowledge entries.
-/// - It then enters the highest reported term, and treats its vote in that term as cast, because it may have been.
+/// - It then enters the highest reported term, and casts no new vote in it, because it may have voted already.
 /// - Until its log reaches the newest reported entry, it does not campaign, and votes only for candidates whose log
 ///   does.
 /// - A replica that learns that a voter has restarted discards that voter's earlier votes and acknowledgements
@@ -100,8 +100,8 @@ extension RaftGroup {
     guard rejoining.inquiry != nil else { return }
     rejoining.inquiry?.asked = clock
     rejoining.inquiry?.nextQuestion = clock + timing.heartbeat * 2
-    // The remains of this replica's log may not list it as a member. It then has no replica id, and cannot send queries
-    // until a leader assigns one.
+    // After losing log entries, this replica may have no configuration that lists it. It then has no replica id, and
+    // cannot send queries until a leader assigns one.
     guard replica != ReplicaID(0) else { return }
     for voter in inquiry.voters where voter != replica { effects.sends.append(message(to: voter, .question)) }
   }

@@ -13,7 +13,8 @@ public enum Fitness: Hashable, Comparable, Sendable {
   case fit
 }
 
-/// Spaces out a leader's attempts to step down, so that a fault of all nodes does not pass leadership round in a circle.
+/// Exponential backoff between a leader's attempts to step down. Without it, a fault that affects all nodes would make
+/// them pass leadership around continuously.
 struct StepDownPace: Sendable {
   private static let pauses: ClosedRange<Interval> = Interval.milliseconds(500)...Interval.seconds(32)
 
@@ -32,7 +33,7 @@ struct StepDownPace: Sendable {
 extension RaftGroup {
   func fitness(of voter: ReplicaID) -> Fitness { fitness[voter] ?? .fit }
 
-  /// Whether this replica delays its campaign, so that it becomes leader only if no healthier replica can.
+  /// Whether this replica delays its campaign, to give healthier replicas the first chance to become leader.
   var campaignsLast: Bool { hasJustResigned || fitness(of: replica) <= .drained }
 
   /// Whether this replica has the same supplier as a failing leader, and should let other suppliers campaign first. One

@@ -105,7 +105,8 @@ struct Inquiry: Sendable {
     return ends.max { !$0.reaches($1) }
   }
 
-  /// A voter whose log ends at `end`, if the others that have answered could elect a leader without it.
+  /// Returns a voter whose log ends at `end`, provided that the asker and the other voters that answered form a quorum
+  /// without it. Returns nil otherwise.
   func dispensableHolder(of end: EntryID, for asker: ReplicaID, without passedOver: [ReplicaID]) -> ReplicaID? {
     let counted = answers.filter { !passedOver.contains($0.voter) }
     guard let holder = counted.filter({ $0.last == end }).map(\.voter).min() else { return nil }

@@ -67,6 +67,7 @@ extension World {
     }
   }
 
+  /// Reports a violation if a rolled-back node's reply to ``readFromRivals(_:)`` contains the divergent key.
   func judgeRival(_ node: Int, answering reply: ClientReply) {
     guard case .read(let result) = reply.body, case .range(let found) = result.value, !found.items.isEmpty else {
       return

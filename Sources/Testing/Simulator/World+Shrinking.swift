@@ -6,16 +6,18 @@ import QuartetWire
 /// The steps of a variant of the split-brain scenario (``Relapse``): the disks are copied while a change from seven
 /// voters to three is stalled.
 ///
-/// Four nodes are later rolled back, one of which is among the three. Their metadata still requests the change, so they
-/// remove the seventh voter by themselves. Their configuration then includes all the real cluster's voters, possibly at
-/// a higher log index.
+/// Four nodes are later rolled back to those copies, and one of them is among the three final voters. The copies'
+/// metadata still requests the change, so they remove the seventh voter by themselves. Their configuration then
+/// includes all the real cluster's voters, possibly at a higher log index.
 enum StalledShrinkStep {
-  /// The two remaining voters that will not be rolled back are partitioned, so that the change cannot complete.
+  /// Two of the three final voters are partitioned, so that the change cannot complete. They are never rolled back.
   case isCutOff(cut: Int)
   /// The change has been requested, and the cluster metadata is reaching the other nodes.
   case isRecorded(cut: Int)
+  /// The disks have been copied and the partition is healed, so the change can complete.
   case goesOn
-  /// Those two voters compact their logs and restart, and so forget which nodes were removed.
+  /// The change is complete. The two final voters that are not rolled back get time to compact their logs, and are then
+  /// restarted. That discards their old Raft configurations, which list the removed nodes.
   case isForgotten
 }
 

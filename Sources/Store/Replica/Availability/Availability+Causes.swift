@@ -25,8 +25,9 @@ extension Availability {
       return self.isSuperseded != isSuperseded
     }
 
-    /// Records whether another process runs from a copy of this data directory. That process may have voted in a later
-    /// term, so even an acknowledgement from here could give a deposed leader a quorum.
+    /// Records whether a second process runs from a copy of this data directory. If so, this node must stop sending
+    /// Raft messages. The two processes count as one voter: if the other has voted for a new leader while this one
+    /// still acknowledges the old leader's entries, both leaders could reach a quorum.
     mutating func noteDuplicate(_ isDuplicate: Bool) { self.isDuplicate = isDuplicate }
 
     func restrict(_ availability: inout Availability) {
@@ -43,8 +44,9 @@ extension Availability {
     /// The message for clients of a replica that has not joined yet, or was removed.
     private(set) var absence: String?
 
-    /// Takes the replica out of service. Returns false if an existing quarantine stays in force instead. Only a
-    /// quarantine for a divergent log can be replaced, because it does not mark the state file as unusable.
+    /// Takes the replica out of service. Returns false if it is already quarantined and that quarantine stays in force.
+    /// A quarantine for a divergent log gives way to one for corruption, because the former does not mark the state
+    /// file as unusable.
     @discardableResult
     mutating func beginQuarantine(_ new: Quarantine) -> Bool {
       if let quarantine, !quarantine.isContradicted || new.isContradicted { return false }

@@ -1,6 +1,6 @@
-/// What a replica may do at one moment, and why not.
+/// The operations that a replica may currently perform, and the reasons for any restrictions.
 ///
-/// Each reason to restrict a replica is a ``Cause``, and ``Cause/denied`` is the one table of what it takes away. A
+/// Each reason to restrict a replica is a ``Cause``, and ``Cause/denied`` lists the capabilities that it removes. A
 /// replica has a capability unless some cause denies it, so ending one cause never lifts another. Raft's own
 /// restrictions, such as the rejoin protocol, are part of consensus and stay in `RaftGroup`.
 struct Availability: Sendable {

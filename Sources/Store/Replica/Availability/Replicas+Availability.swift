@@ -1,8 +1,8 @@
 import QuartetBase
 import QuartetRaft
 
-/// Collects the causes that apply. Those that follow from other state, such as the phase of a snapshot transfer, are
-/// derived here each time, so that no stored copy can be out of date.
+/// Computes each replica's ``Availability``. Restrictions that follow from other state, such as the phase of a snapshot
+/// transfer, are derived on each call, so that no stored copy can be out of date.
 extension Replicas {
   /// The restrictions that all replicas of this node share.
   var nodeAvailability: Availability {
@@ -34,7 +34,7 @@ extension Replicas {
     step(slot, .suspend(!availability.allows(.lead), votes: availability.allows(.vote)), at: now, into: &effects)
   }
 
-  /// The message for a client that the replica does not serve; nil if it serves.
+  /// Returns the error message for clients if the replica is not serving, or nil if it is.
   func whyNotServing(_ slot: Int) -> String? {
     guard let cause = availability(slot).firstCause(denying: .serve) else { return nil }
     let outOfService = "this replica is out of service"

@@ -141,7 +141,7 @@ package struct BackupPace: Sendable {
     digests[source.group] = nil
   }
 
-  /// Makes the task for a source, and hands any pending renewal over to it.
+  /// Builds the task for a source, and moves any pending request for a new full backup into that task.
   private mutating func takeTask(for source: Source, isDue: Bool) -> Task {
     var task = Task(source)
     task.isDue = isDue
@@ -157,7 +157,7 @@ package struct BackupPace: Sendable {
     progress.merge(results) { _, new in new }
   }
 
-  /// The rows of a group after this revision are not backed up yet.
+  /// Returns the last revision of the group that has been copied to the backup.
   package func copied(_ group: GroupID) -> Revision { progress[group]?.copied ?? .zero }
 
   package func status(of sources: [Source], at now: Moment) -> BackupStatus {

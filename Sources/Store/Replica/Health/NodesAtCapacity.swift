@@ -2,9 +2,9 @@ import QuartetBase
 
 /// Remembers which nodes have reached their connection limit.
 ///
-/// Clients follow the leader, so a node that was full as leader looks healthy as soon as it has handed over. It
-/// therefore counts as full for a while longer. That time doubles whenever it fills again, so load cannot chase
-/// leadership around, while a node that was full only once is soon available.
+/// Clients follow the leader, so a node that was full as leader looks healthy as soon as it has transferred leadership.
+/// It therefore counts as full for a hold period. The period doubles, up to a limit, each time the node fills again.
+/// That stops leadership from flapping under load, while a node that was full only once is soon available.
 struct NodesAtCapacity: Sendable {
   private static let holds: ClosedRange<Interval> = Interval.seconds(5)...Interval.seconds(640)
 

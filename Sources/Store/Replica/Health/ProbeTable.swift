@@ -17,8 +17,9 @@ public struct ClientProbe: Hashable, Sendable {
 
 /// Schedules this node's health probes of its peers, and records which of them fail.
 ///
-/// Echoes on the open connection continue while a new connection makes its handshake. A peer that is busy with the
-/// handshakes of clients is judged by those echoes alone.
+/// A probe is either an echo on the open connection, or a handshake on a new one. Echoes continue while a handshake is
+/// pending. If the peer is busy with clients' handshakes, a slow handshake does not count as a failure as long as the
+/// echoes succeed.
 struct ProbeTable: Sendable {
   struct Failure: Sendable {
     let since: Moment
@@ -49,7 +50,7 @@ struct ProbeTable: Sendable {
   /// An echo counts as late after this time, which is TCP's minimum retransmission timeout.
   private static let lateEcho: Interval = .milliseconds(200)
 
-  /// How long a handshake is left in the queue of a busy node.
+  /// The longest time that a probe's handshake may wait in a busy peer's queue.
   private static let queuingLimit: Interval = .seconds(10)
 
   private var peers: [NodeID: Peer] = [:]
@@ -67,7 +68,7 @@ struct ProbeTable: Sendable {
   /// nothing about its client port.
   mutating func linked(_ node: NodeID, answersProbes: Bool) { peers[node] = answersProbes ? Peer() : nil }
 
-  /// Returns the probes that are due, except where one of the same kind is under way.
+  /// Starts a round and returns the probes to send. A peer gets no new echo or handshake while its last is pending.
   mutating func beginRound(addresses: [String: String], _ timing: Timing, at now: Moment) -> [ClientProbe] {
     round += 1
     nextRound = now + timing.electionMin
@@ -95,10 +96,11 @@ struct ProbeTable: Sendable {
     if peers[probe.node]?.handshake?.probe == probe { peers[probe.node]?.handshake?.isAccepted = true }
   }
 
-  /// Fails the probes that are late, except the handshakes that queue at `busy` nodes.
+  /// Fails the probes that have timed out, except handshakes that are queued at `busy` nodes.
   ///
-  /// After a network outage there is no open connection to echo on, just when all clients reconnect. An accepted TCP
-  /// connection then stands in for the echoes, up to the queuing limit.
+  /// Normally, echoes on the open connection show that a busy node is alive. After a network outage there is no open
+  /// connection, and all clients are reconnecting. The node then counts as alive if it has accepted the probe's TCP
+  /// connection, for up to `queuingLimit`.
   mutating func expire(busy: [NodeID], at now: Moment) {
     for case let pending? in peers.values.flatMap({ [$0.echo, $0.handshake] }) where now >= pending.deadline {
       let probe = pending.probe

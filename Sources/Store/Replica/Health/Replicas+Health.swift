@@ -13,7 +13,7 @@ struct HealthState: Sendable {
   var lastSent: (report: HealthReport, at: Moment) = (HealthReport(), .zero)
 }
 
-/// Measures whether nodes serve, shares the results, and tells each group which of its members should not lead.
+/// Probes the health of nodes, exchanges the results with peers, and marks unhealthy members as unfit to lead.
 extension Replicas {
   /// How long applying may make no progress before it counts as a stall. This includes the time for which followers
   /// deliberately batch entries.
@@ -22,7 +22,7 @@ extension Replicas {
   /// Whether the group's writes have stalled. The limit is doubled to give a stalled leader time to step down first.
   func areWritesStalled(_ slot: Int) -> Bool { groups[slot].writeStall.duration >= stallLimit * 2 }
 
-  /// Whether this node does not apply entries, or has just resigned because it could not replicate them.
+  /// Whether applying entries has stalled on this node, or it has just resigned because it could not replicate them.
   var isStalled: Bool {
     groups.indices.contains { groups[$0].applyStall.duration >= stallLimit || groups[$0].raft.hasJustResigned }
   }
@@ -144,7 +144,7 @@ extension Replicas {
 extension HostedGroup {
   fileprivate mutating func measureStalls(after elapsed: Interval, isInService: Bool) {
     let applied = applied
-    // A replica that is out of service applies nothing, and does not lead anyway.
+    // Do not count a stall while the replica is out of service. It may be unable to apply entries, and cannot lead.
     applyStall.observe(applied, goal: isInService ? min(raft.commit, applied + 1) : applied, after: elapsed)
     writeStall.observe(applied, goal: raft.lastIndex, after: raft.leader == nil ? .zero : elapsed)
   }

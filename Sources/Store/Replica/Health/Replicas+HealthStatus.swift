@@ -6,7 +6,7 @@ import QuartetWire
 extension Replicas {
   private static let runbook: String = "see 'Partial failure of a node' in RECOVERY.md"
 
-  /// Why writes fail under this leader; nil if nothing shows that they do.
+  /// Returns a message that says why writes are failing under this leader, or nil if there is no sign of failure.
   func measuredWriteFailure(_ slot: Int, leader: NodeID, at now: Moment) -> String? {
     guard leader == configuration.node else {
       if let heard = groups[slot].raft.lastContactWithLeader, now - heard >= stallLimit {
@@ -32,7 +32,7 @@ extension Replicas {
     return members.filter(\.votes).map(\.node.name)
   }
 
-  /// Warnings for an administrator. Each names the faulty node and the next step.
+  /// Health warnings for an administrator, with advice on what to do.
   public var healthWarnings: [String] { healthWarnings(silentPeers: []) }
 
   /// - Parameter silentPeers: nodes that do not answer on their peer links either. No probe warning is given for them,
@@ -68,7 +68,7 @@ extension Replicas {
   }
 
   private func probeWarnings(silentPeers: [String]) -> [String] {
-    // All nodes use the same words, so that status shows them once.
+    // Keep this warning identical on all nodes, so that the status command can merge the duplicates.
     guard !hasNetworkFault(silentPeers: silentPeers) else {
       return [
         "most nodes fail their peers' probes, which points to the network, so leaders stay where they are. Services "

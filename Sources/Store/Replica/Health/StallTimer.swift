@@ -1,6 +1,7 @@
 import QuartetBase
 
-/// Measures how long an index takes to reach its goal. It takes a new goal only after it has reached the last one.
+/// Detects stalls by timing how long a log index, such as the applied index, takes to reach a target. The target is
+/// fixed until it is reached, even if the log keeps growing.
 struct StallTimer: Sendable {
   private var awaited: LogIndex = .zero
   private var present: Interval = .zero

@@ -3,9 +3,12 @@ import QuartetBase
 import QuartetRaft
 package import QuartetWire
 
-/// A reason for a member's refusal which shows that the cluster has continued without this node.
+/// Why a cluster member refuses connections from this node. Each reason means that the cluster has excluded or replaced
+/// this node, so the refusal is not a temporary fault.
 enum Rejection: Sendable {
+  /// This node's certificate is revoked.
   case revoked
+  /// This node's data directory was removed from the cluster, or replaced by another.
   case removed
   /// The member belongs to a cluster that was bootstrapped later, for example by a restore.
   case superseded
@@ -14,6 +17,7 @@ enum Rejection: Sendable {
 /// Tracks the members that refuse this node. A rejoining replica must not time out on them as if they were unreachable,
 /// or nodes restored from old disk copies could elect each other.
 extension Replicas {
+  /// Records whether the member `node` refuses this node.
   /// - Parameter why: nil if the member has accepted this node, or this node does not accept the member.
   mutating func noteRejection(_ why: Rejection?, by node: NodeID, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard rejections[node] != why, why == nil || !cuts.silences(node) else { return }

@@ -2,13 +2,14 @@ internal import QuartetBase
 internal import QuartetReplica
 internal import QuartetSQLite
 
-/// Stores the index and hash of the last applied entry (``HeldMark``) next to the state file.
+/// Stores a ``HeldMark`` next to the state file. The mark is written after each held batch, that is, a batch that is
+/// applied but left uncommitted in SQLite. Batches that are committed at once do not update it.
 ///
 /// Like the state's own commits, the file is not synced. It survives a process crash, but perhaps not a power loss.
 struct HeldMarkFile {
   private let path: String
   private let files: any Files
-  /// The file is kept open, because every batch writes to it.
+  /// The file is kept open, because it is rewritten after every held batch.
   private var file: (any File)?
 
   init(ofStateAt path: String, files: any Files) {
