@@ -2,8 +2,8 @@ import QuartetBase
 import QuartetModel
 
 extension StateHeader {
-  /// The revisions at which the last restore has written rows of its own. They lie between the
-  /// revisions that it skipped and the first entry of the log.
+  /// The revisions of the rows that the last restore itself wrote, as opposed to those it copied from a backup. They
+  /// lie between the revisions that the restore skipped and the first log entry. Nil if there are none.
   var restoreRevisions: ClosedRange<Revision>? {
     guard let lastSkipped = skipped.last?.upperBound, lastSkipped.rawValue < base else { return nil }
     return Revision(lastSkipped.rawValue + 1)...Revision(base)

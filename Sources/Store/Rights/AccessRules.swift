@@ -141,7 +141,7 @@ public struct AccessRules: Hashable, Sendable {
   /// Returns an authorisation error, or nil if the caller may perform `act`. The message names the caller, but never a
   /// key.
   ///
-  /// - Parameter restoreRevisions: the revisions at which a restore has written rows of its own.
+  /// - Parameter restoreRevisions: the revisions of a restore's placeholder records, which callers may overwrite.
   public func refusal(
     of act: Act, in keyspace: String, by caller: Caller, restoreRevisions: ClosedRange<Revision>? = nil
   ) -> Failure? {

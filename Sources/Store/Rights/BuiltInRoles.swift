@@ -18,7 +18,7 @@ extension Role {
     return [administrator]
   }
 
-  /// Only this role may compact history, transfer leadership and administer the cluster.
+  /// Once grants exist, this role is required to compact history, transfer leadership or administer the cluster.
   public static let administrator = Role(
     "administrator",
     [

@@ -30,7 +30,7 @@ enum KeyPrefix {
   // MARK: Requests
 
   static let requestRecords = "rq/"
-  /// These rows list the requests that wrote about a patient.
+  /// The audit index, which lists for each patient the requests that changed their data.
   static let auditTrails = "ix/au/"
 
   // MARK: Claims

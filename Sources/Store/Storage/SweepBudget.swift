@@ -1,4 +1,4 @@
-/// How much more one transaction may delete.
+/// The number of rows and bytes that a clean-up transaction may still delete.
 ///
 /// SQLite overwrites deleted data, and those writes go through the WAL. Without a limit, deleting data would need as
 /// much free disk space as it releases.

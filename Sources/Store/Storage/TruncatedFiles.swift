@@ -12,7 +12,7 @@ package struct TruncatedFiles {
   package struct Name: Hashable {
     fileprivate static let prefix = "truncated"
 
-    /// Orders the files by age without a clock.
+    /// A sequence number, which orders the files by age without relying on a clock.
     fileprivate let number: Int
     package let keyspace: String
     package let from: UInt64
@@ -80,7 +80,8 @@ package struct TruncatedFiles {
     }
   }
 
-  /// Deletes the oldest files beyond the cap, and returns their names. The next call retries whatever fails.
+  /// Deletes the oldest files until the size and count limits are met, and returns their names. A failed deletion is
+  /// retried by the next call.
   func trim(to bytesMax: Int) -> [Name] {
     var (bytes, dropped) = (Int64(0), [Name]())
     for (newer, name) in ((try? list()) ?? []).reversed().enumerated() {

@@ -21,7 +21,7 @@ package struct BulkQueue: Sendable {
   }
 
   private var items: [Item] = []
-  /// How much of the first item was handed out.
+  /// The number of bytes of the first item that earlier fragments have covered.
   private var offset: Int = 0
   package private(set) var byteCount: Int = 0
 

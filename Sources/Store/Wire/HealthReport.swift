@@ -4,8 +4,8 @@ public import QuartetBase
 public struct HealthReport: Hashable, Sendable {
   /// The nodes that fail the sender's probes. The sender names itself if it reaches no other supplier.
   public var unreachable: [NodeID]
-  /// The sender knows that it should not lead: it does not apply committed entries, has just resigned because it could
-  /// not replicate, or has a fault that keeps new clients out.
+  /// Whether the sender is unfit to lead: it has stopped applying committed entries, has just resigned because it could
+  /// not replicate, or cannot accept new clients for a reason other than its connection limit.
   public var isStalled: Bool
   /// The groups that the sender leads, and in which writes do not complete.
   public var blockedGroups: [GroupID]

@@ -9,7 +9,7 @@ extension NodeStatus {
     package var diskFullIn: Interval?
     /// The node has not joined a cluster, and a member of an existing cluster has refused it.
     package var isRefusedByCluster = false
-    /// The node has TLS, and no grant limits what a certificate may do.
+    /// Whether the node uses TLS but the cluster has no grants yet, so that roles are not enforced.
     package var lacksGrants = false
     /// The number of requests refused for lack of permission since the node started.
     package var refusals: UInt64 = 0

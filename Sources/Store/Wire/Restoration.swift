@@ -5,7 +5,7 @@ package struct Restoration: Hashable, Sendable {
   /// Describes the restored state of one keyspace.
   package struct Start: Hashable, Sendable {
     package var keyspace: String
-    /// A revision of the new cluster is a log index plus this.
+    /// The offset that converts the new cluster's log indexes into revisions: revision = index + base.
     package var base: UInt64
     package var logTime: LogTime
     /// A digest of the rows, history and idempotency keys. It is the initial value of the state's hash chain.
@@ -19,8 +19,8 @@ package struct Restoration: Hashable, Sendable {
     }
   }
 
-  /// The ids of the data directories that have the restored files. They are a majority of the initial members, so no
-  /// other node can be elected.
+  /// The ids of the data directories that have the restored files. They are a majority of the initial members, so a
+  /// node without the restored state cannot be elected.
   package var holders: [Identifier]
   /// One for each keyspace, ascending by name.
   package var starts: [Start]

@@ -10,7 +10,7 @@ struct BareMajority {
   let nodes: [Int]
   /// Nodes outside the quorum that respond, but whose disks hang. All remaining nodes are down.
   let hung: [Int]
-  /// When the quorum must have served, in elapsed simulated time (`World.lived`).
+  /// The deadline for acknowledging a write in every group, in elapsed simulated time (`World.lived`).
   let deadline: Interval
   /// The groups that have not acknowledged a write yet, as indexes into `genesis.groups`.
   var unserved: [Int]
@@ -19,7 +19,7 @@ struct BareMajority {
 extension World {
   static let bareMajorityConnection = World.noConnection - 2
 
-  /// Stops a node for the last quarter of the faults, so that it misses membership changes and log compaction.
+  /// Stops a node for the last quarter of the fault phase, so that it misses membership changes and log compaction.
   func chooseLaggard() -> Bool {
     guard plan.healsBareMajority, laggard == nil, lived >= options.faultyTime * 3 / 4,
       let node = shuffled(survival.sound).first(where: { nodes[$0].isUp && administrator?.wanted[$0] != nil })

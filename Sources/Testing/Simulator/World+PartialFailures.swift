@@ -6,7 +6,7 @@ import QuartetWire
 /// The last phase of a simulation. After the cluster has recovered, one supplier suffers a permanent partial failure,
 /// and clients must still be served.
 extension World {
-  /// Longer than a simulated leader waits before it transfers to a preferred node.
+  /// The pause between rounds of client requests. It is long enough for leadership to return to a preferred node.
   private static let pauseBetweenRounds: Interval = .seconds(4)
 
   var mayFailPartially: Bool { FaultKind.clientPortsClosed.occurs(in: options.profile) }

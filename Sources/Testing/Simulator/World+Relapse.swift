@@ -13,7 +13,7 @@ struct Relapse {
   enum Stage {
     /// The voters are being reduced to `oldVoters`. Then the disks are copied.
     case shrinks
-    /// Every node becomes a voter again.
+    /// The voters are being increased to `grown`.
     case grows
     /// The optional `StalledShrinkStep` phase is in progress, at this step.
     case waits(StalledShrinkStep)
@@ -98,8 +98,8 @@ extension World {
     case .waits(let step): continueShrinking(known, step, isOver: isOver)
     case .settles: if isOver { startOldDisks(known) }
     case .rivals:
-      // After a stalled change, only the first copy is still a member, and the other nodes accept no other. So move
-      // leadership to that one.
+      // In the variant with a stalled membership change, the real cluster has removed all rolled-back nodes but the
+      // first, and refuses their connections. So transfer leadership among the copies to that first node.
       driveDivergentCopies(known.restored, towards: known.isOfWaitingChange ? nodes[known.restored[0]].id.name : "")
       guard isOver else { return }
       if known.isOfWaitingChange { countChangeAmongCopies(known) }

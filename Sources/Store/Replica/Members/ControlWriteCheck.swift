@@ -70,7 +70,8 @@ struct ControlWriteCheck {
     guard needed <= max(level, after.level ?? 1) else {
       return "this needs feature level \(needed): upgrade every node, then run 'quartet cluster upgrade --finish'"
     }
-    // Revocations are exempt from the size limit, so that access can still be withdrawn when the metadata is full.
+    // Check the size limit only when adding a row of feature level 2 or above. The era and revocations are exempt, so
+    // access can still be withdrawn when the metadata is full.
     if written.contains(where: { $0.level > 1 && $0 != .era && !$0.isRevocation && copy.lacks($0) }),
       values.count > Self.rowsMax || values.values.reduce(0, { $0 + $1.count }) > Self.bytesMax
     {

@@ -83,7 +83,7 @@ extension Replicas {
       ?? member(node).map { ($0.nation, $0.supplier) }
   }
 
-  /// A removed node takes part until every group has committed its removal.
+  /// Whether a removed node must still take part in Raft, because some group has not committed its removal yet.
   private func isStillNeeded(_ row: NodeRow) -> Bool {
     row.state == .removed && groups.contains { $0.raft.possibleMember(on: row.node.id)?.store == row.store }
   }

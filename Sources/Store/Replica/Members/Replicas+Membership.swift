@@ -131,7 +131,8 @@ extension Replicas {
     }
   }
 
-  /// Transfers leadership to a voter that stays, of this node's nation if there is one. False if none is ready.
+  /// Transfers leadership to a voter that will remain a member, preferably in this node's nation. Returns false if no
+  /// such voter is ready.
   private mutating func handOver(
     _ slot: Int, within goal: GroupGoal, _ conditions: [ReplicaID: ReplicaCondition], at now: Moment,
     into effects: inout [ReplicaEffect]

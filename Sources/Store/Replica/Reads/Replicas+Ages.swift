@@ -9,7 +9,7 @@ extension Replicas {
   /// if it tolerates at least this age.
   private static let unknownAgeAllowance = Interval.seconds(24 * 3_600)
   private static let confirmEvery = Interval.seconds(10)
-  /// Thirty years. A greater age would not fit into an answer.
+  /// Ages are capped at thirty years, so that they can be encoded in a reply.
   private static let ageMillisecondsMax: Int64 = 30 * 365 * 24 * 3_600_000
 
   /// Prepares a stale read that no leader has confirmed, using this replica's own estimate of its age. Returns nil if
@@ -34,7 +34,7 @@ extension Replicas {
     return read
   }
 
-  /// The age that an answer to `read` has now.
+  /// Returns the staleness to report if `read` is answered at `now`.
   func staleness(of read: ReadTable.Pending, at now: Moment) -> Staleness {
     let age = now - read.basis
     switch read.witness {

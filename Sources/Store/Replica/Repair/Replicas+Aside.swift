@@ -144,8 +144,9 @@ extension Replicas {
     guard !receiving.isComparing else { return }
     groups[slot].receiving?.isComparing = true
     let base = groups[slot].header.base
-    // Compare from the start of the log, because compacted entries were durable on a majority long ago. That does not
-    // hold if the log begins with a snapshot, so cover at least the last digest interval.
+    // Compare only the revisions that are still in the Raft log, because compacted entries were durable on a majority
+    // long ago. A log that begins with a snapshot gives no such guarantee, so always cover at least the last digest
+    // interval.
     let newest = groups[slot].applied.rawValue - min(groups[slot].applied.rawValue, configuration.digestInterval)
     let compared = min((groups[slot].raft.firstIndex - 1).rawValue, newest)
     effects.append(

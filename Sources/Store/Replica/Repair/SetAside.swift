@@ -11,7 +11,7 @@ public struct SetAside: Hashable, Sendable, CustomStringConvertible {
   public var through: LogIndex
   /// How many keys the entries changed; nil where the state could not be read.
   public var keys: UInt64?
-  /// Revision = index + base.
+  /// The offset that converts a log index into a revision: revision = index + base.
   public var base: UInt64
   /// The name that the state file had while it was in use.
   public var stateFile: String
@@ -60,7 +60,7 @@ public enum AsideOperation: Hashable, Sendable {
   case list
 }
 
-/// The result of an ``AsideOperation``.
+/// The result of an operation on divergent histories (``AsideOperation``).
 public enum AsideDone: Hashable, Sendable {
   /// The result of a comparison. The difference is nil if the snapshot contains the state's whole history.
   case compared(GroupID, transfer: UInt64, HistoryDifference?, kept: [SetAside])

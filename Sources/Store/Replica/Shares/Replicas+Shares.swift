@@ -79,7 +79,8 @@ extension Replicas {
     guard let resource = command.body.openedResource else { return nil }
     let isAtShare = groups[slot].holdings.count(of: resource, heldBy: share.name) >= share.amounts[resource]
     if isAtShare {
-      // Evict the caller's idlest session, so that sessions left by crashed clients do not lock out running ones.
+      // Evict the caller's least recently used idle session, so that sessions left by crashed clients do not lock out
+      // running ones.
       guard resource == .sessions, let idle = groups[slot].holdings.idlestSession(of: share.name, at: now) else {
         return .share(resource, share.amounts[resource])
       }

@@ -17,9 +17,9 @@ public struct HeldMark: Hashable, Sendable {
 extension StateStore {
   /// Replays the entries that were applied, but not yet committed to the state file, when the process died.
   ///
-  /// After a restart, Raft treats only the entries in the state as committed. Without this replay, a leader with a
-  /// divergent history could overwrite the others unnoticed. Errors are ignored here: the state stays behind, and the
-  /// error recurs when the replica applies the same entries.
+  /// After a restart, Raft treats only the entries in the state file as committed. Without this replay, a leader with a
+  /// divergent history could overwrite the later committed entries unnoticed. Errors are ignored here: the state stays
+  /// behind, and the error recurs when the replica applies the same entries.
   package func recoverHeldBatches(of record: GroupRecord, from store: some NodeStore) {
     let last = record.last.index
     guard let mark = lastHeld, mark.index.rawValue > header.applied, mark.index <= last,

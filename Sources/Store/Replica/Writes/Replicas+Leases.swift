@@ -3,7 +3,8 @@ import QuartetModel
 import QuartetRaft
 import QuartetWire
 
-/// Tells a leader when to propose that leases expire. The entry names no lease, so one that comes too early does no harm.
+/// Schedules the leader's proposals to expire leases. The proposed entry ends whichever leases are overdue at its log
+/// time, so proposing it too early is harmless.
 struct LeaseTimer: Sendable {
   /// The longest gap between log entries while leases exist. Log time stops between a leader's last entry and its
   /// successor's first, so this limits the elapsed time that a failover leaves uncounted.

@@ -56,8 +56,8 @@ struct TruncationKeeper {
     return starts
   }
 
-  /// Reads backwards, because the newest commands are the least likely to exist elsewhere. One truncation gets a
-  /// quarter of the cap, so that it neither stalls the log for long nor displaces all the others.
+  /// Returns the newest commands in `range`, which are the least likely to exist on other nodes. They are limited to a
+  /// quarter of `bytesMax`, so that one truncation neither blocks log writes for long nor evicts all earlier files.
   private func newestCommands(
     in range: ClosedRange<LogIndex>, of table: GroupTable, _ lose: (_ through: LogIndex, _ reason: String) -> Void
   ) -> [Entry] {

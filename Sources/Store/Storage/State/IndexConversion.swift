@@ -3,7 +3,7 @@ import QuartetSQLite
 
 /// Migrates a state file to the ``KeyIndex`` of live keys, in small transactions. The file is usable after each one.
 enum IndexConversion {
-  /// Converts about `entries` more entries of the old index, and gives `rows` the index that results.
+  /// Migrates about `entries` more entries of the old index in one transaction, and updates `rows.index`.
   static func advance(_ rows: RowTable, _ meta: MetaTable, entries: Int) throws(SQLiteError) {
     let connection = rows.connection
     // Reload the schema on exit, so that after a rollback the connection does not keep the edited one.

@@ -43,7 +43,7 @@ package struct RowBatch: Sendable {
 
 /// The data read from a state file for a backup, in one read transaction.
 package struct RowExport {
-  /// The id and checksum of the newest row at or before a revision. Comparing anchors detects divergent histories.
+  /// The id and checksum of the newest row at or before a revision. Different fingerprints reveal divergent histories.
   package struct RowFingerprint: Hashable, Sendable {
     package var id = RowID(rawValue: 0)
     package var checksum: UInt64 = 0
@@ -62,7 +62,7 @@ package struct RowExport {
   package var header: StateHeader
   /// The last row that compaction has processed. No later row has been deleted.
   package var swept: RowID
-  /// The anchors at the two ends of the batch.
+  /// The row fingerprints at the two ends of the batch.
   package var start: RowFingerprint
   package var end: RowFingerprint
 }
