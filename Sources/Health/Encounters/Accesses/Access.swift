@@ -35,7 +35,8 @@ public struct Access: Hashable, Sendable {
   /// The resource types that were shown. Reads of different types are not deduplicated against each other.
   package var types: Set<String> = []
 
-  /// The pseudo patient id under which reads of multi-patient lists are logged.
+  /// The pseudo patient id for log entries that are not filed under a patient. These include reads of multi-patient
+  /// lists, reads whose patient is unknown, erasures, and notices that accesses were dropped.
   public static let everybody: String = "everybody"
   package static let operation: String = "read"
   /// The deduplication window: identical reads within this many seconds of a logged one are not logged again.

@@ -58,8 +58,8 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
   public var isFailing: Bool { state.withLock { $0.queues.values.contains(where: \.isFailing) } }
   public var droppedCount: Int { state.withLock { $0.dropped } }
 
-  /// Queues an access for writing. Accesses with the same reader, patient and purpose are logged once in ten minutes. A
-  /// break-glass access (to a restricted record) goes to the front of the queue.
+  /// Queues an access for writing. Identical accesses are logged once in ten minutes. That comparison ignores `shown`,
+  /// except for multi-patient lists. A break-glass access (to a restricted record) goes to the front of the queue.
   /// - Returns: false if the access is such a duplicate.
   @discardableResult
   public func note(_ given: Access) -> Bool {

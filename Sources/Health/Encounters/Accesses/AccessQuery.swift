@@ -4,7 +4,8 @@ import QuartetBase
 package struct AccessQuery: Sendable {
   package enum Kind: Sendable, CaseIterable { case read, write, refusal }
 
-  /// The patient whose entries to select. The id ``Access/everybody`` selects reads of multi-patient lists.
+  /// The patient whose entries to select. The id ``Access/everybody`` selects the entries that have no single patient,
+  /// such as reads of multi-patient lists.
   package var patient: ResourceID?
   /// Selects by who made the access: a user name, a principal's full name or last component, a principal prefix that
   /// ends with a slash, or a supplier.

@@ -49,8 +49,8 @@ public struct RequestCallback: EncounterOperation {
     task.setPriority(priority, rank: rank)
     task.setClock(start: min(view.at, view.now), deadline: deadline)
     let made = try view.createInMinute(task, role: "task")
-    // Skip the warning if the triage asked for an ambulance, because an additional callback may be less urgent than
-    // that.
+    // Warn if the callback is less urgent than the triage, unless the triage asked for an ambulance. A callback in
+    // addition to an ambulance is allowed to be less urgent.
     if loaded.resource.triage?.isAmbulance == false { view.warnIfBelowTriage(rank, of: loaded.resource, task: made.id) }
     return Arranged(encounter: unchanged, made: ["task": made])
   }

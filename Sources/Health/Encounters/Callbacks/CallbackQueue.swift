@@ -2,7 +2,7 @@ import QuartetClient
 
 public enum CallbackEvent: String, Hashable, Sendable, CaseIterable, Encodable {
   case claim
-  /// No answer: to be tried again later.
+  /// The patient did not answer, so the callback is requeued for a later attempt.
   case putBack
   case complete
   case cancel
@@ -30,8 +30,8 @@ extension DecisionView {
 extension R4.Task {
   private static let originalDeadlineURL: String = Vocabulary.extensionBase + "original-deadline"
 
-  /// When a callback was due before it was first put back, or its start if it had no deadline. ``deadline`` is then the
-  /// time of the next attempt. Nil unless it was put back.
+  /// The deadline that a requeued callback had at first, or its start if it had none. Requeuing overwrites ``deadline``
+  /// with the time of the next attempt. Nil if the callback was never requeued.
   public var originalDeadline: Instant? { json.extension(Self.originalDeadlineURL)?["valueInstant"]?.instant }
 
   mutating func setOriginalDeadline(_ time: Instant) {
@@ -67,8 +67,8 @@ extension QueueItem {
 }
 
 extension EncounterStore {
-  /// Callbacks that wait: most urgent first, then soonest due. One that was put back and is due again is listed by its
-  /// original deadline.
+  /// Returns a service's waiting callbacks: most urgent first, then soonest due. A requeued callback whose next attempt
+  /// is due is ordered by its original deadline.
   public func callbackQueue(
     of provider: Service, limit: Int = 500, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [QueueItem] {

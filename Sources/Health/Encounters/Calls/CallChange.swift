@@ -21,8 +21,12 @@ struct CallChange {
 extension DecisionView {
   /// Applies a change to the call's open tasks in this nation.
   ///
-  /// For a task in another nation, it stores a ``RequestedChange`` and adds the warning `not-updated`. The follow-up
-  /// step after the transaction removes the warning once it has updated that task.
+  /// Each task in another nation gets the warning `not-updated`. The follow-up step after the transaction removes the
+  /// warning once it has updated that task.
+  ///
+  /// A ``RequestedChange`` is stored for each task that this nation has handed over. If the call itself is in another
+  /// nation, one is also stored for each ambulance task listed there, provided that `change.own` names a task to store
+  /// it on.
   @discardableResult
   mutating func spread(_ change: CallChange, in encounter: ResourceID) throws(DecisionStop) -> [VersionedID] {
     var ids: [ResourceID] = []

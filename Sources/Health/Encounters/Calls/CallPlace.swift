@@ -5,8 +5,9 @@ package import QuartetJSON
 // lists its Locations, and an amended Encounter refers to the latest one.
 
 extension R4.Encounter {
-  /// Returns the patient's current Location: the encounter's own, unless it has none or a request has since moved on
-  /// from it. Earlier releases change a request's address without updating the encounter.
+  /// Returns the patient's current Location. That is normally the one on the encounter. The latest ServiceRequest's is
+  /// used instead if the encounter has none, or if a request lists it as a former address. The latter happens because
+  /// earlier releases change a request's address without updating the encounter.
   ///
   /// - Parameter parts: the call's resources, with all its requests.
   package func latestPlace(among parts: [JSONValue]) -> ResourceID? {
@@ -74,10 +75,11 @@ extension DecisionView {
     return (completed, false)
   }
 
-  /// Decides between the address of an amended call and another one in a request, and warns either way.
+  /// Returns true if the call's amended address should be kept instead of `stated`, the address in a later request. It
+  /// adds a warning either way.
   ///
-  /// A sender that has not seen the amendment repeats the address that it knows. So an address that the call's tasks had
-  /// only before the latest amendment is ignored, and any other is taken as the patient's new one.
+  /// A sender that has not seen the amendment repeats the outdated address. So `stated` is ignored if the call's tasks
+  /// had it only before the latest amendment. Any other address is taken as the patient's new one.
   private mutating func keepsAmendedPlace(of call: Loaded<R4.Encounter>, against stated: R4.Location)
     throws(DecisionStop) -> Bool
   {
@@ -89,7 +91,7 @@ extension DecisionView {
       else { continue }
       history = places
     }
-    // Each address costs three conditions of the transaction, so only the latest and the oldest are read.
+    // Read only the four latest and the four oldest addresses, because each adds three conditions to the transaction.
     history = Array(history.prefix(4) + history.dropFirst(4).suffix(4))
     try need(history.flatMap { [Keys.head(R4.Location.type, $0), Keys.body(R4.Location.type, $0)] })
     var isBeforeAmendment: Bool = false

@@ -1,7 +1,7 @@
 import QuartetIdentifiers
 import QuartetJSON
 
-/// What a caller said about a patient, reduced to what can be stored.
+/// The patient details that a caller gave, validated and normalised. Invalid details are dropped with a warning.
 struct CallerDetails {
   private(set) var patient: R4.Patient = R4.Patient(unknown: nil)
   private(set) var warnings: [EncounterWarning] = []

@@ -241,7 +241,7 @@ extension DecisionView {
     try update(loaded, changed)
   }
 
-  /// Whether each of a call's ambulance tasks has only units with a patient on board.
+  /// Returns true if every open ambulance task of the call has units, and all of those have a patient on board.
   fileprivate mutating func haveAllUnitsLeft(_ call: ResourceID) throws(DecisionStop) -> Bool {
     var tasks: [R4.Task] = []
     for entry in try openWork(call) where entry.value.string == R4.Task.Kind.dispatch.rawValue {

@@ -32,7 +32,7 @@ public enum EncounterEvent: String, Hashable, Sendable, CaseIterable, Encodable 
   case close
   case cancel
   case enterInError
-  /// Care went to another service, or an ambulance, callback or appointment was arranged: the status stays.
+  /// Care was transferred, or help such as an ambulance or callback was requested. The status does not change.
   case arrange
 }
 

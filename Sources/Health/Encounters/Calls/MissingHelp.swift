@@ -72,7 +72,8 @@ extension EncounterStore {
     return await hasReachedClinician(call, in: home, [], clock)
   }
 
-  /// Whether a callback was made, a crew has been there, or somebody has prescribed.
+  /// Returns true if the patient has reached a clinician: the call has a completed callback or ambulance task, or a
+  /// prescription.
   private func hasReachedClinician(_ encounter: ResourceID, in home: Nation, _ own: [R4.Task], _ clock: Deadline) async
     -> Bool
   {

@@ -6,7 +6,7 @@ public struct RecordTriage: EncounterOperation {
   public static let name = "recordTriage"
   public var encounter: ResourceID
   public var response: R4.QuestionnaireResponse
-  /// The response saved before that this one replaces; nil for the first.
+  /// The previously saved response to replace, or nil to create a new one.
   public var replacing: ResourceID?
 
   public init(_ encounter: ResourceID, _ response: R4.QuestionnaireResponse, replacing: ResourceID? = nil) {

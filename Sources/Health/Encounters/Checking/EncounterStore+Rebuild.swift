@@ -31,7 +31,7 @@ struct IndexRebuild<Store: KeyValueStore> {
   private let timeout: Interval
   private var pages: PageCheck<Store>
   private(set) var done = EncounterStore<Store>.Rebuilt()
-  /// The keys of recent-call index rows that lack evicted calls for which they have room.
+  /// The keys of repeat caller index rows to refill, because they once evicted calls and have room for them again.
   private var forgetful: Set<Key> = []
   /// The number of recent-call rows to rebuild in one batch. Each holds up to ``SharedRow/callsMax`` calls.
   private static var forgetfulMax: Int { 100 }

@@ -13,7 +13,8 @@ struct Findings {
   var unfinished: [Unfinished] = []
   /// Numbers that are reserved for a resource that does not exist, with the time of each reservation.
   var unclaimed: [(at: Instant, fault: CheckFault)] = []
-  /// Recent-call index rows that lack an evicted call for which they have room. This is not a fault.
+  /// The keys of repeat caller index rows that a rebuild should refill. Each row lists a limited number of recent
+  /// calls. These rows once evicted a call, and have room for it again. That is not a fault.
   var forgetful: Set<Key> = []
   /// Patient or prescription numbers that a resource uses, but that are not reserved for it.
   var claims: [Claim] = []

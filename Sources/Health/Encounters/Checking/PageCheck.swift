@@ -32,7 +32,7 @@ struct PageCheck<Store: KeyValueStore> {
   /// The most rows that were in memory at once.
   var rowsHeldMax: Int { check.rows.countMax }
 
-  /// To be called before the first page of a keyspace.
+  /// Loads a keyspace's timeline and encryption state. Call this before checking its first page.
   mutating func begin(_ nation: Nation) async throws(EncounterError) {
     var reader = reader
     try await store.reading { () async throws(QuartetError) in try await reader.learnTimes(of: nation) }

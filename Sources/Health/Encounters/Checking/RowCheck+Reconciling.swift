@@ -1,6 +1,7 @@
 import QuartetBase
 
-// Rule 19: work that spans transactions is complete. The second transaction may still be under way, so these are notes.
+// Checks invariant 19: a change that needs a second transaction has been completed. That transaction may still be in
+// progress, so violations are reported as notes instead of faults.
 extension RowCheck {
   /// Checks that an open task taken over from another nation has its call's current address and danger.
   mutating func checkCopiedFacts(_ name: ResourceName, _ task: CheckedFields) {

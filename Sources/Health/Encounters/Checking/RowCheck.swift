@@ -107,7 +107,8 @@ struct RowCheck {
 
   // MARK: Resources in any nation
 
-  /// Returns nil if the resource is missing or its id names no nation.
+  /// Returns the checked fields of a resource in any nation. Nil if it is missing or corrupt, or its id names no
+  /// nation.
   mutating func facts(_ type: String, _ id: ResourceID) -> CheckedFields? {
     id.home.flatMap { rows.body(ResourceName(type: type, id: id), of: $0)?.facts }
   }

@@ -39,7 +39,7 @@ extension R4.Task {
     }
   }
 
-  /// Whether a unit is with the patient, or was until it cleared.
+  /// True if any unit has reached the patient, including one that has since reported `clear` and left the task.
   var hasReachedPatient: Bool {
     json.extension(Self.reachedURL) != nil || crew.contains { $0.status?.hasReachedPatient == true }
   }

@@ -2,7 +2,8 @@ import QuartetClient
 import QuartetModel
 
 extension EncounterStore {
-  /// Tasks that wait for a unit: most urgent first, then longest waiting. Those of unknown urgency come last.
+  /// Returns the tasks that are waiting for a unit: most urgent first, then longest waiting. Tasks of unknown urgency
+  /// come last.
   public func dispatchQueue(
     of service: Service, limit: Int = 500, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [QueueItem] {

@@ -42,7 +42,7 @@ extension LifeCycles {
 }
 
 extension DecisionView {
-  /// Throws unless `priority` is one of this nation's ambulance priorities. No other belongs in a dispatch queue.
+  /// Throws unless `priority` is one of this nation's ambulance priorities.
   func requireAmbulance(_ priority: Priority) throws(DecisionStop) {
     try require(
       priority.isAmbulance(of: home), "priority",

@@ -199,8 +199,8 @@ public struct RequestAmbulance: EncounterOperation {
     return places.count > 1 ? places[0] : nil
   }
 
-  /// Warns if the call was entered from a paper form but this request has no such time, which the user may have
-  /// forgotten.
+  /// Warns if the call was backdated from a paper form but this request is not. The user may have forgotten to give the
+  /// form's time.
   private func warnIfCallIsFromPaper(_ call: Loaded<R4.Encounter>, _ view: inout DecisionView) throws(DecisionStop) {
     guard clockStart == nil, !view.request.isFromPaper, let head = try view.stored(R4.Encounter.type, call.id)?.head,
       let typed = head.storedAt, typed.seconds(since: head.at) > Request.aheadMax

@@ -105,7 +105,7 @@ public struct ClaimTask: EncounterOperation {
   }
 }
 
-/// Gives a claimed task back.
+/// Releases a dispatcher's claim on a task, so that another dispatcher can claim it.
 public struct ReleaseTask: EncounterOperation {
   public static let name = "releaseTask"
   public var task: ResourceID
@@ -125,7 +125,7 @@ public struct ReleaseTask: EncounterOperation {
   }
 }
 
-/// No ambulance is needed any more: the task is cancelled, its units are free.
+/// Cancels an ambulance task that is no longer needed, and frees its units.
 public struct StandDown: EncounterOperation {
   public static let name = "standDown"
   public var task: ResourceID

@@ -1,4 +1,5 @@
-/// Sends a unit. A unit is on one task at most; a task has one leading unit, others support it.
+/// Allocates a unit (an ambulance or responder) to a task. A unit can be on only one task at a time. A task has one
+/// leading unit, and any others support it.
 public struct AllocateUnit: EncounterOperation {
   public static let name = "allocateUnit"
   public enum Part: String, Hashable, Sendable, CaseIterable, Encodable { case lead, support }

@@ -85,7 +85,7 @@ public struct BusyUnit: Hashable, Sendable {
 }
 
 extension EncounterStore {
-  /// The units of a service that are on a task, by callsign. Quartet does not know units that are free.
+  /// Returns a service's units that are allocated to a task, ordered by callsign. Quartet keeps no list of free units.
   public func busyUnits(of service: Service, timeout: Interval = .seconds(5)) async throws(EncounterError) -> [BusyUnit]
   {
     let clock = Deadline(timeout)

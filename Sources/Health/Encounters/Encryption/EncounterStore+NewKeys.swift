@@ -3,7 +3,7 @@ extension EncounterStore {
   ///
   /// It never removes a key. Only a scan of all rows could show that a key is unused, and after a mistake all servers
   /// would lose access to those rows at once.
-  /// - Returns: false if the keys in use afterwards differ from the file's list.
+  /// - Returns: true if the keys in use afterwards are exactly those that the file lists.
   /// - Throws: if the file is incompatible, leaving the keys unchanged. The message is worded to follow the file's
   ///   name.
   @discardableResult

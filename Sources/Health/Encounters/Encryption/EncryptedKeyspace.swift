@@ -6,7 +6,8 @@ public import QuartetWire
 /// Wraps a keyspace to encrypt values on write and decrypt them on read.
 ///
 /// A value that cannot be decrypted is reported and replaced by a placeholder, so that one bad row does not fail a
-/// whole list.
+/// whole list. There are two exceptions. Range reads drop such rows of the by-encounter index (`ix/enc/`). And a read
+/// throws if the keyspace's key fingerprint shows that the key file is at fault.
 public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   let store: Store
   let nation: Nation
@@ -91,8 +92,8 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     RowCipher.Fault(standIn: row.value?.bytes) != nil && row.key.bytes.starts(with: "ix/enc/".utf8)
   }
 
-  /// Reports rows that could not be decrypted. If the keyspace's key fingerprint fails in the same way, it throws
-  /// instead, because then the key file is at fault.
+  /// Reports rows that could not be decrypted. It throws instead if the key file is at fault: that is, if a row has an
+  /// unknown key or is unexpectedly in plaintext, and the keyspace's key fingerprint has the same fault.
   private func judge(_ bad: [DamagedRow], by ask: ReadFunction) async throws(QuartetError) {
     let rows = bad.filter { $0.key != Keys.indexKeys }
     guard !rows.isEmpty else { return }

@@ -21,15 +21,15 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let taskStands = Code("task-stands")
     /// A supporting unit has left the task, and nothing is queued in its place.
     public static let notRequeued = Code("not-requeued")
-    /// A request has replaced the address of an amended call.
+    /// An ambulance request has overwritten an address that was set by amending the call.
     public static let addressChanged = Code("address-changed")
-    /// A request gave an address that had been corrected since, so the corrected one stays.
+    /// An ambulance request gave an outdated address. It was ignored, and the call keeps its corrected address.
     public static let addressKept = Code("address-kept")
     /// The task received a pending change from another nation while it was being claimed, allocated or stood down.
     public static let taskChanged = Code("task-changed")
     /// The recorded dispenses add up to more than was prescribed.
     public static let overSupplied = Code("over-supplied")
-    /// A claimed message would issue items that were cancelled, or dispensed elsewhere.
+    /// A claimed outbox message is for prescription items that have since been cancelled, or dispensed elsewhere.
     public static let superseded = Code("superseded")
     /// A dispense was voided, but its prescription item had already ended and was not reopened.
     public static let notReopened = Code("not-reopened")
@@ -47,7 +47,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let restricted = Code("restricted")
     /// The patient's record was not checked for a death, a restriction or all allergies. The message says why.
     public static let unchecked = Code("unchecked")
-    /// The facts of two records contradict each other, or their merge could not be made.
+    /// Two Patient records have conflicting details, or could not be merged.
     public static let contradiction = Code("contradiction")
     /// Another Patient record has the same NHS, CHI or H&C number.
     public static let sharedNumber = Code("shared-number")
@@ -128,13 +128,13 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let clockStartsNow = Code("clock-starts-now")
     /// The leading unit has left the task, and a supporting unit has taken the lead.
     public static let leadPassed = Code("lead-passed")
-    /// A unit was freed whose last status says that it carries the patient.
+    /// A unit was released from its task although, by its last status, it still has the patient on board.
     public static let patientOnBoard = Code("patient-on-board")
     /// A task was completed, and no unit had reported that it reached the patient.
     public static let notReached = Code("not-reached")
     /// A reference leads to no stored resource, and was kept as it is.
     public static let unresolved = Code("unresolved")
-    /// The answer lacks what was moved to the archive.
+    /// The result may be incomplete, because some data has been archived.
     public static let archived = Code("archived")
     /// The steps after the request's transaction were not run. Callers see this only when an earlier release retries a
     /// request that this release began.
@@ -144,7 +144,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
   }
 
   public var code: Code
-  /// What happened and what to do, for people. It never holds a patient's data.
+  /// A human-readable description of what happened and what to do. It must not contain patient data.
   public var message: String
   /// Resources concerned, as `Type/id`.
   public var about: [String]

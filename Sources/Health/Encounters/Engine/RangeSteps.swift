@@ -1,8 +1,8 @@
 import QuartetBase
 import QuartetClient
 
-// An operation's `decide` can only read individual rows. These protocols add steps before or after its transaction, for
-// work that needs range reads.
+// An operation's `decide` can only read individual rows. These protocols add steps before or after its transaction,
+// mostly for work that needs range reads, or change how it is retried.
 
 /// An operation with a precondition that is checked before `decide` runs, typically with range reads.
 protocol CheckedFirst: EncounterOperation {

@@ -47,8 +47,8 @@ final class DefaultKeys: Sendable {
       code: .wrongDataKeys, outcome: .notApplied, message: "the key file \(path) (\(Self.variable)) \(cause)")
   }
 
-  /// Returns the stored fingerprints of the nations that answer. They do not change, so a stale read will do if there
-  /// is no quorum.
+  /// Returns the stored key fingerprints of the reachable nations. Fingerprints rarely change, so it falls back to a
+  /// stale read if a nation has no quorum.
   private func seals(timeout: Interval) async throws(QuartetError) -> [Nation: Value] {
     let options = ReadOptions(timeout: timeout)
     let answers = await Set(Nation.allCases).results { [keyspaces] nation -> Result<Value?, QuartetError>? in

@@ -12,7 +12,7 @@ public struct KeyFileError: Error, Hashable, Sendable, CustomStringConvertible {
 extension IndexKeys {
   private static let demographicsMember: String = "demographics"
   private static let dataMember: String = "data"
-  /// A shorter key can be guessed, and a longer one is hashed down anyway.
+  /// The allowed key lengths in bytes. A shorter key could be guessed, and a longer one would be hashed down anyway.
   private static let keySizes: ClosedRange<Int> = 32...64
   private static let keyForm: String = "64 to 128 hexadecimal digits, as 'openssl rand -hex 32' prints"
 

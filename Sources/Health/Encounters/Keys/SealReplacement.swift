@@ -47,8 +47,8 @@ extension EncounterStore {
     return true
   }
 
-  /// Records that were stored under the development keys are in plaintext, and would be unreadable under a key file
-  /// that does not accept that.
+  /// Throws if replacing the fingerprint would leave the nation's records unreadable. That is the case if they were
+  /// stored in plaintext under the development keys, and this client's key file does not accept plaintext.
   private func requireRecordsStayReadable(in nation: Nation, _ clock: Deadline) async throws {
     let keyspace: Store = rawStore(of: nation)
     guard let seal = try await keyspace.get(Keys.indexKeys, options: clock.reading).value?.value,

@@ -1,9 +1,10 @@
 /// Makes another patient the subject of an encounter. The call keeps its position in every queue, and counts as that
 /// patient's from then on.
 ///
-/// The Patient record that was created with the call (the placeholder) is merged into the patient's record, unless it
-/// describes another person. If an earlier link merged it elsewhere, that merge is undone first. Other records are
-/// unchanged. Afterwards the call's resources are updated, as with ``FinishLink``.
+/// The Patient record that was created with the call (the placeholder) is normally merged into the patient's record. It
+/// stays separate if merging is unsafe: for example, if it has a verified number, if its details contradict the
+/// patient's, or if its alerts would have to move to another nation. If an earlier link merged it elsewhere, that merge
+/// is undone first. Afterwards the call's resources are updated, as with ``FinishLink``.
 public struct LinkPatient: EncounterOperation {
   public static let name = "linkPatient"
   public var encounter: ResourceID
@@ -156,7 +157,8 @@ public struct LinkPatient: EncounterOperation {
   }
 
   /// Returns the placeholder record to merge into the patient's: the unverified record that was created with the
-  /// encounter. Returns nil if there is none, so an existing patient who was chosen by mistake keeps their record.
+  /// encounter. Returns nil if there is none, or if merging it is unsafe. An existing patient who was chosen by mistake
+  /// therefore keeps their record.
   private func placeholder(
     _ before: ResourceID?, _ view: inout DecisionView, of encounter: Loaded<R4.Encounter>, for identified: R4.Patient
   ) throws(DecisionStop) -> Loaded<R4.Patient>? {
@@ -170,8 +172,8 @@ public struct LinkPatient: EncounterOperation {
       return nil
     }
     guard opened == encounter.id || opened == encounter.resource.partOf else { return nil }
-    // Do not merge a record that has personal details and that another call has used. It may belong to a different,
-    // real person.
+    // If the link has a reason, do not merge a record that has personal details and that another call may have used. It
+    // may belong to a different, real person.
     if reason != nil, PersonIdentity(patient: loaded.resource.json).isKnown {
       let calls = Keys.calls(ofPatient: CallerMarks.name(before, at: view.home))
       try view.needEvidence(Nation.allCases.map { RowAddress($0, calls) }, mustAnswer: false)

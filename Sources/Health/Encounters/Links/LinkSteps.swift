@@ -40,9 +40,10 @@ struct LinkSteps<Store: KeyValueStore> {
     warnings += parts.warnings(ofSilence: .notMoved, "a booking or task there may name the earlier patient")
     let standings = await rows.standings(of: parts.read.map { ($0.json, $0.nation) }, reading: read)
     let outdated = zip(parts.read, standings).filter { $1 != .asNamed }.map(\.0)
-    // Queue the messages first, because once an order is updated nothing shows that a message is still due. The linking
-    // request also covers orders that already refer to the right patient, since an earlier link may have announced a
-    // different one.
+    // Queue the notifications before updating the orders, because an updated order no longer shows that one is due.
+    //
+    // When this runs as part of the original link request, it also notifies for orders that already refer to the right
+    // patient. An earlier link may have told their pharmacy or clinic of a different patient.
     var held = await notifyRecipients(
       of: link.request == request.id ? parts.read : outdated.filter(\.isOpenOrder), link)
     for (part, standing) in zip(parts.read, standings) where standing.isMisleading {

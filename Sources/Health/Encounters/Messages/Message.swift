@@ -62,7 +62,7 @@ extension R4 {
 
 /// The status of an outbox message (FHIR R4's Communication.status).
 public enum MessageStatus: String, Hashable, Sendable, CaseIterable, Encodable {
-  /// Waits to be sent.
+  /// The message is waiting to be sent.
   case preparation
   /// A sender has claimed the message.
   case inProgress = "in-progress"
@@ -73,7 +73,7 @@ public enum MessageStatus: String, Hashable, Sendable, CaseIterable, Encodable {
   case enteredInError = "entered-in-error"
   case unknown
 
-  /// Whether it is still to be sent.
+  /// True if the message is still in the outbox.
   public var isQueued: Bool { self == .preparation || self == .inProgress }
 }
 

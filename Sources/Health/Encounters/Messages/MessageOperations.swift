@@ -1,9 +1,9 @@
 import QuartetBase
 
-/// Takes a message from the outbox, to send it.
+/// Claims an outbox message for one sender for a limited time.
 ///
-/// A prescription or a post event message whose call was entered in error is refused (`invariant`, rule 17), and
-/// leaves the outbox.
+/// If a prescription or post event message belongs to a call that was entered in error, the claim is refused
+/// (`invariant`, rule 17) and the message is removed from the outbox.
 public struct ClaimMessage: EncounterOperation {
   public static let name = "claimMessage"
   public var message: ResourceID
@@ -84,7 +84,7 @@ extension ClaimMessage: FollowedUp {
   }
 }
 
-/// Queues the cancellation of the prescription that a message issues, without changing the items.
+/// Queues a message that cancels the prescription sent by an earlier message. The prescription items are not changed.
 struct RetractMessage: EncounterOperation {
   static let name: String = "retractMessage"
   var message: ResourceID
