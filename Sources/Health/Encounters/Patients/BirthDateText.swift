@@ -2,7 +2,7 @@ import QuartetBase
 
 /// Reads dates of birth as people and systems write them.
 enum BirthDateText {
-  /// Converts a date to FHIR's format: `1961`, `1961-04` or `1961-04-12`. Returns nil if `text` is not a date.
+  /// Converts a date to FHIR's format: `1961`, `1961-04` or `1961-04-12`. Returns nil if `text` cannot be parsed.
   ///
   /// If the year comes last, the day must come first, unless the month is given by name: `12/04/1961` is 12 April. If
   /// the year comes first, a time after the date is ignored.
@@ -13,7 +13,7 @@ enum BirthDateText {
     }
     guard let first = parts.first else { return nil }
     if first.utf8.count == 4, let year = number(first, 1...9999) {
-      // Only a time may follow the day.
+      // Anything after the day must start like a time: with "T" or a number.
       guard parts.count <= 3 || parts[3] == "t" || Int(parts[3]) != nil else { return nil }
       return iso(year, parts.dropFirst().first, parts.dropFirst(2).first)
     }

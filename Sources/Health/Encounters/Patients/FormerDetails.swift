@@ -63,7 +63,7 @@ extension R4.Patient {
 }
 
 extension JSONValue {
-  /// Whether an identifier, name or address is in use at a time.
+  /// Returns true unless this identifier, name or address is marked as old, or its period ended before `time`.
   package func isCurrent(at time: Instant) -> Bool {
     guard self["use"]?.string != "old" else { return false }
     guard let end = self["period"]?["end"]?.string else { return true }

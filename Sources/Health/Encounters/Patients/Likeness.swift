@@ -8,13 +8,13 @@ struct DemographicPair: Hashable {
 
   static let labels = ["given", "family", "born", "gender", "postcode"]
 
-  /// The pairs that are indexed for every person. Any three of the five fields contain one of these pairs, so two
+  /// The standard pairs under which people are indexed. Any three of the five fields contain one of these pairs, so two
   /// people who match in three fields share an index hash.
   static let indexed = [(2, 3), (0, 1), (0, 4), (1, 4)].map { DemographicPair(one: $0.0, other: $0.1) }
 
-  /// The indexed pairs, plus two that are used only with plain (unaccented) spellings. With these two, any three fields
-  /// contain a pair for each name among them. So if a name matches only in its plain spelling, the two people still
-  /// share an index hash that shows the match.
+  /// The standard pairs, plus the date of birth with the given name and with the family name. The two extra pairs are
+  /// used only with plain (unaccented) spellings. They ensure that, among any three matching fields, each name is part
+  /// of some pair. So a name that matches only in its plain spelling still gives the two people a common index hash.
   static let all = indexed + [DemographicPair(one: 2, other: 0), birthDateAndFamily]
 
   static let birthDateAndFamily = DemographicPair(one: 2, other: 1)
@@ -29,7 +29,7 @@ struct DemographicPair: Hashable {
   }
 }
 
-/// Finds people with similar demographics by comparing the hashes in index rows, however a name was spelled.
+/// Finds people with similar demographics by comparing the hashes in index rows, ignoring accents in names.
 ///
 /// Index rows hold hashes of the names as typed, because older releases compare those. If the plain (unaccented)
 /// spelling differs, the patient record or call is also indexed under pairs of plain spellings. Everybody who is

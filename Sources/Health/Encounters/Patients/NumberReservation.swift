@@ -6,14 +6,15 @@ import QuartetJSON
 /// number.
 ///
 /// The requests may differ in every other detail, even in their home nation. They therefore compete for a reservation
-/// row in the nation that registers the number. Reservation rows are never deleted. If the reserving patient no longer
-/// has the number, the next reservation uses a new row, whose key is derived from that patient's id.
+/// row in the nation that registers the number. An obsolete reservation is not deleted. If the reserving patient no
+/// longer has the number, the next reservation uses a new row, whose key is derived from that patient's id.
 extension DecisionView {
   /// A reservation counts as abandoned if its patient has not been stored after this many seconds.
   private static let reservationSeconds: Int64 = 30
   private static let reservationsMax: Int = 16
 
-  /// Reserves the patient's national numbers, and refuses the request if one that it searched by is taken.
+  /// Reserves an active patient's national numbers. Refuses the request if another patient holds a number that the
+  /// request searched by.
   /// - Parameter condition: the only number that the request searched by, or nil if it searched by all.
   mutating func reserveNumbers(of patient: R4.Patient, for id: ResourceID, condition: PatientNumber? = nil)
     throws(DecisionStop)

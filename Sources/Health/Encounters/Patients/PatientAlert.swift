@@ -161,8 +161,8 @@ extension DecisionView {
     warnUnchecked(patient, because: "the patient's chain of merges is too long or circular")
   }
 
-  /// Reads a patient that a resource in `nation` refers to. Adds a warning if the record is missing or corrupt, or if
-  /// it may be in an unreachable nation.
+  /// Reads a patient that a resource in `nation` refers to. Adds a warning if the record is missing or corrupt, or may
+  /// be in an unreachable nation.
   private mutating func lookUp(
     _ id: ResourceID, near nation: Nation
   ) throws(DecisionStop) -> (patient: R4.Patient, nation: Nation)? {

@@ -2,8 +2,8 @@ public import QuartetBase
 import QuartetIdentifiers
 import QuartetJSON
 
-// `PersonIdentity.doubt(thatItIs:)` is the single rule that decides whether two records with the same national number
-// describe the same person. Import, registration, conditional create and patient matching all use it.
+// `PersonIdentity.doubt(thatItIs:)` decides whether two records with the same national number describe the same person.
+// Import, registration, conditional create and patient matching share this rule.
 
 extension PatientsFound.Match {
   /// Compares this match with the person being searched for, and sets `differences` and `isSamePerson`.
@@ -16,8 +16,8 @@ extension PatientsFound.Match {
 }
 
 extension EncounterStore {
-  /// Finds the people who have one of a patient's numbers, or who agree in three of the five demographics.
-  /// The best match comes first.
+  /// Finds the people who have one of a patient's national numbers, or who match in at least three of the five
+  /// demographic fields. The best match comes first.
   public func match(_ patient: R4.Patient, timeout: Interval = .seconds(5)) async throws(EncounterError)
     -> PatientsFound
   {

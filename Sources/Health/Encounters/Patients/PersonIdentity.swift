@@ -12,8 +12,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   private let formerNumbers: [PatientNumber]
   /// Present and former names.
   private var names: [Name]
-  /// Names that are given as unstructured text. The role of each word is uncertain, so these names are used only to
-  /// detect contradictions, never to confirm a match.
+  /// Names that are given as unstructured text. The role of each word is uncertain, so only ``contradictions(with:)``
+  /// uses these names.
   private var namesInText: [Name]
   /// The date of birth in FHIR's format, which may be just a year, or a year and month.
   private var birthDate: String?
@@ -45,7 +45,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
   public init(patient json: JSONValue) { self.init(patient: json, at: .farFuture) }
 
-  /// - Parameter time: numbers that have ended before it do not count.
+  /// - Parameter time: a national number whose validity ended before this time counts as a former number.
   package init(patient json: JSONValue, at time: Instant) {
     let patient = R4.Patient(json: json)
     let found = patient?.numbers(at: time) ?? []
@@ -114,7 +114,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   }
 
   /// Returns the reason why this cannot be a later version of `earlier`, or nil if it can. A new version may correct
-  /// the name or the date of birth, but not both at once. If `earlier` has no identifying details, any are accepted.
+  /// either the name or the date of birth, if the remaining details still identify the person. If `earlier` has no
+  /// identifying details, any are accepted.
   public func difference(from earlier: PersonIdentity) -> Difference? {
     guard earlier.isKnown else { return nil }
     // Treat the numbers as matching if this version lists the earlier number as old: the patient has been given a new
@@ -225,8 +226,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
   /// Returns true if these details, which a caller gave, could describe the patient to whom the call is linked.
   ///
-  /// If the national number matches, one other detail may be wrong. If the patient has no number to compare it with,
-  /// the caller's number could be a stranger's, so the date of birth must match too.
+  /// If the national number matches, one other detail may be wrong. If the caller gave a number and the patient has
+  /// none to compare it with, it could be a stranger's, so the date of birth must match too.
   func canDescribe(_ patient: PersonIdentity) -> Bool {
     guard isKnown else { return true }
     let wrong = contradictions(with: patient).count

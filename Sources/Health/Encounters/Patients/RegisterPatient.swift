@@ -1,4 +1,5 @@
-/// Records a patient. A verified number that another active patient has is refused (`duplicate`).
+/// Creates a patient record. Fails with `duplicate` if one of its verified national numbers is already verified for
+/// another active patient.
 public struct RegisterPatient: EncounterOperation {
   public static let name = "registerPatient"
   /// The home nation of the new record.

@@ -6,7 +6,7 @@ struct SpelledDemographics {
     /// The value as typed, in lower case and without punctuation. Every release writes and reads this form in index
     /// rows.
     let indexed: String
-    /// The canonical form, without accents, which is the same for all spellings.
+    /// The normalised value without accents. Alternative spellings have their own plain forms, in ``plainTexts``.
     private(set) var plain: String
     /// The distinct forms under which the value may be indexed. The plain forms come first. There can be several,
     /// because some systems record two given names where others record one. The as-typed forms that older releases

@@ -181,7 +181,7 @@ extension DecisionView {
     return [try create(message, role: "message")]
   }
 
-  /// Loads the item that the operation acts on. The item must have been issued in this nation.
+  /// Loads the item that the operation acts on, and notes its encounter and patient for the request record.
   fileprivate mutating func item(_ id: ResourceID) throws(DecisionStop) -> Loaded<R4.MedicationRequest> {
     let loaded = try subject(R4.MedicationRequest.self, id)
     note(encounter: loaded.resource.encounter, patient: loaded.resource.patient)

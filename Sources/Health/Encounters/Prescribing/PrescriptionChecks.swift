@@ -2,8 +2,8 @@ import QuartetBase
 import QuartetJSON
 
 // A prescription is checked when it is issued or dispensed, when its call is linked to a patient, and when an allergy
-// is recorded. Each search may use at most half of the remaining time, so that a slow nation still leaves time for the
-// operation itself.
+// is recorded. A check that precedes an operation gets half of the remaining time, so that a slow nation still leaves
+// time for the operation itself.
 
 extension IssuePrescription: Advised {
   func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice {

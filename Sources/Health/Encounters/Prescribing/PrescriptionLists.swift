@@ -147,9 +147,9 @@ extension EncounterStore {
       ?? serial
   }
 
-  /// For a prescription number without items, throws `archived` if its claim row shows that it was used. The claim row
-  /// remains when the items are archived. A claim whose owner is still an item is ignored, because it belongs to an
-  /// unfinished request.
+  /// Throws `archived` if one of these claim rows shows that the prescription's items were archived or erased. Called
+  /// when no items were found. Archiving keeps the claim row, and gives it a placeholder owner. A claim that is still
+  /// owned by an item belongs to an unfinished request, and is ignored.
   private func requireNotArchived(_ claims: Set<RowAddress>, _ clock: Deadline) async throws(EncounterError) {
     for address in claims {
       let row: KeyValue?

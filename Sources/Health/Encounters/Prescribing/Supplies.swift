@@ -80,7 +80,8 @@ extension R4.MedicationDispense {
 }
 
 extension DecisionView {
-  /// The maximum number of dispenses to read for one item. Each one adds two conditions to the transaction.
+  /// The maximum number of dispenses, not counting voided ones, to read for one item. Each adds two conditions to the
+  /// transaction.
   private static let dispensesMax: Int = 32
 
   /// Returns the most recent dispenses of an item, latest first, without voided ones.

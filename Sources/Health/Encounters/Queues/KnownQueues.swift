@@ -12,8 +12,8 @@ final class KnownQueues: Sendable {
 }
 
 extension EncounterStore {
-  /// Returns true if a marker row shows that the service has had a task. Imports and older releases do not write this
-  /// row.
+  /// Returns true if the cache or a marker row shows that the service has had a task. Imports and older releases do not
+  /// write the marker row.
   package func hasHadTask(_ service: Service, timeout: Interval) async throws -> Bool {
     if knownQueues.contains(service) { return true }
     let options = ReadOptions(timeout: timeout)

@@ -6,7 +6,7 @@ public enum TaskStatus: String, Hashable, Sendable, CaseIterable, Encodable {
   case failed, completed
   case enteredInError = "entered-in-error"
 
-  /// True if the task is waiting for somebody to take it. A task has a row in its queue exactly while this holds.
+  /// True if the task is waiting for somebody to take it. Queues list only tasks with such a status.
   public var isQueued: Bool { self == .requested || self == .received }
   /// True if the task is waiting or in progress.
   public var isOpen: Bool {

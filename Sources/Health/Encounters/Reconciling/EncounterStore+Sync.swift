@@ -53,8 +53,8 @@ extension EncounterStore {
       if let priority, priority.rank < outcome.rank ?? .max { continue }
       warnings.removeAll { $0 == warning }
       outcomes.append(outcome)
-      // If this run wrote nothing, a server has already applied the change in the background without notifying anybody.
-      // The caller must then still be warned to tell the crew.
+      // If this run wrote nothing, a server may already have applied the change in the background without notifying
+      // anybody. The caller must then still be warned to tell the crew.
       let isNews: Bool = outcome.wasWritten ? outcome.hasNews : hasChanged
       let tellCrew: EncounterWarning = .tellCrew(of: outcome.task.reference)
       if outcome.hasCrew, isNews, !warnings.contains(tellCrew) { warnings.append(tellCrew) }

@@ -90,8 +90,8 @@ package struct SyncTask: EncounterOperation, Reconciling {
     return chain
   }
 
-  /// Returns the call's other handed-over tasks, because a priority upgrade of one of them raises this task too.
-  /// Unreachable tasks are skipped.
+  /// Returns the call's other handed-over tasks, because they may store a requested priority upgrade for this task.
+  /// Tasks that cannot be read are skipped.
   private func otherHandedOverTasks(
     of call: ResourceID, in nation: Nation, besides chain: [TaskWithID], _ view: inout DecisionView
   ) throws(DecisionStop) -> [TaskWithID] {

@@ -47,7 +47,7 @@ package final class CorruptRowLog: Sendable {
 
   package var rows: [DamagedRow] { noted.withLock { $0 } }
 
-  /// Returns whether the row was added.
+  /// Adds the row to the log. Returns false if it is already there, or if the log is full.
   @discardableResult
   package func note(_ row: DamagedRow) -> Bool {
     noted.withLock { rows in

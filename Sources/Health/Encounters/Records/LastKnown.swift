@@ -80,7 +80,7 @@ public struct LastKnownKeyspace<Store: KeyValueStore>: KeyValueStore {
 }
 
 extension LastKnownKeyspace {
-  /// Creates a view that sends all reads to the node that answers the first one.
+  /// Creates a view that sends later reads to the node that answered the first one.
   package init(_ store: Store, maxAge: Interval) {
     self.init(store: store, maxAge: maxAge, node: nil, ledger: StaleReadTracker())
   }

@@ -10,7 +10,8 @@ import Synchronization
 final class LongRows: Sendable {
   /// Rows above this size are truncated and cached. Ordinary rows in lists have about two kilobytes at most.
   private static let valueBytesMax: Int = 8 << 10
-  /// The cache is cleared when it exceeds this size. Rows are then fetched again as lists need them.
+  /// The cache is cleared once more than this many bytes have been added. Rows are then fetched again as lists need
+  /// them.
   private static let bytesMax: Int = 32 << 20
 
   private struct State {

@@ -10,12 +10,12 @@ public struct ListedOrder: Hashable, Sendable {
   public var json: JSONValue
   /// The patient's surviving record after all merges, or nil if it could not be read.
   public var patient: R4.Patient?
-  /// Warnings to show to the user: the order was made for another patient record, its call was withdrawn, an open item
-  /// is not valid, or the patient has an allergy or has died. They do not include an allergy's substance.
+  /// Warnings to show to the user. For example, the order was made for another patient record, its call was withdrawn,
+  /// an item has expired, or the patient has an allergy or has died. They do not include an allergy's substance.
   public var warnings: [EncounterWarning]
-  /// The allergies of the ``PatientRecord/SafetySummary``, if this is an open item.
+  /// The allergies from the patient's ``PatientRecord/SafetySummary``. Set only for an active prescription item.
   public var allergies: [PatientRecord.SafetySummary.Allergy] = []
-  /// The patient's overall allergy status. Nil unless this is an open prescription item.
+  /// The patient's overall allergy status. Nil unless this is an active prescription item.
   public var allergyStatus: PatientRecord.SafetySummary.AllergyStatus?
   /// A description of what has been supplied. Set only when the item's status is not enough: after a part supply or a
   /// voided dispense.

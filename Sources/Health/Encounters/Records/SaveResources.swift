@@ -82,8 +82,8 @@ package struct SaveResources: EncounterOperation {
     return encounter.status == .planned && start > now ? nil : start
   }
 
-  /// The index of the first new encounter that has not ended. This encounter is opened as a call, unless its start is
-  /// inexact or in the future.
+  /// The index of the first new encounter that is planned, arrived or in progress, and has no end time. This encounter
+  /// is opened as a call, unless its start is inexact or in the future.
   private var opening: Int? {
     entries.firstIndex { entry in
       guard entry.existing == nil, let status = R4.Encounter(json: entry.json)?.status else { return false }

@@ -43,8 +43,8 @@ extension ResourceID {
 
 /// A row of the map from sources' ids to records, at ``Keys/record(of:_:)``.
 ///
-/// - The row is in the record's keyspace and is written by the transaction that writes the record. So there is never
-///   one without the other, and the next import finds the same record.
+/// - The row is in the record's keyspace. For a new record, one transaction writes both, so that the next import finds
+///   the same record.
 /// - There is one row for each source, type and id. Type and id come first in the key, so that one range read lists
 ///   all sources that use an id.
 /// - The key contains keyed hashes, because some systems use the NHS number as the patient's id.

@@ -42,8 +42,8 @@ extension StoreResources {
     return new > old ? stored.withStatus(of: sent) : stored
   }
 
-  /// Returns advice to append to the error message if the refused update would have ended an open item. Otherwise
-  /// returns an empty string.
+  /// Returns advice to append to the error message if the refused update would have closed an open prescription item,
+  /// and otherwise an empty string.
   func adviceOnStopping(_ stored: JSONValue, by sent: JSONValue) -> String {
     guard PrescriptionItemStage(of: stored) == .open, PrescriptionItemStage(of: sent) != .open else { return "" }
     return ". The item was not stopped: " + (replaces ? "use 'quartet prescription cancel-item'" : "use --replace")

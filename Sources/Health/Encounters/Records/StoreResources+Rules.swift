@@ -4,8 +4,8 @@ import QuartetJSON
 
 /// Checks that an import does not violate the invariants that operations maintain.
 ///
-/// The checks protect only resources that operations wrote in this cluster. An export contains everything that its
-/// operations wrote, and all of that arrives as imported resources, so an export can be imported in full.
+/// The checks on slots and dispenses protect only resources that operations wrote in this cluster. Everything in
+/// another cluster's export arrives as an imported resource, so these checks do not prevent importing it in full.
 extension StoreResources {
   func requireRules(_ view: inout DecisionView) throws(DecisionStop) {
     if let dispensed { try mark(dispensed.item, by: dispensed.dispense, &view) }

@@ -85,8 +85,8 @@ public struct StoreResources: EncounterOperation {
     return written
   }
 
-  /// Writes the row that maps a source system's id to a resource. The resource must exist, or be part of this
-  /// transaction.
+  /// Writes the row that maps a source system's id to a resource. The resource must already exist, or be created by
+  /// this transaction.
   private func store(_ view: inout DecisionView, _ link: SourceLink) throws(DecisionStop) {
     let (key, type) = (view.secrets.key(of: link.id), link.id.type)
     let reference = "\(type)/\(link.record)"
@@ -189,8 +189,8 @@ public struct StoreResources: EncounterOperation {
     try view.need(writers)
   }
 
-  /// Returns true if the current version came from an import. Importing the same file again must not undo what an
-  /// operation has changed since, such as dispensing a prescription.
+  /// Returns true if the resource was imported, and has no later change that a new import would undo, such as the
+  /// dispensing of a prescription.
   private func isAsImported(_ view: inout DecisionView, _ type: String, _ id: ResourceID, _ current: ResourceHead)
     throws(DecisionStop) -> Bool
   {

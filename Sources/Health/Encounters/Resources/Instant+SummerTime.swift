@@ -1,7 +1,6 @@
 extension Instant {
-  /// British summer time lasts from the last Sunday of March to the last of October, each at 01:00 UTC.
-  ///
-  /// - Returns: nil before 1996, when it had other dates.
+  /// Returns the period of British Summer Time: from the last Sunday of March to the last Sunday of October, each at
+  /// 01:00 UTC. Returns nil for years before 1996, which had different rules.
   package static func summerTime(in year: Int) -> Range<Instant>? {
     guard year >= 1996, let start = lastSunday(year, "03"), let end = lastSunday(year, "10") else { return nil }
     return start..<end

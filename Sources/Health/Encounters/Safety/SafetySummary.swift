@@ -7,8 +7,8 @@ extension PatientRecord {
   /// What is recorded about a call's patient, to be read before prescribing, dispensing or sending a unit.
   ///
   /// The summary lists recorded facts and makes no clinical judgement. An empty list means that nothing is recorded in
-  /// Quartet, or that the part could not be read (see ``gaps``). It never proves that the patient has, say, no
-  /// allergies. **This is patient data**: show it, but never log it.
+  /// Quartet, or that the part could not be read (see ``gaps``). In particular, it never rules out an allergy. **This
+  /// is patient data**: show it, but never log it.
   public struct SafetySummary: Hashable, Sendable {
     /// How far back ``medicines`` and ``calls`` reach.
     public static let recentDays: Int64 = 90
@@ -22,7 +22,7 @@ extension PatientRecord {
     public internal(set) var alerts: [PatientAlert] = []
     /// The patient's active Flag resources.
     public package(set) var flags: [Entry] = []
-    /// Prescription items that are open or were dispensed recently, and active medication statements. Latest first.
+    /// Prescription items that are open or were dispensed recently, and current medication statements. Latest first.
     public package(set) var medicines: [Entry] = []
     /// The patient's other recent calls, latest first.
     public package(set) var calls: [Entry] = []
@@ -68,8 +68,8 @@ extension PatientRecord {
 
     var activeAllergies: [RecordEntry] { allergyEntries.filter { $0.activeAllergy != nil } }
 
-    /// Removes everything except the allergies, the alerts and this call's danger, and records a gap for each removed
-    /// part.
+    /// Removes the flags, medicines and calls, and records a gap for each of these parts. Also removes the possible
+    /// records that contribute no allergy. The allergies, the alerts and this call's danger are kept.
     package mutating func withholdDetails(because reason: String) {
       flags = []
       medicines = []
@@ -110,7 +110,8 @@ extension PatientRecord.SafetySummary {
     public var record: ResourceID
     /// `active`, `possible`, `no-known-allergy` or `ended`.
     public var status: AllergyStatus
-    /// The substance, criticality and reactions as recorded. Unless it is active, also its status and date.
+    /// The substance, criticality and reactions as recorded. For an entry that is not active, also its date and how it
+    /// ended, if it has.
     public var text: String
 
     /// ``text``, marked if the allergy is only possibly the patient's.

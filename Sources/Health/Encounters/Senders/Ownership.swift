@@ -19,8 +19,9 @@ extension DecisionView {
   private static let preserved: Set<String> = [
     MergePatients.name, AnnounceMerge.name, CorrectNumber.name, LinkPatient.name, RelinkResource.name,
   ]
-  /// Operations that edit the stored version. If the sender made such an edit, the ownership check continues with
-  /// earlier versions, because the edit does not prove that the sender's own copy includes other callers' changes.
+  /// Operations that edit the stored version. The ownership check skips such an edit by the sender, and examines the
+  /// earlier versions. The edit does not prove that the copy in the sender's own system includes other callers'
+  /// changes.
   private static let amendments: Set<String> = [AmendPatient.name, ReviseFinding.name]
   private static let versionsMax: UInt64 = 16
 

@@ -3,8 +3,8 @@ import QuartetJSON
 
 /// A row that maps one of a sender's ids or identifiers to the resources that have it.
 ///
-/// The stored format is that of ``SourceIDMappingRow`` with an extra field, so earlier releases accept it. Amending a resource
-/// does not update the row, so readers must check that the resource still has the identifier.
+/// The stored format is that of ``SourceIDMappingRow`` with an extra field, so earlier releases accept it. Removing an
+/// identifier from a resource does not update the row, so readers must check that the resource still has it.
 struct SenderIDMappingRow: Hashable {
   struct Target: Hashable {
     var record: ResourceID
@@ -90,7 +90,7 @@ extension DecisionView {
   }
 
   /// Indexes the new identifiers of the resources that this transaction writes. If the request is being retried in its
-  /// minimal form, for lack of room or permission, this only adds a warning.
+  /// minimal form, because it was too large or lacked permission, this adds a warning instead.
   mutating func linkIdentifiers() throws(DecisionStop) {
     let sender: Sender = Sender(software: request.agent.software)
     var names: [(name: SourceID, target: SenderIDMappingRow.Target)] = []

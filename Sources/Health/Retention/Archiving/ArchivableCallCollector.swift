@@ -135,7 +135,7 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
   }
 
   /// Adds a copy of each of the patient's records that a version of the call refers to. Also adds the patient's old
-  /// access log entries that wrote nothing, if they concern this call or no call at all.
+  /// access log entries for requests that wrote nothing, unless they concern another call.
   private func addPatient(of call: Resource, to rows: inout RowSet) async throws {
     guard let encounter = R4.Encounter(json: call.json) else { throw NotArchivedReason.corrupt }
     let home: Nation = call.address.nation
@@ -177,8 +177,8 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
     var log: RowSet = RowSet()
     for nation in try await cluster.nations(meaning: patient) {
       try await cluster.scanAccessLog(of: patient.id, in: nation, before: limit.cutoff) { page in
-        // Archive only reads, and requests that belong to a call. Once a request's record is gone, it takes the call's
-        // stub to reject a retry.
+        // Archive only reads, and requests that belong to a call. For the latter, the call's stub rejects a retry once
+        // the request record is gone. Other requests must keep their record to stay idempotent.
         let old: [StoredRequest] = page.requests.filter {
           $0.record.writes.isEmpty && ($0.record.operation == Access.operation || $0.record.encounter != nil)
             && $0.time <= limit.cutoff && limit.isCompacted($0.row, in: page)

@@ -44,7 +44,7 @@ package struct ArchiveOptions: Sendable {
 }
 
 extension RetentionCluster {
-  /// Whether a run has ever written a file.
+  /// Returns true if an archive run has ever written a file for this cluster.
   package func hasArchive() async throws -> Bool { try await text(RetentionJobKeys.lastFile) != nil }
 
   func requireOwn(_ storage: ArchiveStorage) async throws {
@@ -52,7 +52,7 @@ extension RetentionCluster {
     if let name = try await text(RetentionJobKeys.lastFile) { try storage.requireEverywhere(name) }
   }
 
-  /// Moves old calls, past slots and old access log entries for reads of lists into the archive.
+  /// Archives old calls, past slots, and the old access log entries that record who read a list.
   package func archive(
     into storage: ArchiveStorage, _ options: ArchiveOptions, progress: @escaping (ArchiveReport) -> Void = { _ in }
   )
@@ -133,8 +133,8 @@ final class ArchiveRun<Store: ChangeSource> {
           steps.filter { $0.modRevision <= compacted }.map { [.set(RowAddress(nation, $0.key), nil)] })
       }
     }
-    // If the cluster has never compacted, nothing can be archived. Do not record a successful run then, so that the
-    // alert fires.
+    // Archiving is blocked if the cluster has old history but has never compacted it. Do not record a successful run
+    // then, so that the alert for missed runs fires.
     let isBlocked: Bool = !report.longHistories.isEmpty && limit.compacted.values.allSatisfy { $0 == .zero }
     if report.problems.isEmpty, !isBlocked { try await noteRun() }
     return report

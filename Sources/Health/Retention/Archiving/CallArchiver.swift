@@ -132,8 +132,8 @@ final class CallArchiver<Store: ChangeSource> {
 }
 
 extension RowSet {
-  /// True if the call exists and is not an archive stub. Also true for a corrupt call, so that ``ArchivableCallCollector`` reports
-  /// it.
+  /// True if the call exists and is not an archive stub. Also true for a corrupt call, so that
+  /// ``ArchivableCallCollector`` reports it.
   fileprivate func isUnarchived(_ address: ResourceAddress) -> Bool {
     guard let call = resource(address) else { return self[address.head] != nil }
     return call.archiveFile == nil

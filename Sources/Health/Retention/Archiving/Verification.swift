@@ -12,7 +12,8 @@ package struct VerificationReport: Sendable {
 }
 
 extension RetentionCluster {
-  /// Decrypts every file, and checks that each stub's call is in its file. Memory grows with files, not with calls.
+  /// Decrypts every archive file, and checks that each archived call is in the file that its stub names. Memory use
+  /// grows with the number of files, not of calls.
   package func verify(_ storage: ArchiveStorage, progress: (VerificationReport) -> Void = { _ in }) async throws
     -> VerificationReport
   {
@@ -87,8 +88,8 @@ extension RetentionCluster {
     return matches
   }
 
-  /// Reports the archived calls that are missing from their file. The suspects had fewer calls than stubs, but a
-  /// concurrent recall can cause that too, so the stubs are scanned again.
+  /// Returns a message for each file that lacks calls whose stubs refer to it. `suspects` are the files that had fewer
+  /// matching calls than stubs. A concurrent recall can cause that too, so the stubs are scanned again.
   private func lostCalls(in suspects: Set<String>, _ storage: ArchiveStorage) async throws -> [String] {
     guard !suspects.isEmpty else { return [] }
     let present: [String: Set<ResourceAddress>] = suspects.reduce(into: [:]) { calls, name in

@@ -109,7 +109,8 @@ private struct Erasure<Store: ChangeSource> {
   /// Finds the archive files that contain the person, and the rows of their calls. This reads every file's label,
   /// because no stub points to the copies left by recalled calls and interrupted runs.
   private mutating func findFiles() async throws -> (files: [[ArchiveFile]], rows: RowSet) {
-    // If the patient was erased before, only the tombstone still lists (as hashes) the records merged with theirs.
+    // If the patient was erased before, read the hashed ids of their merged records from the tombstone. Nothing else in
+    // the cluster still lists those records.
     let tombstone: RowAddress = cluster.tombstone(of: plan.patient)
     let earlier: [UInt64] = try await cluster.read([tombstone]).json(tombstone)?.array?.compactMap(\.uint64) ?? []
     let wanted: Set<UInt64> = Set(person.resources.map(hash) + earlier)
@@ -179,8 +180,9 @@ private struct Erasure<Store: ChangeSource> {
     return edits
   }
 
-  /// Returns the edits for what archived calls left in the cluster. Their requests get tombstones, because once the
-  /// stubs are erased nothing else would reject a retry.
+  /// Returns the edits that clean up after the person's archived calls: they release reserved ids, detach prescription
+  /// numbers and write a tombstone for each write request. Once the calls' stubs are erased, these tombstones are
+  /// needed to reject a retry.
   private func archivedCallCleanupEdits(_ archived: RowSet) -> [RowEdit] {
     let writes: [StoredRequest] = archived.requests.filter { $0.record.operation != Access.operation }
     return writes.map { .replaceIfUnchanged($0.row, old: nil, new: $0.tombstone) } + prescriptionEdits(archived)

@@ -12,7 +12,8 @@ package struct ErasurePlan: Sendable {
   var sharedCalls: Set<ResourceID> = []
   package var openWork: [(resource: ResourceAddress, work: OpenWork)] = []
   package var holds: [LegalHold] = []
-  /// The age of the oldest uncompacted change in any nation, in seconds. Nil if a nation has never been compacted.
+  /// The age of the oldest uncompacted change in any nation, in seconds. Nil if a nation has changes and has never been
+  /// compacted.
   package var historySeconds: Int64? = 0
   var rows: RowSet = RowSet()
 

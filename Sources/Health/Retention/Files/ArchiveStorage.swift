@@ -22,7 +22,7 @@ package struct ArchiveStorage: Sendable {
 
   // MARK: Listing
 
-  /// Passes all copies and generations of each name to `visit`, the newest generation first.
+  /// Calls `visit` once for each archive file name, with all copies of that file, the newest generation first.
   func forEachName(_ visit: ([ArchiveFile]) async throws -> Void) async throws {
     let folders: [String] = try directories.flatMap { path in try naming(path) { try files.folders(in: path) } }
     for day in Set(folders.compactMap { $0.split(separator: "/").last }).sorted() {

@@ -13,8 +13,8 @@ struct RequestEdit: Sendable {
     case erase(patient: ResourceID?)
   }
 
-  /// The types that can be created without an existing call, so that it takes a tombstone to reject a retried request.
-  /// For other types, the archived call's stub rejects it.
+  /// The resource types that can be created without an existing call. When a request that created one is archived, it
+  /// leaves a tombstone to reject retries. For other types, the archived call's stub rejects them.
   private static let independentTypes: Set<String> = [R4.Encounter.type, R4.Slot.type]
   /// The operations that open a call. They need no tombstone, because a retry derives the same Encounter id and finds
   /// the stub. A tombstone would add a sixth to the space that each archived call still takes.

@@ -5,7 +5,7 @@ import QuartetJSON
 import QuartetModel
 import QuartetWire
 
-/// Gives archive, recall and erasure jobs access to the rows of all nations. Every read needs a quorum.
+/// The client through which archive, recall and erasure jobs access the rows of all nations. Every read needs a quorum.
 package struct RetentionCluster<Store: ChangeSource>: Sendable {
   let store: EncounterStore<Store>
   let agent: Agent

@@ -3,8 +3,8 @@ import QuartetClient
 import QuartetEncounters
 import QuartetModel
 
-/// The keys of the retention jobs' bookkeeping rows. They hold only ids and are not encrypted, so key rotation skips
-/// them.
+/// The keys of the retention jobs' bookkeeping rows. The rows hold ids and progress markers and are not encrypted, so
+/// key rotation skips them.
 enum RetentionJobKeys {
   static func fence(of nation: Nation) -> RowAddress { RowAddress(nation, Key("quartet-retention/job")) }
   static func cursor(of nation: Nation) -> RowAddress { RowAddress(nation, Key("quartet-retention/cursor")) }
@@ -17,12 +17,12 @@ enum RetentionJobKeys {
   static let lastRun: RowAddress = RowAddress(.england, Keys.lastArchiveRun)
 }
 
-/// A job has ended early, and may have done part of its work. Running it again does the rest.
+/// Thrown when a job ends early, possibly with part of its work done. Running the job again does the rest.
 package struct JobInterruption: Error {
   package let cause: any Error
 }
 
-/// Exclusive permission to archive, recall or erase records. The job that started last holds it.
+/// A running archive, recall or erasure job. Only the job that started last may write to the cluster.
 ///
 /// A job writes its fencing token into every nation, and each of its transactions checks that token. So a paused job
 /// cannot delete what a later one has recalled, a killed job blocks nobody, and an urgent recall never waits.

@@ -122,7 +122,7 @@ extension EncounterStore {
     try await indexGaps(timeout: timeout).heard.filter(\.value).map(\.nation)
   }
 
-  /// Asks each nation whether it needs a rebuild.
+  /// Returns, for each nation that answers, whether its indexes need to be rebuilt.
   func indexGaps(timeout: Interval) async throws(EncounterError) -> Answers<Bool> {
     try await everywhereInReach { (store) async throws(QuartetError) in
       let rows = try await store.get([Keys.indexKeys, Keys.fullyIndexed], options: ReadOptions(timeout: timeout)).value

@@ -10,7 +10,7 @@ package struct PatientReference: Hashable, Sendable {
   /// If ``record`` is nil, the person's details from the contained Patient or from the reference's identifier.
   package let identity: PersonIdentity?
 
-  /// The number by which the person is looked up.
+  /// The NHS, CHI or H&C number by which the person is looked up.
   package var number: PatientNumber? { identity?.numbers.first }
 
   /// The JSON fields that refer to the person whom a resource is about.

@@ -158,9 +158,9 @@ struct RecordSearch<Store: KeyValueStore> {
     return prefixes.flatMap { prefix in types.map { "\(prefix)\($0)/" } }
   }
 
-  /// True if the search is for allergies, which needs fewer reads. An allergy is indexed under the patient that it
-  /// refers to. Its encounter matters only if that was relinked to another patient, and the allergy is then in the
-  /// encounter's nation.
+  /// True if the search is for allergies, which needs fewer reads. Allergies are indexed directly under their patient.
+  /// A lookup by encounter is needed only for relinked encounters, and can be limited to the encounter's own nation,
+  /// because its allergies are stored there.
   private var isForAllergies: Bool { type == R4.AllergyIntolerance.type }
 
   // MARK: Results

@@ -19,8 +19,8 @@ extension RecordReader {
 
   static var relatedMax: Int { 64 }
 
-  /// Without a shared national number, a record must match in all fields of one of these sets. Accepting any three
-  /// fields would also match relatives and namesakes.
+  /// A match by demographics alone must cover all fields of one of these sets. Accepting any three fields would also
+  /// match relatives and namesakes.
   private static var tellingDetails: [Set<Int>] {
     let (given, family, born, postcode) = (0, 1, 2, 4)
     return [[family, born], [given, born, postcode], [given, family, postcode]]
