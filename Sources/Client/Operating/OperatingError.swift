@@ -4,7 +4,7 @@ package import QuartetClient
 /// The error of an administrative operation that failed or completed only in part.
 package struct OperatingError: Error, Hashable, Sendable {
   package enum Kind: Hashable, Sendable {
-    /// It was refused, and nothing was changed.
+    /// The operation was refused, and nothing was changed.
     case notApplied
     /// The cluster does not answer now. The request may be repeated.
     case unavailable

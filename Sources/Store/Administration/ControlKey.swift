@@ -85,7 +85,8 @@ public enum ControlKey: Hashable, Sendable {
     }
   }
 
-  /// Whether the row must stay once it is written. Without it nodes would forget members, or use a replica id twice.
+  /// Whether the row must not be deleted once it is written. Without such rows, nodes could forget members or reuse a
+  /// replica id.
   public var isPermanent: Bool {
     switch self {
     case .node, .group, .nextReplica, .level, .era, .supplier: true
@@ -112,7 +113,7 @@ public enum ControlKey: Hashable, Sendable {
 }
 
 extension Digest {
-  /// Reads the 64 lower-case digits of `description`.
+  /// Parses 64 lower-case hexadecimal digits, the format that `description` produces.
   public init?(hexadecimal text: String) {
     let words = (0..<4).compactMap { UInt64(text.dropFirst($0 * 16).prefix(16), radix: 16) }
     guard words.count == 4 else { return nil }

@@ -35,7 +35,7 @@ public struct ControlRows: Hashable, Sendable {
   public private(set) var access = AccessRules()
   /// The keys and names to refuse, derived from `revoked`, `revokedNames` and `suppliers`.
   public private(set) var revocations = Revocations()
-  /// When each of the rows above was last written.
+  /// The revision at which each metadata row was last written.
   private var revisions: [ControlKey: Revision] = [:]
 
   /// The error for a row that cannot be parsed. The whole snapshot is then rejected, because other rows may be part of
@@ -46,7 +46,7 @@ public struct ControlRows: Hashable, Sendable {
     public var description: String { "row '\(String(decoding: key.key.bytes, as: UTF8.self))': \(error)" }
   }
 
-  /// One row to write.
+  /// A write, deletion or precondition for one metadata row.
   public enum Change: Hashable, Sendable {
     case node(NodeRow)
     case group(keyspace: String, GroupRow)
@@ -151,7 +151,7 @@ public struct ControlRows: Hashable, Sendable {
       || other.nodes.contains { nodes[$0.key]?.store != $0.value.store && !departed.contains($0.value.store) }
   }
 
-  /// When a row was last written; zero if it is absent.
+  /// Returns the revision at which a row was last written, or zero if it is absent.
   func revision(of key: ControlKey) -> Revision { revisions[key] ?? .zero }
 
   /// Builds a transaction that writes all of `changes`, or nothing if the membership has changed since this snapshot.

@@ -32,7 +32,7 @@ public enum DrainTarget: Hashable, Comparable, Sendable {
 
 /// The row `c/drain/node/NAME` or `c/drain/supplier/LABEL`. Undoing the drain deletes it.
 public struct DrainRow: Hashable, Sendable {
-  /// The name of the node or supplier as people write it.
+  /// The display name of the node or supplier.
   public let name: String
   /// The administrator who started the drain. Empty in a cluster without TLS.
   public let by: String

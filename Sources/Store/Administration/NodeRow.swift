@@ -8,7 +8,7 @@ public import QuartetTopology
 public struct NodeRow: Hashable, Sendable {
   public enum State: String, Hashable, Sendable, CaseIterable {
     case member
-    /// An administrator took it out of every group.
+    /// An administrator removed the node from the cluster.
     case removed
     /// The node's supplier is isolated. Other nodes refuse it, and groups remove it without waiting for a replacement.
     case isolated

@@ -2,10 +2,11 @@
 ///
 /// The values should not flap with each lost packet, because an outgoing voter is removed as soon as it is unreachable.
 public struct ReplicaCondition: Hashable, Sendable {
-  /// The replica is connected in both directions to a majority of the voters, so it can take part in elections as well
-  /// as commits.
+  /// The leader has had recent contact with the replica. A learner that has caught up must also be connected to a
+  /// majority of the voters, so that it can take part in elections once it is promoted.
   public var isReachable: Bool
-  /// The replica reports no fault in its disk or its state.
+  /// The replica does not report itself as suspended or as having lost data. A learner that is still catching up counts
+  /// as healthy regardless.
   public var isHealthy: Bool
   /// The replica is close enough to the commit index to be promoted to voter (`Capacity.promotionLag`).
   public var hasCaughtUp: Bool

@@ -8,7 +8,7 @@ extension Roster {
   /// The voters chosen for one keyspace with a local quorum rule.
   public struct Placement: Hashable, Sendable {
     public let rule: HomeRule
-    /// In order of their names.
+    /// The chosen voters, sorted by name.
     public let voters: [NodeDescription]
     /// False if no set of voters satisfies the rule. In that case all members vote.
     public let isMet: Bool

@@ -8,9 +8,9 @@ public enum RowError: Error, Hashable, Sendable, CustomStringConvertible {
   case missing(String)
   /// The named field has the wrong type or an invalid value.
   case invalid(String, expected: String)
-  /// Two members of the group with the same replica id, or on the same node.
+  /// A replica id, node or data directory appears twice in the row.
   case twice(String)
-  /// A group that nobody votes in could never accept a write again.
+  /// The group has no voter, so it could never accept a write again.
   case noVoter
   case tooManyMembers(Int)
 

@@ -13,13 +13,14 @@ public struct SupplierRow: Hashable, Sendable {
   }
 
   public var state = State.isolated
-  /// The supplier's name as people write it.
+  /// The supplier's display name, as opposed to the normalised label in the row's key.
   public let name: String
   /// These fields record the last isolation: the administrator, the time and the reason.
   public let by: String
   public let at: WallTime
   public let reason: String
-  /// The only authorities whose certificates are accepted.
+  /// The key hashes of the supplier's authorities that are accepted after readmission. Its other authorities are
+  /// refused.
   public var accepted: Set<Digest> = []
   /// The hashes of the keys, authorities and tokens that the supplier had before an isolation. They are refused
   /// permanently.
@@ -53,7 +54,8 @@ public struct SupplierRow: Hashable, Sendable {
   }
 }
 
-/// The row `c/drill/LABEL`: the last drill which showed that writes survive the loss of a supplier.
+/// The row `c/drill/LABEL`: the last drill which showed that writes survive the loss of a supplier or the partition of
+/// a nation.
 public struct DrillRow: Hashable, Sendable {
   /// Returns the row label for a nation's partition drill. These rows share `c/drill/` with the suppliers' drills.
   public static func label(of nation: Nation) -> String { "nation.\(nation)" }

@@ -17,9 +17,9 @@ package final class BackupWriter {
     /// Returns the paths of the PEM certificates that encrypt a keyspace's backups. They are read again for every
     /// backup file, so they can be renewed while the node runs.
     package var certificates: (String) -> [String]
-    /// A new full copy begins when the present one is this old: 30 days.
+    /// The age at which a series is replaced by a new full backup. The default is 30 days.
     package var baseInterval = Interval.seconds(30 * 86_400)
-    /// A file ends when its rows take this much memory.
+    /// The target size of one backup file, measured as the size of its rows in memory.
     package var fileBytes = 6 << 20
     package var clock: () -> (now: Moment, wall: WallTime) = { (Clock.now(), Clock.wall()) }
     /// Receives messages for the node's log.
@@ -37,8 +37,8 @@ package final class BackupWriter {
   }
 
   private struct Keyspace {
-    /// The open series, the newest last. An older one goes on until the newest has caught up. This
-    /// is nil until the repository has been read.
+    /// The open series, the newest last. An older series is still appended to until the newest has caught up. Nil until
+    /// the repository has been read.
     var series: [SeriesWriter]?
     /// The index writer of each series. They are stored outside `series`, which is reset after a storage failure, so
     /// that their pending entries survive it.
@@ -78,8 +78,8 @@ package final class BackupWriter {
 
   private var directory: String { "\(setting.repository)/\(setting.cluster.hex)" }
 
-  /// Writes at most one file of each series, and a mark. A keyspace that fails does not stop the
-  /// others. The problem describes the first failure, and is empty if there was none.
+  /// Writes at most one file for each series, and a mark (progress file) if one is due. A failure in one keyspace does
+  /// not stop the others. The returned `problem` describes the first failure, and is empty if there was none.
   package func step(
     _ tasks: [BackupPace.Task], state: (GroupID) -> (any RowExporter)?
   ) -> (progress: [GroupID: BackupPace.Progress], problem: String) {
@@ -95,7 +95,7 @@ package final class BackupWriter {
       do {
         if let state = state(task.source.group) { try step(&keyspace, task, from: state) }
       } catch {
-        // The next step reads the repository again, and goes on from the files that it finds.
+        // Discard the cached series, so that the next step rereads the repository and resumes from the files there.
         keyspace.series = nil
         firstFailure = firstFailure ?? error
       }
@@ -234,8 +234,8 @@ package final class BackupWriter {
     return renewal != nil || isTooOld
   }
 
-  /// Lets each series write a file, the newest first, and drops those that cannot go on. Returns
-  /// true if it has dropped the newest.
+  /// Writes at most one file for each series, the newest first, and drops any series that cannot be continued. Returns
+  /// true if the newest was dropped.
   private func advance(
     _ series: inout [SeriesWriter], _ indexes: inout [SeriesName: LabelIndex.Writer], _ task: BackupPace.Task,
     from state: any RowExporter

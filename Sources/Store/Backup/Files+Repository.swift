@@ -9,7 +9,7 @@ extension Files {
     }
   }
 
-  /// Lists a directory that may be missing.
+  /// Lists a directory, or returns an empty list if it does not exist.
   package func names(in directory: String) throws(StorageError) -> [String] {
     do {
       return try list(directory)
@@ -28,7 +28,8 @@ extension Files {
     return own.map { "\(directory)/\($0)" }
   }
 
-  /// Leaves out hidden files, because macOS puts one named `._NAME` beside each file that it copies.
+  /// Lists the backup files in a folder. Hidden files are skipped, because macOS creates a `._NAME` beside each file
+  /// that it copies.
   package func labelledFiles(in folder: String, suffix: String = "") throws(StorageError) -> [LabelledFile] {
     let own = try names(in: folder).filter { $0.hasSuffix(suffix) && !$0.hasPrefix(".") }
     return own.map { LabelledFile("\(folder)/\($0)", self) }

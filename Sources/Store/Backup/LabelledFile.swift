@@ -10,8 +10,8 @@ package import QuartetBase
 /// | 4, 8 | the length and the checksum of the three fields before |
 /// | 8 | `QUARTETB` |
 ///
-/// It gets its final name at once, because write-once storage refuses a rename. So only its end
-/// shows that it is finished.
+/// The file is written under its final name, because write-once storage refuses a rename. Readers therefore check the
+/// trailer to see whether it is complete.
 package struct LabelledFile {
   /// A file's metadata, which can be read without its body. Index files hold copies of it.
   struct Summary {
@@ -55,8 +55,8 @@ package struct LabelledFile {
 
   // MARK: Writing
 
-  /// Makes the file and its directory, syncs them, and reads the file back. It refuses a file that
-  /// is already there.
+  /// Creates the file and its directory, syncs them, and verifies the file by reading it back. Throws if it already
+  /// exists.
   /// - Parameter repository: the root directory. It is never created here, because its storage may just have been
   ///   unmounted.
   @discardableResult

@@ -60,7 +60,8 @@ package struct RowLabel: Sendable {
     return hasCaughtUp ? written : nil
   }
 
-  /// No row of the file is later than this.
+  /// An upper bound on the time of the file's rows: the last row's timestamp, or else the time when the file was
+  /// written.
   package var time: WallTime { stamped ?? written }
 
   // MARK: Coding

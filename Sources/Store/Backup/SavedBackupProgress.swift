@@ -3,7 +3,7 @@ package import QuartetBase
 /// A backup writer's record of its progress, kept in the node's data directory. Without it, backup storage that was
 /// replaced while the node was down would look as if it had never been used.
 package struct SavedBackupProgress: Hashable, Sendable {
-  /// How far the newest series of a keyspace goes.
+  /// The number of a keyspace's newest backup series, and the last revision written to it.
   struct End: Hashable, Sendable {
     let series: Int
     let revision: Revision

@@ -6,7 +6,7 @@ import QuartetStorage
 
 /// Appends files to one backup series. After a restart it resumes from the label of the last intact file.
 struct SeriesWriter {
-  /// Why a series cannot go on.
+  /// The reason why a series cannot be continued.
   enum EndReason: String, Error {
     case compacted = "compaction has deleted rows that were not backed up"
     case otherHistory = "the node's history has diverged from its backup. A restore will ask which is right"
@@ -36,7 +36,7 @@ struct SeriesWriter {
   /// True if the series' first file is gone. Storage that expires files by age removes the full copy first.
   var hasLostBeginning: Bool { lastFile != nil && firstFile == nil }
 
-  /// Finds the first and the last whole file, if the series has any.
+  /// Opens a series, and finds its first file and its last intact file, if it has any.
   init(
     _ name: SeriesName, in keyspaceDirectory: String, _ files: any Files, at now: Moment
   ) throws {
@@ -107,7 +107,7 @@ struct SeriesWriter {
     [firstFile, lastFile].compactMap(\.self).allSatisfy { (try? RowFile(LabelledFile($0.path, files))) != nil }
   }
 
-  /// Checks that `export` goes on from the last file, with no rows lost and in the same history.
+  /// Checks that `export` continues the history in the last file, with no rows lost in between.
   private func checkContinuity(_ export: RowExport) throws(EndReason) {
     guard let label = lastFile?.label else { return }
     guard !hasLostRows(export, sweptBefore: label.swept) else { throw .compacted }

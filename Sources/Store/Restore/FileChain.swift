@@ -34,7 +34,7 @@ struct FileChain: RowSource {
 
   var rowCount: Int { links.reduce(0) { $0 + Int($1.file.label.rowCount) } }
 
-  /// Whether the keys open all files that the chain can restore from.
+  /// Whether the given private keys can decrypt every file before the first gap.
   var hasKeys: Bool {
     let hashes = Set(keys.map(\.keyHash))
     return links[..<gaplessCount].allSatisfy { !hashes.isDisjoint(with: $0.file.label.recipients) }
@@ -108,7 +108,7 @@ struct FileChain: RowSource {
     return try link.batch(keys).rows.filter { $0.revision == revision }
   }
 
-  /// The writers whose files give the rows through `point`.
+  /// Returns the backup writers whose files supply the rows up to `point`.
   func writers(through point: Revision) -> [String] {
     links.filter { $0.file.label.after < point }.map(\.series.name.writer)
   }
@@ -135,7 +135,7 @@ struct FileChain: RowSource {
   /// it, falls back to the end of the last file before `time`.
   func revision(at time: WallTime) throws -> Revision? {
     let files = links[..<gaplessCount].map(\.file)
-    // A keyspace that was never written is empty at any time, whatever the writer's clock has said.
+    // A keyspace that was never written is empty at any time, so its files' timestamps do not matter.
     let hasNoRows = outline.floor == .zero && files.allSatisfy { $0.label.rowCount == 0 }
     if hasNoRows { return outline.reach }
 

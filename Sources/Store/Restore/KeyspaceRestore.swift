@@ -63,8 +63,8 @@ final class KeyspaceRestore {
     report.lastKnownChange = time
   }
 
-  /// Returns the next multiple of the step that lies more than half a step above `known`. The old
-  /// cluster may have gone on beyond what any source has, and no revision may be used twice.
+  /// Returns the new cluster's starting revision: the next multiple of `revisionStep` that is more than half a step
+  /// above `known`. The gap avoids reusing revisions that the old cluster wrote but that no source contains.
   private static func newBase(above known: Revision, of keyspace: String) throws(ArchiveError) -> Revision {
     guard known.rawValue < revisionLimit else {
       throw ArchiveError(

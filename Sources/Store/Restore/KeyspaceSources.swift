@@ -47,7 +47,7 @@ struct KeyspaceSources {
     rank()
   }
 
-  /// The last revision that any source has had, even if the file with its rows is lost.
+  /// The last revision that any source is known to have held, even if the file with its rows has since been lost.
   var known: Revision {
     let complete = series.filter(\.hasCaughtUp)
     var revisions = complete.map(\.end) + ranked.map(\.outline.end)
@@ -205,7 +205,8 @@ struct KeyspaceSources {
       witnesses += outline.digests.map { RecordedDigest(name: outline.name, digest: $0, series: nil) }
     }
 
-    // Below the floor compaction has removed rows, so no digest can match there.
+    // Skip digests from before the oldest restorable revision. Compaction has removed rows there, so they cannot be
+    // checked.
     let floor = source.outline.floor
     let comparable = witnesses.filter { $0.digest.revision >= floor }
     return comparable.sorted { $0.digest.revision < $1.digest.revision }

@@ -14,7 +14,7 @@ package struct Pruning {
 
   private let repository: Repository
   private let now: WallTime
-  /// Every moment from this time on must stay restorable.
+  /// The start of the retention period. Any later point in time must stay restorable.
   package let cutoff: WallTime
   /// The series to remove.
   package private(set) var series: [Series] = []
@@ -128,7 +128,7 @@ package struct Pruning {
   }
 
   private func remove(_ series: Series) throws {
-    // The newest file goes first, so that an interruption leaves no gap.
+    // Delete the newest file first, so that an interruption leaves no gap in the series.
     try repository.files.visitNewestFirst(in: series.directory, suffix: ".rows") { file in
       try LocalFiles.remove(file.path)
       return true

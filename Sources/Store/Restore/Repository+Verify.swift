@@ -14,8 +14,8 @@ extension Repository {
     package init() {}
   }
 
-  /// Reads every file of the keyspaces, and compares the writers. If keys are given, it also checks
-  /// that they fit every file.
+  /// Verifies the checksum of every backup file of `keyspaces`, and compares the digests of different writers. If
+  /// private keys are given, it also checks that each file is encrypted to one of them.
   package func verify(
     _ keyspaces: [String], keys: [PrivateKey], progress: (Int) -> Void
   ) throws -> Verdict {
@@ -108,7 +108,7 @@ extension Repository {
     }
   }
 
-  /// Reports the first revision that it finds with two different digests.
+  /// Reports a fault if two series recorded different digests for the same revision. It stops at the first mismatch.
   private func compareWriters(_ all: [Series], _ verdict: inout Verdict) {
     var firstSeen: [Revision: (series: Series, digest: StateDigest)] = [:]
 

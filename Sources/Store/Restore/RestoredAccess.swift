@@ -168,7 +168,7 @@ extension ControlRows {
 
   func shutsOut(_ grantee: String) -> Bool {
     let supplier = String(grantee.prefix { $0 != "/" })
-    // An empty list of exceptions shuts out every certificate of that name.
+    // A revoked name maps to the keys that are still accepted. If there are none, all its certificates are refused.
     return [grantee, supplier].contains { revocations.names[$0] == [] }
   }
 }

@@ -12,7 +12,8 @@ struct RestoredMetadata {
   private(set) var rows: Rows = [:]
   /// Warnings for the restore's report.
   private(set) var notes: [String] = []
-  /// The error to throw if a requested administrator would be locked out, or if none would remain.
+  /// The error that should fail the restore. It is set if a principal given with `--administrator` is revoked or
+  /// isolated, or if `--distrust` was given and no administrator would remain.
   private(set) var refusal: ArchiveError?
 
   private let history: MetadataHistory
@@ -157,7 +158,8 @@ struct RestoredMetadata {
     }
   }
 
-  /// If no administrator would remain, grants that role to the administrators in the newest data.
+  /// Warns about administrators who lose their access. If the cluster has grants but no administrator would remain,
+  /// grants that role to the administrators in the newest data, except revoked or isolated ones.
   private mutating func ensureAdministrator() {
     let kept = Self.parsed(rows)
     let lost = parsedAtPoint.administrators.filter { !kept.administrators.contains($0) }

@@ -15,8 +15,7 @@ import QuartetWire
 /// 1. It gathers the sources. The survivors together are one source, a ``SurvivingHistory``. Each
 ///    series of backups is another, a ``FileChain``.
 /// 2. ``KeyspaceSources`` ranks them, and chooses the source and the revision for the ``Point``.
-/// 3. ``KeyspaceRestore`` writes that source's rows through that revision. It reads on in all
-///    sources, to learn which requests are undone and who was shut out later.
+/// 3. ``KeyspaceRestore`` writes the rows up to that revision, then scans later ones for requests and revocations.
 package struct Restoring {
   /// The recovery point that the operator has requested for a keyspace.
   package enum Point: Hashable {
@@ -40,14 +39,14 @@ package struct Restoring {
     package var time: WallTime?
     /// No acknowledged write through this revision is lost or replaced.
     package var certain = Revision.zero
-    /// The last revision that the sources know.
+    /// The last revision that any source is known to have held.
     package var known = Revision.zero
     /// The highest revision that the old cluster is known to have reached. No intact file holds the revisions after
     /// `known`.
     package var seen = Revision.zero
     /// The sources have every write from before this time.
     package var completeUntil: WallTime?
-    /// The cluster's time of the last row in any source, or zero.
+    /// The timestamp of the last row in any source, or zero if unknown.
     var lastKnownChange = WallTime.zero
     /// The revisions of the new cluster begin after this one.
     package var goesOnAfter = Revision.zero
@@ -68,7 +67,7 @@ package struct Restoring {
     package let warnings: [String]
   }
 
-  /// `system` comes last, as in other commands.
+  /// The names of all keyspaces in display order: the nations, then `system`.
   package static let keyspaces = Nation.allCases.map(\.description) + ["system"]
 
   package var repositories: [Repository] = []
@@ -108,8 +107,8 @@ package struct Restoring {
     try files.copy(from: directory, to: data) { keyspaces.map(fileName).contains($0) }
   }
 
-  /// Writes a state for every keyspace into `directory`, which the caller removes if this throws.
-  /// A plan needs the directory only for copies of the survivors' files.
+  /// Writes a state file for every keyspace into `directory`, which the caller must remove if this throws. A dry run
+  /// uses the directory only for copies of the surviving nodes' files.
   package func run(in directory: String) throws -> Outcome {
     let survivors = try nodeDirectories.enumerated().map { number, path in
       try Survivor(path, copy: "\(directory)/nodes/\(number)", files: files)

@@ -7,14 +7,14 @@ import QuartetStorage
 protocol RowSource {
   var outline: SourceOutline { get }
 
-  /// Returns the last revision at or before `time`, or nil if the times on record do not show it.
+  /// Returns the last revision at or before `time`, or nil if the stored timestamps do not determine it.
   func revision(at time: WallTime) throws -> Revision?
 
   /// Returns the rows of one revision.
   func rows(at revision: Revision) throws -> [StateRow]
 
-  /// Passes on all batches after `position`, in order. Each comes with the header that the state
-  /// had when the batch was read from it.
+  /// Calls `take` for each batch of rows after `position`, in order, with the state's header from the time when that
+  /// batch was exported.
   func read(after position: Revision, _ take: (RowBatch, StateHeader) throws -> Void) throws
 }
 
@@ -33,7 +33,7 @@ struct SourceOutline {
   var reach = Revision.zero
   /// The last revision that the source has rows of. It is above `reach` if there is a gap.
   var end = Revision.zero
-  /// The newest header that the source knows.
+  /// The newest state header in the source.
   var header: StateHeader?
   /// The cluster's time of the last row, and that row's revision. They are zero if that is not known.
   var time = WallTime.zero

@@ -181,7 +181,8 @@ package final class Series {
   private var plainTitle: String { "\(keyspace)/\(name)" }
   private var fullTitle: String { "\(plainTitle)@\(began)" }
 
-  /// Returns a name that no other series has.
+  /// Returns the name by which `--without` selects this series. It includes the start time if another series in `all`
+  /// has the same name.
   func title(among all: [Series]) -> String {
     let hasNamesake = all.contains { $0.name == name && !$0.isCopy(of: self) }
     return hasNamesake ? fullTitle : plainTitle

@@ -92,8 +92,8 @@ final class SurvivingHistory: RowSource {
 
   // MARK: The logs after the committed state
 
-  /// Applies the best log, and then looks again, because another log may go on from its end.
-  /// Returns the logs that were applied, the last first.
+  /// Repeatedly applies the most up-to-date log that matches the state, because one log may continue where another
+  /// ends. Returns the replicas whose logs were applied, in reverse order.
   private func applyBestLogs(of replicas: [Replica]) throws -> [Replica] {
     var kept: [Replica] = []
     while true {
@@ -141,7 +141,8 @@ final class SurvivingHistory: RowSource {
 
   // MARK: Reading
 
-  /// Returns the revision before the first row after `time`, or the reach if no row is later.
+  /// Returns the revision just before the first row that is later than `time`, or the last restorable revision if there
+  /// is no such row. Returns nil if missing timestamps or compaction make the answer uncertain.
   func revision(at time: WallTime) throws -> Revision? {
     var point: Revision?
     var previousRowHasTime = true

@@ -26,7 +26,7 @@ struct SurvivingStates {
   private let keyspace: String
   private let applied: [ReplicaStateHeader]
 
-  /// The digest of each state, as the survivor had it.
+  /// The digest of each surviving node's state, before any further log entries were applied.
   var digests: [StateDigest] {
     applied.map(\.header).map {
       StateDigest($0.revision, chainHead: $0.chainHead, setHash: $0.setHash)
@@ -84,8 +84,8 @@ struct SurvivingStates {
     return OpenState(replica: replica, state: state)
   }
 
-  /// Every state holds committed entries, so each must be a part of the furthest state's history.
-  /// Call this before more entries are applied to the furthest state.
+  /// Throws if a surviving state diverges from the most advanced one. States hold only committed entries, so they
+  /// should share one history. Call this before applying more entries to the most advanced state.
   func checkAgreement() throws {
     let furthestHeader = furthest.state.header
 

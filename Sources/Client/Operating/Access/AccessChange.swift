@@ -17,7 +17,7 @@ package struct AccessChange {
 
   package var hasNoGrants: Bool { rows.grants.isEmpty }
 
-  /// The built-in roles, and then the cluster's own by name.
+  /// The built-in roles, followed by the custom roles sorted by name.
   package var roles: [Role] { Role.builtIn + rows.roles.values.sorted { $0.name < $1.name } }
 
   package func role(_ name: String) throws(OperatingError) -> Role {
@@ -158,7 +158,7 @@ package struct AccessChange {
     return (found[0].token.principal, found.map { .deletion(.token($0.hash)) })
   }
 
-  /// The secret is 256 random bits. The row holds only its hash.
+  /// Generates a secret of 256 random bits, and returns it with the metadata change that stores its hash.
   private func newSecret(of token: AccessRules.Token, now: WallTime, level: UInt16)
     throws(OperatingError) -> (String, [ControlRows.Change])
   {

@@ -13,7 +13,7 @@ package struct CredentialList: Sendable {
     case missing(reason: String)
   }
 
-  /// The soonest to expire comes first.
+  /// The credentials, sorted by expiry time, earliest first.
   package let credentials: [Credential]
   package let nodes: [(name: String, contribution: NodeCoverage)]
   /// The name prefixes for which the list is incomplete, because a node saw more certificate holders than it can track.

@@ -48,8 +48,8 @@ package struct RevocationCheck {
     for (address, node) in nodes where node.revocation(among: revoked) == nil {
       if node.revocation(among: added) == nil { staying[node.name.name] = address } else { out.insert(node.name.name) }
     }
-    // Skip the quorum check only for a client's certificate. Any other key may belong to a node that did not answer the
-    // probe, but is still needed for a quorum.
+    // Skip the quorum check if the certificate is a client's and no node is affected. Any other key may belong to a
+    // node that did not answer the probe, but is still needed for a quorum.
     if out.isEmpty, isOfClient { return [] }
     var statuses: [NodeStatus] = []
     let own = try await client.cluster().cluster

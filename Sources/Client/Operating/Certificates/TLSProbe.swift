@@ -19,7 +19,7 @@ package final class TLSProbe: ReactorHandler {
     deadline = Clock.now() + timeout
   }
 
-  /// One answer for each address, in their order.
+  /// Makes a handshake with each address concurrently, and returns the results in the same order.
   package static func ask(_ addresses: [Address], as credentials: TLSCredentials, within timeout: Interval) async throws
     -> [Answer]
   {

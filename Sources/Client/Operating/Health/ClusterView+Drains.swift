@@ -50,7 +50,7 @@ extension ClusterView {
   func pendingHandOvers(from drained: [String]) -> [PendingHandOver] {
     keyspaces.compactMap { keyspace in
       guard drained.contains(where: keyspace.voters.contains) else { return nil }
-      // A leader that this command cannot reach may still lead, and then its followers name it.
+      // If this command cannot reach the leader, use the leader that its followers report.
       let followed = keyspace.replicas.map(\.group).first { $0.term == keyspace.term && !$0.leader.isEmpty }
       guard let leader = keyspace.leader?.node ?? followed?.leader else {
         return PendingHandOver(keyspace: keyspace.name, leader: nil, cause: .noLeader)

@@ -24,8 +24,8 @@ extension ClusterView {
     return view
   }
 
-  /// True if a node timed out and deserves a longer timeout: either writes seem impossible, or a leader has just had
-  /// contact with that node.
+  /// True if a node timed out and should be retried with a longer timeout: either writes seem impossible, or a leader
+  /// has just had contact with that node.
   var needsLongerTimeout: Bool {
     nodes.contains { node in
       let heard = keyspaces.compactMap { $0.leader?.group.followers.first { $0.node == node.name }?.lastContact }

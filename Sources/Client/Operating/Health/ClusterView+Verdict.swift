@@ -122,7 +122,8 @@ extension ClusterView {
     return "\(start), but not of supplier \(margin.harmfulSuppliers.map(\.name).joined(separator: " or "))."
   }
 
-  /// Names a supplier in place of its nodes, if it has several and all are affected.
+  /// Shortens a list of node names: if it contains all nodes of a supplier that has several, they are replaced by
+  /// "supplier NAME".
   private func bySupplier(_ names: [String]) -> [String] {
     let whole = Dictionary(grouping: nodes, by: \.file.supplier).filter { _, own in
       own.count > 1 && own.allSatisfy { names.contains($0.name) }

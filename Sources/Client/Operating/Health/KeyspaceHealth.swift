@@ -20,9 +20,10 @@ package struct KeyspaceHealth {
   }
 
   /// The longest gap in a leader's contact with a follower, and the longest disk write, that still count as healthy.
-  /// Beyond it, callers notice.
+  /// Clients would notice longer delays.
   static let delayMax = Interval.seconds(2)
-  /// A shorter limit, of a few heartbeats, for a follower that does not answer this command either.
+  /// The longest gap in a leader's contact with a follower that is also unreachable from this command. It is a few
+  /// heartbeats.
   static let doubleSilenceMax = Interval.milliseconds(500)
   /// How many entries a replica may lag and still count as caught up. A busy leader can have this many in flight.
   private static let lagMax: UInt64 = 4_096
@@ -47,7 +48,7 @@ package struct KeyspaceHealth {
   /// The nodes that are in recent contact with the leader, in service and caught up.
   package private(set) var working: Set<String> = []
   /// The working nodes that could keep the keyspace running after a failure: they have disk space and are connected to
-  /// each other. Empty if `problem` is set.
+  /// each other. Empty if the keyspace refuses writes.
   private(set) var dependable: Set<String> = []
 
   /// - Parameter wanted: the members according to the cluster metadata, or empty if it lists none.
@@ -253,7 +254,7 @@ package struct KeyspaceHealth {
   private func node(_ name: String) -> NodeAnswer? { nodes.first { $0.name == name } }
   package func replica(_ name: String) -> Replica? { replicas.first { $0.node == name } }
 
-  /// True unless one of the two says that it has no connection to the other.
+  /// True unless either node reports that it has no connection to the other.
   private func areLinked(_ one: String, _ other: String) -> Bool {
     [(one, other), (other, one)].allSatisfy { from, to in
       replica(from)?.status.peers.first { $0.node == to }?.isConnected ?? true

@@ -47,7 +47,7 @@ package enum WriteProblem: Hashable {
     }
   }
 
-  /// The cause and the remedy, worded to follow "takes no writes: ".
+  /// The cause and the remedy, as a lower-case clause that follows a colon in the status summary.
   package var cause: String {
     switch self {
     case .noMajority(let shortage): return shortage.cause

@@ -7,7 +7,7 @@ import QuartetTopology
 package struct Drain {
   package let target: DrainTarget
   package let name: String
-  /// The members that it covers.
+  /// The member nodes that the drain applies to.
   package let nodes: [NodeID]
 
   package var isOfSupplier: Bool { if case .supplier = target { true } else { false } }

@@ -11,7 +11,7 @@ struct JoiningNode {
   let store: Identifier
   let isBlank: Bool
   let serves: Bool
-  /// The highest feature level of its program.
+  /// The highest feature level that the node's version supports.
   let level: UInt16
 
   init(at text: String, _ client: QuartetClient) async throws {

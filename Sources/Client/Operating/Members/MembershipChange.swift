@@ -7,7 +7,7 @@ import QuartetRaft
 package import QuartetTopology
 import QuartetWire
 
-/// One membership change, as a command carries it out.
+/// Plans, records and monitors one membership change on behalf of a command.
 ///
 /// The command plans it from the cluster metadata and the nodes' status, assesses its risks, and writes the desired
 /// members in one transaction. The leaders then reconfigure their groups by themselves, and the command only watches.
@@ -58,7 +58,7 @@ package struct MembershipChange {
     roster.silent = record.view.silentNodes
   }
 
-  /// The blank nodes that join.
+  /// The nodes that this change adds with an empty data directory, including replacements.
   var admitted: [NodeRow] { roster.members.filter { before.nodes[$0.node.id]?.store != $0.store } }
   package var removed: [String] {
     before.members.filter { roster.nodes[$0.node.id]?.state != .member }.map(\.node.id.name)

@@ -10,7 +10,7 @@ package struct MembershipRiskAssessment {
   /// An explanation of each risk, keyed by the name that `--accept-loss-of` takes, such as "supplier B".
   private var costs: [String: String] = [:]
   /// Failures that would stop writes even before the change. They are recorded as accepted without asking the operator,
-  /// because leaders would otherwise wait.
+  /// because the leaders would otherwise pause the change until they are.
   private var existingLosses: Set<NamedLoss> = []
   private let members: [NodeDescription]
   private let outlook: FaultToleranceForecast

@@ -7,15 +7,18 @@ import QuartetRights
 package import QuartetTopology
 import QuartetWire
 
-/// Shuts a supplier out. The supplier may lead `system` and withhold or lie, so the plan comes from the status of the
-/// other nodes alone, and they cut the supplier off before any row is read or written.
+/// Isolates a compromised supplier: removes its nodes from the cluster and revokes its certificates and tokens.
+///
+/// One of the supplier's nodes may be the leader of the `system` keyspace, and could then block or falsify requests for
+/// the cluster metadata. So the plan uses only the status of the other suppliers' nodes. Those nodes are ordered to
+/// disconnect from the supplier first, and only then is the metadata read and updated.
 package struct SupplierIsolation {
   package struct Outcome {
     /// The longest pause of writes.
     package let pause: Interval
     /// The other members that have not confirmed the isolation. They may still answer the supplier's stale reads.
     package let unaware: [String]
-    /// The keyspaces that took no write at the end.
+    /// The keyspaces that did not accept a test write after the isolation.
     package let stuck: [String]
     /// What an earlier, unfinished membership change is still waiting for.
     package let waiting: [String]
@@ -71,8 +74,9 @@ package struct SupplierIsolation {
 
   /// Describes a keyspace that would lack a quorum after the isolation, or returns nil if there is none.
   ///
-  /// A suspended replica counts as a voter unless a remaining node refuses its node. It is then either rejoining after
-  /// a restart, or suspended because of a claim by the supplier's nodes, and the isolation ends both waits.
+  /// A suspended replica counts as an available voter, unless a connection between its node and another remaining node
+  /// was refused. Without such a refusal it is either rejoining after a restart, or was suspended because of a claim by
+  /// the supplier's nodes. The isolation ends both waits.
   static func lostMajority(in view: ClusterView, without leftOut: [String] = []) -> String? {
     let staying = view.nodes.filter { !leftOut.contains($0.name) }.compactMap(\.status)
     // The view holds only the members of the other suppliers.
@@ -169,7 +173,8 @@ package struct SupplierIsolation {
 
   // MARK: Carrying it out
 
-  /// - Parameter trusting: a client that still talks to the supplier's nodes, as services do.
+  /// Disconnects the supplier, records the isolation, and waits until its nodes no longer vote.
+  /// - Parameter trusting: a client that still accepts the supplier's nodes, as services do.
   package func run(reason: String, trusting: QuartetClient, say: (String) -> Void) async throws -> Outcome {
     try await WritePauseMeter.during(trusting, view.keyspaces.map(\.name).filter { !cutOff.contains($0) }) { meter in
       await askForLeadership(trusting)

@@ -26,7 +26,7 @@ struct ChangeFeed {
     }
   }
 
-  /// Some keys that are to be read as of one revision.
+  /// A request to read a set of keys as of one revision.
   struct Lookup: Sendable {
     let keys: [Key]
     let asOf: Revision

@@ -57,7 +57,7 @@ package struct Revert {
     plan = ledger.plan()
   }
 
-  /// Returns the revision after which the chosen transactions are looked for.
+  /// Returns the revision after which to start searching for the selected transactions.
   private mutating func findStart(
     of selection: Selection, through end: Revision, within bounds: ChangeFeed.Bounds
   ) async throws -> Revision {
@@ -94,7 +94,7 @@ package struct Revert {
     self.feed = feed
   }
 
-  /// Decides whether the rows of one revision are chosen, and hands them to the ledger.
+  /// Passes the rows of one revision to the ledger, marking those that match `selection` to be reverted.
   private mutating func consider(_ rows: [StateRow], for selection: Selection) {
     var isPassedOn = false
     if let audit = selection.stamps {

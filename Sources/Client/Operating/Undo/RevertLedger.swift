@@ -16,7 +16,7 @@ package struct RevertLedger {
     package let operation: String?
   }
 
-  /// Sets one key to what it held before.
+  /// A write that restores one key's earlier value.
   package struct Write {
     package let key: Key
     /// The revision that the key must still have. It is zero if the key must be absent.
@@ -25,7 +25,7 @@ package struct RevertLedger {
     package let existed: Bool
   }
 
-  /// Sets keys to what they held before one revision.
+  /// The writes that restore keys to their values from just before one revision.
   package struct Step {
     package let revision: Revision
     /// Identifies a group of related steps: those whose transactions share keys, directly or transitively.
@@ -160,7 +160,7 @@ package struct RevertLedger {
       let isFirstUnit = trails[row.key] == nil
       if isFirstUnit, !row.createsKey { unread[row.revision, default: []].append(row.key) }
 
-      // The trail is taken out so that appending to it does not copy its array.
+      // Remove the key's history from the dictionary first, so that appending does not trigger a copy-on-write.
       var trail = trails.removeValue(forKey: row.key) ?? KeyDigestHistory()
       trail.earlier.append(trail.digest)
       trail.advance(to: row)
@@ -209,7 +209,7 @@ package struct RevertLedger {
     return plan
   }
 
-  /// Returns the steps that lead from the present values to the rewound ones.
+  /// Returns the steps that change each key from its current value to its value in the simulated revert.
   private func steps(undoing units: [Unit], to rewind: SimulatedRevert) -> [Step] {
     var steps: [Step] = []
     for (unit, family) in zip(units, Self.families(of: units)) {

@@ -10,7 +10,7 @@ enum RevertPacking {
     let earlierValues: [Value?]
   }
 
-  /// This much is reserved for the encoding of a compare or an operation, beside its key.
+  /// The bytes reserved for encoding one compare or operation, in addition to its key.
   private static let overheadBytes = 128
 
   /// The bytes left for values in the worst case: a transaction with the maximum number of compares and operations, all

@@ -2,7 +2,7 @@ import QuartetBase
 package import QuartetClient
 import QuartetModel
 
-/// What a comparison of all replicas found.
+/// The result of comparing the data of all replicas.
 package struct VerifyReport: Sendable {
   /// A replica that was found corrupt since its node started, and was rebuilt automatically from the others. The
   /// replica is healthy again, but its disk may be faulty.
@@ -75,7 +75,7 @@ package struct VerifyReport: Sendable {
 }
 
 extension DigestComparison.NodeReport {
-  /// Whether something is wrong with what the node holds.
+  /// Whether the node reported corruption or an error, or its data disagrees with other replicas.
   package var isWrong: Bool {
     if !damaged.isEmpty || !error.isEmpty { return true }
     switch verdict {
@@ -84,7 +84,7 @@ extension DigestComparison.NodeReport {
     }
   }
 
-  /// Whether its rows were compared.
+  /// Whether the node's rows were compared with those of the other replicas.
   package var isVerified: Bool { if case .notVerified = verdict { false } else { true } }
 }
 
