@@ -4,7 +4,8 @@ import QuartetNetwork
 extension HTTPRequest {
   /// Whether a browser sent this request for a page that did not come from this node.
   ///
-  /// Browsers send `Origin` with every POST, and every read or write of keys is a POST. Other programs send none.
+  /// Browsers send `Origin` with every POST, and every read or write of keys is a POST. Other HTTP clients normally
+  /// omit the header.
   var isFromForeignPage: Bool {
     headers.values(of: "origin").contains { !isOwn(origin: $0.lowercased()) }
   }

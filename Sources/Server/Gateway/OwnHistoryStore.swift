@@ -5,9 +5,10 @@ import QuartetWire
 
 /// Protects a gateway's linearizable reads from a split brain.
 ///
-/// While the gateway's node knows no leader, its client asks other nodes. After a membership change, those may run from
-/// old disk copies and have a leader of their own, which only a replica can detect. So if another node answers from an
-/// earlier era than this node knows, the read is repeated at this node.
+/// While the gateway's node knows no leader, its client asks other nodes. Those may be running from disk copies made
+/// before a membership change, with a leader of their own. The client cannot detect that, but this node can, because
+/// each membership change raises the era (the high bits of the Raft term). If another node answers from an earlier era
+/// than this node's, the read is repeated at this node.
 struct OwnHistoryStore: KeyValueStore {
   let store: any KeyValueStore
   let node: String

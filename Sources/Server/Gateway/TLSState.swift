@@ -6,8 +6,8 @@ extension Gateway {
   public struct TLSState: Hashable, Sendable {
     /// When the node's certificate, its authority or its root expires.
     public var expires: WallTime
-    /// False until the node has caught up with the revocations. The gateway forwards no request until then, because
-    /// other nodes see only this node's certificate and cannot check the caller's.
+    /// False until the node has caught up with the revocations, or has timed out waiting for them. The gateway forwards
+    /// no request until then, because other nodes see only this node's certificate and cannot check the caller's.
     public var knowsRevocations: Bool
     /// Describes why the node's certificate is expired or not yet valid. Nil while it is valid.
     public var dateProblem: String?

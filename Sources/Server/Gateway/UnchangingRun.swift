@@ -44,7 +44,8 @@ struct UnchangingRun {
     } catch {
       switch error {
       case .changes: return nil
-      // The compacted revision may be the caller's or the one that these reads are pinned to. Fall back to a write.
+      // The compacted revision may be the one that these reads are pinned to, which is not the caller's mistake. Return
+      // nil, so that the cluster runs the transaction and decides.
       case .failed(let error) where error.code == .compacted: return nil
       case .failed(let error): throw error
       }

@@ -117,7 +117,8 @@ enum NodeWarnings {
     }
   }
 
-  /// Warns once a keyspace holds half its maximum of idempotency keys, which leaves time to have callers keep fewer.
+  /// Warns once a keyspace holds half its maximum of idempotency keys. That leaves time to shorten their lifetime
+  /// before the table fills up.
   static func memory(
     of keyspace: String, remembered: UInt64, max: UInt64 = UInt64(Limits.rememberedRequestsMax)
   ) -> String? {

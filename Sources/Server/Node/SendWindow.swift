@@ -1,6 +1,7 @@
 import QuartetBase
 
-/// Limits the bulk data in flight to what the link has lately delivered within `delay`.
+/// Limits the unacknowledged bulk data on a link to the amount that it recently delivered in one period of `delay`, but
+/// allows at least `bytesMin`.
 ///
 /// TCP alone fills the queue of a slow link until packets are lost, and each loss holds up the heartbeats behind it.
 struct SendWindow {

@@ -24,7 +24,8 @@ struct SpaceForecast {
   /// or if the space will last for more than a year.
   mutating func timeLeft(free: UInt64, at now: Moment) -> Interval? {
     if now >= due {
-      // Start afresh if space was added or freed. Otherwise the older samples would hide the growth for up to a day.
+      // Start afresh if there is more free space than at the oldest sample, as after a disk was enlarged. Otherwise the
+      // older samples would hide the growth for up to a day.
       if let oldest = samples.first, free > oldest.free { samples = [] }
       samples.removeAll { now - $0.at > Self.window }
       samples.append((now, free))

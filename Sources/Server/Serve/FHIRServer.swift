@@ -63,7 +63,7 @@ package final class FHIRServer: Sendable {
   private let writes = Admission(requestsMax: requestsMax, bytesMax: bytesMax)
   private let scheduler = ReadScheduler()
   private let queues: QueueCache
-  /// When archiving last completed, in seconds since 1970. Nil unless the cluster has an archive.
+  /// When archiving last completed, in seconds since 1970. Nil until this server has read the time of a completed run.
   private let lastArchiveRun = Mutex<Int64?>(nil)
   private let requests = RequestMetrics()
   private let health = ServerHealth()

@@ -107,8 +107,8 @@ struct Problem: Error, Sendable {
     }
   }
 
-  /// Returns the error response. For a 429 or 503 to a write with a request id, the outcome is reported as unknown,
-  /// because an earlier attempt with that id may have been applied.
+  /// Returns the error response. For a 429 or 503 to a request other than GET that has a request id, the outcome is
+  /// reported as unknown, because an earlier attempt with that id may have been applied.
   func response(to request: HTTPRequest) -> HTTPResponse {
     var problem = self
     let mayBeRepeat = request.headers["x-request-id"] != nil && request.method != .get

@@ -22,7 +22,7 @@ final class MeteredSource: ChangeSource {
 
   var name: String { source.name }
 
-  /// Returns the charged bytes to the limit. Call this once the buffered rows have been sent.
+  /// Releases the memory charged so far. Call this once the buffered rows have been sent.
   func release() { ticket.release(held.withLock { exchange(&$0, with: 0) }) }
 
   func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {

@@ -104,8 +104,8 @@ extension NodeLoop {
 
   private func isExpectedDuringBootstrap(_ refusal: PeerRefusal, at now: Moment) -> Bool {
     switch refusal {
-    // This is normal while new nodes wait for `cluster init`. A member that never joins is still logged, as a lost peer
-    // with this reason.
+    // This refusal is normal while new nodes wait for `cluster init`. A member that never joins still appears in the
+    // log, because it is reported as unreachable with this refusal as the reason.
     case .noGenesis: return true
     case .otherCluster, .notAMember:
       if record.genesis == nil, monitoring.foundingStart == nil { monitoring.foundingStart = now }

@@ -31,7 +31,7 @@ final class AccessRecorder: Sendable {
   /// The number of times that a restricted record was opened with a break-glass reason.
   var breakGlassCount: Int { openings.load(ordering: .relaxed) }
 
-  /// Queues the accesses for the log. Break-glass accesses are stored before this returns, if their nation answers.
+  /// Queues the accesses for the log. If any is a break-glass access, waits up to `patience` for it to be stored.
   func record(_ accesses: [Access]) async {
     let opened = accesses.filter { note($0) && $0.breakGlass != nil }
     guard !opened.isEmpty else { return }

@@ -8,7 +8,7 @@ import QuartetJSON
 /// Every stored resource passes through this before it is sent. It decides which entries to mask, or whether to refuse
 /// the whole response, and records the rest in the access log.
 struct Disclosure: Sendable {
-  /// A service's list of many people, such as a queue.
+  /// Describes a search result that covers many patients, such as a service's dispatch queue.
   struct List: Sendable {
     let name: String
     let type: String
@@ -35,7 +35,7 @@ struct Disclosure: Sendable {
   /// content even if its entries are masked.
   var narrowed: Set<Access.Subject> = []
   var list: List?
-  /// True if the response shows an earlier revision. A task that was open then may have ended since.
+  /// True if the response may show an earlier revision. A task that was open then may have ended since.
   var isOfPast: Bool = false
 
   /// Masks what the caller may not see in the response, and records the rest in the access log.

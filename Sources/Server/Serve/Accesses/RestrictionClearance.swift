@@ -114,7 +114,7 @@ extension RequestContext {
     return warnings
   }
 
-  /// Requires and logs a reason before a change that may remove the protection of a restricted patient's data.
+  /// Requires a reason for a change that may remove the protection of a restricted patient's data, and logs it.
   /// - Parameters:
   ///   - successor: the patient who receives the data in a link or merge. Care depends on those, so they proceed even
   ///     if the restriction could not be checked.

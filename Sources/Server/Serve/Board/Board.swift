@@ -197,7 +197,8 @@ final class Board: Sendable {
     }?.cancel()
   }
 
-  /// Reads the view each second, and at once when a queue changes, but four times a second at most.
+  /// Refreshes the service's view and sends it to the viewers. This happens every second and whenever a queue changes,
+  /// but at most four times a second.
   private func follow(_ service: Service) async {
     let (wakings, waker) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
     await withDiscardingTaskGroup { group in

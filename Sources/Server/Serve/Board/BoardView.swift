@@ -10,7 +10,7 @@ import Synchronization
 /// What a board shows of one service at one moment. All its viewers share it.
 struct BoardView: Sendable {
   private var json: JSONValue = [:]
-  /// The reads that produced this view. A viewer must have permission for all of them.
+  /// The reads in the service's own nation that produced this view. A viewer must have permission for all of them.
   private var reads: [CallTextCache.Read] = []
   private var readAt: Moment?
   private var texts = CallTextCache()

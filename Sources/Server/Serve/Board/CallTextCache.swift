@@ -15,7 +15,7 @@ struct CallTextCache: Sendable {
     let text: String
     let danger: String?
     let need: String?
-    /// The waiting task as it was when the text was read.
+    /// The task's queue entry when the location was read, used to detect changes. Nil if the task was not waiting.
     let item: QueueItem?
     let keyspaces: Set<String>
   }

@@ -14,8 +14,8 @@ struct AuthenticatedCaller: Sendable {
   let rules: AccessRules
 
   func refusal(of act: AccessRules.Act, in keyspace: String) -> Problem? {
-    // Allow any revision here, because only the leader knows which rows a restore has written. The leader makes that
-    // check, against this server's own role.
+    // Some access rules depend on which revisions a restore has written, and only the leader knows those. So accept any
+    // revision here. The leader makes that check, against this server's own role.
     let anyRevision = Revision.zero...Revision(.max)
     let failure = rules.refusal(of: act, in: keyspace, by: caller, restoreRevisions: anyRevision)
     return failure.map { Problem(.forbidden, "unauthorised", $0.message) }
@@ -59,7 +59,7 @@ final class Authenticator: Sendable {
     if identity.revocation(among: revocations) == nil { seen.note(identity, at: Clock.wall()) }
   }
 
-  /// The callers whose certificates this server watches, the soonest to expire first.
+  /// Returns the callers' certificates that this server monitors for expiry, the soonest to expire first.
   func certificates(at now: WallTime) -> [SeenCertificates.Holder] { seen.callers(at: now, revocations: revocations) }
 
   /// Reloads the cluster metadata. Without a quorum it accepts a stale read that is no older than the previous one.

@@ -16,7 +16,7 @@ typealias GuardedStore = EncounterStore<GuardedKeyspace>
 final class ReadTracker: Sendable {
   /// What has been recorded so far during the request.
   struct RecordedState {
-    /// The revision of each keyspace's first read. All later reads of that keyspace are pinned to it.
+    /// The revision at which each keyspace is read. Unless it was given in advance, the keyspace's first read sets it.
     var pins: [String: Revision] = [:]
     /// The terms of the leaders that answered.
     var terms: Set<UInt64> = []
@@ -25,7 +25,7 @@ final class ReadTracker: Sendable {
     /// The keyspaces whose leader was found to be unreachable.
     var away: Set<String> = []
     var clusterTime: WallTime?
-    /// The time by which a callback queue was ordered, if its order depends on the time.
+    /// The time used as "now" to sort a callback queue. Nil if the order does not depend on the time.
     var orderedAt: Instant?
     /// The time at which the callback queue's order changes without a write, because a callback becomes due again.
     var reorderedAt: Instant?
@@ -39,8 +39,8 @@ final class ReadTracker: Sendable {
   }
 
   let pass: AuthenticatedCaller?
-  /// True if reads are pinned to one revision per keyspace. False for writes, which need the newest rows at each
-  /// attempt.
+  /// True if reads are pinned to one revision per keyspace. It is false, for example, for writes, which need the newest
+  /// rows at each attempt.
   let isPinning: Bool
   let facts: Mutex<RecordedState>
   let damage = CorruptRowLog()
@@ -63,8 +63,8 @@ final class ReadTracker: Sendable {
     return guarded.reportingDamage { [damage] in damage.note($0) }
   }
 
-  /// Runs `read`, and throws if any keyspace read within it was refused or failed, even if the library ignored that.
-  /// This prevents incomplete responses.
+  /// Runs `read`, and throws if a keyspace read was refused or a pinned one failed, even if the encounters library
+  /// ignored that. This prevents incomplete responses.
   func whole<Value>(_ read: () async throws -> Value) async throws -> Value {
     let result: Result<Value, any Error>
     do { result = .success(try await read()) } catch { result = .failure(error) }
@@ -84,8 +84,8 @@ final class ReadTracker: Sendable {
 struct GuardedKeyspace: ChangeSource {
   let store: any KeyValueStore
   let ledger: ReadTracker
-  /// Used to detect a partitioned nation. Nil if all reads are stale anyway, so that their age is no sign of a
-  /// partition.
+  /// Used to detect that this keyspace's nation is partitioned. Nil turns the detection off, for example when reads are
+  /// deliberately stale, so that their age is no sign of a partition.
   let contacts: RecentContacts?
 
   var name: String { store.name }

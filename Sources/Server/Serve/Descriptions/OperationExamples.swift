@@ -14,7 +14,7 @@ enum OperationExamples {
   private static let disposition: JSONValue = ["system": .string(Vocabulary.pathwaysDisposition), "code": "Dx012"]
   private static let allergy = R4.AllergyIntolerance(to: nil, text: "penicillin").json
 
-  /// The bodies of plain writes, by type.
+  /// Example bodies for a POST of a resource, by resource type.
   static let resources: [String: JSONValue] = [
     "Patient": patient,
     "Encounter": [

@@ -45,7 +45,8 @@ enum Urgency: Comparable, Sendable {
 
   var isRead: Bool { self <= .urgentRead }
 
-  /// Each priority has its own threads, so an operation never waits behind a long search.
+  /// The task priority for the request. Each priority has its own threads, so an operation does not wait for a thread
+  /// behind a long search.
   var priority: TaskPriority {
     switch self {
     case .read, .write: .low

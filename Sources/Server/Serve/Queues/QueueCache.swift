@@ -11,7 +11,7 @@ import Synchronization
 /// A poll waits for a check that starts after its arrival, so it sees every write acknowledged before then. It starts a
 /// check at once unless one is running. All polls that arrive during a check share the next one.
 final class QueueCache: Sendable {
-  /// A queue that was unchanged at this revision.
+  /// A cached queue, with the revision at which a check confirmed that it is current.
   struct Hit: Sendable {
     let queue: CachedQueue
     let revision: Revision
@@ -28,7 +28,7 @@ final class QueueCache: Sendable {
     var waiting: [Poll] = []
     var isChecking: Bool = false
     /// Set after a failed check. Polls then bypass the cache and use the ordinary search, which handles a lost quorum,
-    /// until one of them succeeds.
+    /// until one of them caches a new result.
     var hasFailed: Bool = false
   }
 

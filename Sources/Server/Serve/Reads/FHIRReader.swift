@@ -105,7 +105,8 @@ struct FHIRReader: Sendable {
     return try await SearchScan(page: page, refinement: SearchRefinement(), reader: self) { _ in candidates }.answer()
   }
 
-  /// Makes one page of a list. `names` is the whole list, or its first ``Page/rowsNeeded``.
+  /// Reads one page of the named resources, and returns it as a Bundle. `names` is the whole result list, or its first
+  /// ``Page/rowsNeeded`` entries.
   func bundle(of names: [Name], _ page: Page, isWhole: Bool = true, including includes: SearchIncludes? = nil)
     async throws
     -> Answer
@@ -178,7 +179,8 @@ struct FHIRReader: Sendable {
     ]
   }
 
-  /// Returns a resource for the response, and registers it for the access log. Every resource must pass through this.
+  /// Returns a stored resource for the response, and registers it for the restriction check and the access log. Every
+  /// stored resource that is returned must pass through this.
   private func show(_ version: StoredVersion) -> JSONValue {
     ledger.facts.withLock { $0.disclosure.shown.append(version) }
     return version.served

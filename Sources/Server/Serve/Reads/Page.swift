@@ -21,8 +21,9 @@ struct Page: Sendable {
   static let rowsMax: Int = 10_000
   /// Limits a search's cost, because each criterion may be tested against every resource in a patient's record.
   private static let criteriaMax: Int = 32
-  /// The query parameter for the cursor. Servers of release 0.4.0 ignore `_`, so they can follow a link that has it.
-  /// They also copy it unchanged into their own links, so its value includes the offset that it is valid for.
+  /// The query parameter for the cursor. Servers of release 0.4.0 ignore a parameter named `_`, so they can still
+  /// follow the link. They also copy it unchanged into the next link, where it is out of date. To detect that, a cursor
+  /// includes the offset that it is valid for.
   private static let cursorName: String = "_"
 
   /// The parameters that are not about paging.
@@ -36,10 +37,11 @@ struct Page: Sendable {
   private(set) var ignored: [String] = []
   private(set) var count: Int = 50
   private(set) var offset: Int = 0
-  /// How many candidates the earlier pages of a ``SearchScan`` have passed. Without it, a scan skips `offset` matches.
+  /// The number of candidates that earlier pages of a ``SearchScan`` have consumed. If nil, the scan starts at the
+  /// first candidate and skips `offset` matches.
   private(set) var cursor: Int?
-  /// The time by which the earlier pages ordered a callback queue. With a later one, a callback that has become due
-  /// again would move onto those pages, and be skipped.
+  /// The time that earlier pages used as "now" to sort a callback queue. This page must use it too. Otherwise a
+  /// callback that has since become due again would move to an earlier page, and the caller would miss it.
   private(set) var orderedAt: Instant?
   private var needsTotal: Bool = false
   private let path: String

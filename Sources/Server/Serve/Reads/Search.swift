@@ -59,7 +59,7 @@ struct Search: Sendable {
       return value
     }
 
-    /// Returns the candidates of one type in the whole record of the patient whom the first parameter names.
+    /// Returns the resources of `type` to scan, from the whole record of the patient in the search's first parameter.
     func ofPatient(_ type: String) async throws -> SearchCandidates {
       do {
         let patient = try await reference(to: R4.Patient.type)
@@ -73,7 +73,8 @@ struct Search: Sendable {
 
     func reference(to type: String) async throws -> ResourceID {
       if type == R4.Patient.type, let number = try? value({ $0.contains("|") ? Search.patientNumber($0) : nil }) {
-        // If several records have the number, fail instead of picking the verified one. Another may hold an allergy.
+        // If several patients have the number, fail instead of picking the one for whom it is verified, because another
+        // of the records may hold an allergy.
         guard let holder = try await store.person(with: number, prefersVerified: false, timeout: timeout) else {
           throw EncounterError(.notFound, "no patient has this number")
         }
@@ -85,7 +86,7 @@ struct Search: Sendable {
 
   let type: String
   let parameters: [Parameter]
-  /// Returns the candidates in their order: all, or at least `limit`.
+  /// Looks up the candidates in result order. It may stop early once it has `limit` of them.
   private let find: @Sendable (SearchArguments) async throws -> SearchCandidates
   /// True if every candidate is a match, so that pages can be cut from the index without reading resources.
   private let isExact: Bool

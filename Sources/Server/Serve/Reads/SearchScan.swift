@@ -13,7 +13,7 @@ struct SearchScan {
   let page: Page
   let refinement: SearchRefinement
   let reader: FHIRReader
-  /// Returns the candidates in their order: all, or at least `limit`.
+  /// Looks up the candidates in result order. It may stop early once it has `limit` of them.
   let find: (_ limit: Int) async throws -> SearchCandidates
 
   private var needsAll: Bool { page.isCounted || refinement.isSorted }
@@ -67,8 +67,8 @@ private struct Matches {
   /// The index among the candidates of the first match after this page.
   var nextPosition: Int?
   var kept: [StoredVersion] = []
-  /// The name and sort key of every match of a sorted search. Any may end up on the page, whose resources are read
-  /// again then.
+  /// The name and sort key of every match of a sorted search. The page's contents are known only after sorting, so its
+  /// resources are read again at the end.
   var unsorted: [(name: FHIRReader.Name, place: Int64)] = []
 
   mutating func add(_ versions: [StoredVersion], from slice: ArraySlice<FHIRReader.Name>) {

@@ -15,7 +15,7 @@ enum EntityTags: Hashable, Sendable {
     }
   }
 
-  /// Returns nil without the header.
+  /// Parses the header. Returns nil if it is missing or empty.
   init?(_ header: String, of request: HTTPRequest) throws(Problem) {
     let tags = Self.bare(header, in: request.headers)
     guard !tags.isEmpty else { return nil }

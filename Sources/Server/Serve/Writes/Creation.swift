@@ -44,8 +44,8 @@ struct SubmittedResource: Sendable {
 }
 
 extension SaveResources.Condition {
-  /// Parses the condition of a conditional create. For a Patient, it returns nil unless that is an NHS, CHI or H&C
-  /// number.
+  /// Parses the condition of a conditional create. Returns nil unless it is a single `identifier`, which for a Patient
+  /// must be an NHS, CHI or H&C number.
   init?(_ query: [QueryItem], for type: String) {
     self.init(query)
     guard type == R4.Patient.type else { return }

@@ -206,8 +206,8 @@ extension HTTPResponse {
     return response
   }
 
-  /// Limits the `X-Warning-Text` headers, because proxies and clients reject long headers. Responses that may have more
-  /// warnings also list them in the body.
+  /// The maximum number of `X-Warning-Text` headers, because proxies and clients reject long headers. Operations and
+  /// transactions also list their warnings in the body.
   private static let warningTextsMax: Int = 8
 
   mutating func add(_ warnings: [EncounterWarning]) {

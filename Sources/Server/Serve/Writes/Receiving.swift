@@ -115,7 +115,8 @@ extension FHIRWriter {
     return hasFound
   }
 
-  /// Throws if a subject's reference points to one patient while its identifier is one that the caller gave to another.
+  /// Throws if a subject is contradictory: its `reference` points to one patient, but its `identifier` is one that the
+  /// caller has assigned to a different patient.
   func requireConsistentIdentifiers(in resources: [JSONValue]) async throws {
     let sent: Set<SourceID> = Set(resources.flatMap(call.sender.names))
     var subjects: [SourceID: Set<ResourceID>] = [:]
