@@ -10,15 +10,16 @@ struct DialPlan: Sendable {
   var searchEnds: Moment = .zero
   /// The longest that a connection has taken since nodes were deferred. It shows how loaded the cluster is.
   var slowestConnection: Interval = .zero
-  /// The shortest timeout of any call so far. Such a call must get past several frozen nodes in time.
+  /// The shortest timeout of any call so far. The wait for each handshake is a fraction of it, so that such a call has
+  /// time to try several unresponsive nodes.
   var shortestTimeout: Interval = Interval(nanoseconds: .max)
 }
 
 /// Decides when to dial each node.
 ///
-/// A TLS handshake costs as much as dozens of writes, and after a network outage all clients connect at once. So a client
-/// dials one node to learn the map, and then those that its calls need. The others follow in the background, or one
-/// after another as soon as the connected ones cannot help.
+/// A TLS handshake costs as much as dozens of writes, and after a network outage all clients connect at once. So a
+/// client first dials one node to fetch the cluster map, and then the nodes that its calls need. It dials the rest
+/// slowly in the background, or without that pause if the connected nodes cannot serve a call.
 extension ClientMachine {
   /// How long a TCP connection may take before another node is dialled beside it.
   private static let tcpPatience: Interval = .milliseconds(100)
@@ -114,7 +115,8 @@ extension ClientMachine {
     }
   }
 
-  /// Draws the pause before the next background dial. It grows with the load, so that a crowd of clients spreads out.
+  /// Chooses a random delay before the next background dial. The delay grows with the cluster's load, to spread out the
+  /// handshakes of many clients.
   mutating func postponeBackgroundDial(at now: Moment) {
     guard !dials.deferred.isEmpty else { return }
     let bounds = Self.backgroundPauses
@@ -125,8 +127,8 @@ extension ClientMachine {
 
   func isAnyNodeBusy(at now: Moment) -> Bool { nodes.contains { now < $0.busyUntil } }
 
-  /// Whether the leader has accepted this client's connection, and a queue of handshakes explains why it is slow.
-  /// Anything but waiting would then add to its load.
+  /// Returns true if the keyspace's leader is reachable, but slow because of a backlog of TLS handshakes. The client
+  /// should then wait, since more connections or a relay would add to the load.
   func isLeaderBusy(_ slot: Int, at now: Moment) -> Bool {
     guard routes[slot].leaderlessAt == nil, let leader = routes[slot].leader.flatMap(node(named:)) else { return false }
     let node = nodes[leader]
@@ -154,8 +156,8 @@ extension ClientMachine {
     if nodes[node].failures > 0, !hasWorkingNode { resumeAfterOutage(with: node, at: now, into: &effects) }
   }
 
-  /// During an outage the client keeps dialling every node, and all those attempts would succeed together. So the first
-  /// that gets through ends the others, and the client goes on as if it were new.
+  /// Cancels and defers the other nodes' TCP retries once `first` has accepted a connection. During an outage the
+  /// client keeps dialling every node, so all those attempts would otherwise start their TLS handshakes together.
   private mutating func resumeAfterOutage(with first: Int, at now: Moment, into effects: inout [ClientEffect]) {
     nodes[first].failures = 0
     for node in nodes.indices where nodes[node].isRetryingTCP && !nodes[node].isAskedByAddress {

@@ -3,8 +3,8 @@ import QuartetWire
 
 /// Sends an unanswered read to further nodes.
 ///
-/// A node whose readers hang still answers everything else, so its connection stays open and the read waits there for
-/// ever. Hedging therefore goes on until the read ends, whatever became of the earlier copies.
+/// A node whose reader threads hang still answers other requests, so its connection stays open and the read never
+/// completes there. The client therefore keeps sending copies (hedging) until the read finishes or times out.
 extension ClientMachine {
   /// - Parameter waiting: the unanswered requests of `node`, in the order in which they were sent.
   mutating func hedge(_ waiting: [UInt64], on node: Int, at now: Moment, into effects: inout [ClientEffect]) {

@@ -5,8 +5,9 @@ extension ClientMachine {
   /// Call this instead of sending ``ClientEvent/closed(_:reason:)`` if the client or the node rejected the other's
   /// certificate.
   ///
-  /// Waiting does not fix that, so calls fail as `unauthorised` once every node has failed, and most of them for this
-  /// reason. The client keeps reconnecting, because its certificate files may be renewed.
+  /// Retrying does not fix a rejected certificate. So pending calls fail as `unauthorised` once connections to all
+  /// nodes have failed, most of them for this reason. The client keeps reconnecting, because its certificate files may
+  /// be renewed.
   public mutating func refused(_ link: LinkID, reason: String, at now: Moment, into effects: inout [ClientEffect]) {
     guard !isClosed, let node = links[link] else { return }
     closed(link, reason, at: now, into: &effects)

@@ -3,9 +3,9 @@ import QuartetWire
 
 /// Reaches a leader through another node while the direct connection does not work.
 ///
-/// A relayed connection has an entry of its own among the nodes. That entry is retired, so that no search by name finds
-/// it, and the direct entry goes on dialling. A change of path is handled like a change of leader: writes are sent again
-/// under the same session and sequence number, and so have one effect.
+/// A relayed connection has its own entry in `nodes`. That entry is marked as retired, so that lookups by name find the
+/// direct entry, which keeps trying to connect. Switching between the two is handled like a leader change: writes are
+/// resent with the same session and sequence number, so they are applied at most once.
 extension ClientMachine {
   private static let reviewInterval: Interval = .milliseconds(500)
   /// The minimum time on a relay before the client returns to the direct connection. A path with a wrong MTU carries
@@ -40,8 +40,8 @@ extension ClientMachine {
       node.isUsable && !node.isSuspect && node.version >= 5 && !node.leaderless.contains(slot)
         && !unpromising.contains(node.name)
     }
-    // Skip an unpromising relay if there is a better one. Nodes are asked in turn, so that one will report the leader
-    // soon.
+    // Do not relay through this node if a better candidate is connected. The client asks the nodes in turn who leads,
+    // so this function will soon be called for that candidate.
     if unpromising.contains(nodes[teller].name), hasBetter, nodes[entry].failures < 3 { return }
     nodes[entry].relay = KnownNode.Relay(address: nodes[teller].address, since: now)
     connect(entry, at: now, into: &effects)

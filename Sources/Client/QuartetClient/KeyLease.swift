@@ -12,8 +12,8 @@ public struct KeyLease<Store: KeyValueStore>: Sendable {
     self.store = store
   }
 
-  /// Once this returns, the lease lasts its whole time to live from when the call began.
-  /// - Throws: `leaseNotFound` if it has ended, as do the other calls.
+  /// Renews the lease for its full time to live, counted from the start of this call.
+  /// - Throws: `leaseNotFound` if the lease has expired or was revoked.
   @discardableResult
   public func renew(options: WriteOptions = .standard) async throws(QuartetError) -> Reply<LeaseState> {
     try await store.oneLease(.renew(id), options)

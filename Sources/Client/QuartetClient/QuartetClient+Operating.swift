@@ -3,9 +3,9 @@ import QuartetClientCore
 import QuartetModel
 package import QuartetWire
 
-/// Requests of protocol 3 that only an administrator's commands make.
+/// Requests used by the administration commands.
 extension QuartetClient {
-  /// The next changes of a keyspace, as its leader has them. The page holds whole revisions.
+  /// Returns the next page of a keyspace's changes from its leader. The page ends on a revision boundary.
   ///
   /// - Throws: `compacted` if changes after `query.after` may be gone; `unsupported` if the leader is an older node.
   package func changes(of keyspace: String, _ query: ChangeQuery) async throws(QuartetError) -> Reply<ChangePage> {
@@ -40,7 +40,7 @@ extension QuartetClient {
     return identity
   }
 
-  /// Makes a node write its backups now. Its status tells when they are written.
+  /// Asks a node to write its backups now. Poll the node's status to learn when they are written.
   package func hurryBackup(at address: String, wantsBase: Bool) async throws(QuartetError) {
     let reply = try await perform(Call(.ask(.backup(wantsBase: wantsBase), of: .address(address))))
     guard case .done = reply.body else { throw .unexpected(reply) }

@@ -2,7 +2,8 @@ import QuartetBase
 import QuartetNetwork
 import QuartetWire
 
-/// Shows a renewed certificate to the nodes, which would otherwise go on warning of the one that opened the connections.
+/// Presents the client's renewed certificate to the connected nodes. Nodes see a certificate only during a handshake,
+/// so they would otherwise keep warning that the old one is about to expire.
 ///
 /// Each node gets a short connection of its own, so that no call in flight is disturbed.
 struct RenewalNotices {
@@ -34,7 +35,7 @@ struct RenewalNotices {
   mutating func check(_ reactor: Reactor, at now: Moment) {
     guard now >= nextCheck else { return }
     nextCheck = now + Self.checkInterval
-    // This thread carries all calls, so it reads the disk only while a renewal is due.
+    // Reload the files only if a certificate is close to expiry, because a disk read on this thread delays all calls.
     let (before, date) = (credentials.context, Clock.wall())
     if (before.chain + before.roots.certificates).contains(where: { $0.validity.warning(at: date) != nil }) {
       _ = try? credentials.reload()

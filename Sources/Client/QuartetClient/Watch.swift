@@ -34,8 +34,8 @@ extension ChangeSource {
   /// Delivers each change of the range once and in order, also across node failures. It ends when its task is
   /// cancelled.
   ///
-  /// It throws only what no retry cures: `compacted`, `unauthorised`, `unsupported` from a leader before 0.3.0, and
-  /// `memoryFull` if there are too many watchers.
+  /// Transient errors are retried. Others are thrown, such as `compacted`, `unauthorised`, `unsupported` from a leader
+  /// before 0.3.0, and `memoryFull` if there are too many watchers.
   ///
   /// - Parameter revision: nil starts now. That needs a read, which throws if the cluster does not answer.
   public func watch(_ range: KeyRange, after revision: Revision? = nil, options: WatchOptions = WatchOptions())
@@ -50,7 +50,8 @@ extension ChangeSource {
   }
 }
 
-/// A watch asks only when its caller wants the next update. So a slow caller costs the cluster nothing.
+/// An asynchronous sequence of the changes to a key range. It polls the cluster only when the caller requests the next
+/// update, so nodes buffer nothing for a slow caller.
 public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
   fileprivate let source: Source
   fileprivate let range: KeyRange
@@ -107,7 +108,7 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
       }
     }
 
-    /// Returns nil if no node answers now.
+    /// Fetches one page, retrying transient errors. Returns nil if they last longer than `Watch.wait`.
     private func ask(_ query: ChangeQuery) async throws(QuartetError) -> ChangeReply? {
       let end = Clock.now() + Watch.wait
       while true {

@@ -11,7 +11,7 @@ public struct KeyChange: Hashable, Sendable {
   public var previous: KeyValue?
 }
 
-/// The position of a watch. It joins the revisions that did not fit into one answer.
+/// Tracks a watch's position, and reassembles revisions whose changes span several pages.
 package struct WatchCursor: Sendable {
   private static let revisionBytesMax = 64 << 20
 

@@ -3,8 +3,9 @@ import Glibc
 
 /// Prevents core dumps, which would hold patient data, the process's private key and the index keys.
 enum CoreDumps {
-  /// Makes a hard limit of 0, as `LimitCORE=0` sets it, hold for all dumps. The kernel ignores the limit when it pipes
-  /// a dump to a program (core(5)). Without that limit the process is left as it is, so that profilers can attach.
+  /// Disables core dumps if the hard core size limit is 0, as with systemd's `LimitCORE=0`. The limit alone is not
+  /// enough, because the kernel ignores it when piping a dump to a program (core(5)). With any other limit this does
+  /// nothing, so that profilers can attach.
   static func enforceLimit() {
     var limit = rlimit()
     guard getrlimit(__rlimit_resource_t(RLIMIT_CORE.rawValue), &limit) == 0, limit.rlim_max == 0 else { return }

@@ -6,8 +6,8 @@ extension Invocation {
     "To retry safely, repeat the command with --request-id \(request)"
   }
 
-  /// Call this before sending a write. After Ctrl-C the user cannot know whether it was applied, and repeating the
-  /// command under a new request id could apply it twice.
+  /// Sets a message to print on Ctrl-C, with the request id to retry with. Call this before sending a write: an
+  /// interrupted write may have been applied, and repeating it under a new id could apply it twice.
   func printIfInterrupted(request: Identifier) {
     guard command.spec.options.contains(where: { $0.name == "--request-id" }) else { return }
     let message: String = "interrupted, and the change may have been applied. \(Self.retryAdvice(for: request))"

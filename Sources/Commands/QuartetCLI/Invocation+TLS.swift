@@ -29,7 +29,7 @@ extension Invocation {
   /// The caller's certificate. It is nil without TLS.
   func credentials() throws -> TLSCredentials? { try tlsFiles(for: try findCluster()).map { try TLSCredentials($0) } }
 
-  /// A client that shows the caller's certificate, if there is one.
+  /// Creates a client that authenticates with the certificate in `tls`, or uses plaintext if that is nil.
   func client(nodes: [String], tls: TLSFiles?, timeout: Interval) throws -> QuartetClient {
     let options = QuartetClient.Options(name: "quartet \(command.path.first ?? "")", timeout: timeout)
     return try QuartetClient(

@@ -3,10 +3,11 @@ public import QuartetModel
 public import QuartetNetwork
 public import QuartetWire
 
-// Everything here is disfavoured, because `.seconds(5)` is both an Interval and a Duration.
+// These are disfavoured overloads, because `.seconds(5)` would otherwise be ambiguous between Interval and Duration.
 
 extension Interval {
-  /// Rounds towards zero to whole nanoseconds. More than ten years count as ten, so that no deadline overflows.
+  /// Converts a duration, truncating it to whole nanoseconds. It is clamped to ten years, so that deadlines do not
+  /// overflow.
   @_disfavoredOverload
   public init(_ duration: Duration) {
     let limit = Duration.seconds(10 * 365 * 86_400)

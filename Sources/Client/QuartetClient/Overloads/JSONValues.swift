@@ -81,7 +81,8 @@ private func redactedCause(of error: any Error) -> String {
   }
 }
 
-/// Only the cases of a `CodingKeys` enum are shown. Other keys, such as a dictionary's, come from the data.
+/// Formats a coding path for an error message. Keys other than `CodingKeys` cases, such as a dictionary's, are replaced
+/// by `*`, because they come from the data.
 private func field(at path: [any CodingKey]) -> String {
   let names = path.map { key in
     let mirror = Mirror(reflecting: key)

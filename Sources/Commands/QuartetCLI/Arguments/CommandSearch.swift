@@ -4,7 +4,8 @@ import QuartetBase
 struct CommandSearch {
   let root: CommandSpec
 
-  /// A longer list of guesses helps less than the list of the group's own commands.
+  /// The maximum number of suggestions from other command groups. With more, listing the typed group's commands is more
+  /// useful.
   private static let guessesMax: Int = 3
 
   /// These commands destroy something different in each group, so one group's is never suggested for another group.

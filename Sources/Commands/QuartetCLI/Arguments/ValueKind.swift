@@ -41,7 +41,8 @@ public enum ValueKind: Hashable, Sendable {
   case prescription
 
   /// Returns the canonical spelling of `text`.
-  /// - Throws: a message that follows the option's name. It never quotes text that could be patient data.
+  /// - Throws: a ``Problem``, whose text completes a sentence about the option. The input may be patient data, so it is
+  ///   not quoted, except for a service that looks like a bare ODS code.
   package func reading(_ text: String) throws(Problem) -> String {
     let trimmed = text.trimmed
     switch self {
@@ -113,7 +114,7 @@ public enum ValueKind: Hashable, Sendable {
   /// Why a value is invalid.
   package struct Problem: Error, Hashable {
     package let text: String
-    /// What the message begins with, if not the option's name.
+    /// The subject of the error message, or nil to use the option's name.
     let subject: String?
 
     init(_ text: String, subject: String? = nil) {
@@ -126,7 +127,7 @@ public enum ValueKind: Hashable, Sendable {
     Problem("takes \(words.dropLast().joined(separator: ", ")) or \(words.last ?? "")")
   }
 
-  /// The one of `words` that is meant; letter case, blanks and hyphens make no difference.
+  /// Returns the entry of `words` that matches `text`, ignoring case, whitespace, hyphens and underscores.
   static func word(_ text: String, of words: [String]) -> String? {
     func folded(_ text: String) -> String { text.lowercased().filter { !$0.isWhitespace && $0 != "-" && $0 != "_" } }
     return words.first { $0 == text } ?? words.first { folded($0) == folded(text) }

@@ -135,7 +135,8 @@ struct RestoreReport {
     return table
   }
 
-  /// Returns the table cell that names, among the sources not restored from, the one that confirms the latest revision.
+  /// Formats the best independent confirmation of a keyspace's data: the other source that confirms the highest
+  /// revision, and that revision.
   private static func witness(of report: Restoring.Report) -> String {
     let others = report.confirmed.filter { $0.key != report.source }
     // The name breaks a tie, so that the text does not depend on the dictionary's order.

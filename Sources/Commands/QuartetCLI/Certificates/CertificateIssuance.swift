@@ -72,7 +72,7 @@ struct CertificateIssuance {
       throw CommandFailure.usage("NAME takes 1 to 63 \(allowed)")
     }
     let previous = try previous { $0.name == name }
-    // Generate a new key if the authority's key has changed. That happens after its supplier was attacked, so the
+    // Generate a new key if the authority's key has changed. The reason may be an attack on the supplier, in which the
     // holder's key may have been stolen too.
     let hasNewAuthority = previous?.isSigned(by: issuer.certificate) == false
     let (subject, key) = try subject(after: previous, isNew: wantsNewKey || hasNewAuthority)

@@ -66,7 +66,7 @@ struct DevServers {
     }
   }
 
-  /// Kills all servers with SIGKILL. They store no state, so they need no graceful shutdown.
+  /// Kills all servers with SIGKILL. They keep no state on disk.
   mutating func killAll() {
     for pid in processes.values { Glibc.kill(pid, SIGKILL) }
     for pid in processes.values { _ = ChildProcess.wait(pid) }

@@ -23,7 +23,7 @@ struct FHIRExport {
     var unchecked: [String] = []
   }
 
-  /// Data that the export may be missing, and the export's entries in the access log.
+  /// Records which data the export may be missing, and what to write to the access log.
   private struct ExportCoverage {
     var archived: [EncounterWarning] = []
     var doubtful: [String] = []

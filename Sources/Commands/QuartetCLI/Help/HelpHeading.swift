@@ -1,4 +1,4 @@
-/// A heading of `quartet help`, with the commands that stand under it.
+/// A section of `quartet help`: its title and the commands listed under it.
 struct HelpHeading {
   let title: String
   /// The commands, as they are typed. Subcommands that people need in an emergency are listed too.

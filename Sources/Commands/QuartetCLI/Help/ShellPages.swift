@@ -1,6 +1,6 @@
 import QuartetBase
 
-/// The man page and the completions of bash, made from the tree of commands.
+/// Generates the man page and the bash completion script from the command tree.
 struct ShellPages {
   let root: CommandSpec
   let topics: [(name: String, text: String)]
