@@ -28,7 +28,9 @@ package struct ControlEditor {
       read = try await system.range(RangeQuery(range: ControlKey.range))
     }
     guard !read.value.more else {
-      throw OperatingError.refused("there are too many keys under 'c/' in keyspace 'system': move your own elsewhere")
+      throw OperatingError.refused(
+        "there are too many keys under 'c/' in keyspace 'system': "
+          + "this prefix is for cluster metadata, so move application keys elsewhere")
     }
     do { rows = try ControlRows(read.value.items) } catch {
       throw OperatingError.refused("\(error); correct it with 'quartet kv put --keyspace system'")
@@ -48,7 +50,8 @@ package struct ControlEditor {
       rows.transaction(changes + own.map { .unchanged($0) }), options: .control)
     guard written.value.succeeded else {
       throw OperatingError(
-        .notApplied, Self.conflict, "another change was recorded meanwhile; look at 'quartet cluster status' and repeat"
+        .notApplied, Self.conflict,
+        "the cluster metadata was changed concurrently; check 'quartet cluster status' and try again"
       )
     }
     return written.revision

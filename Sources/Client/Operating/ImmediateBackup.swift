@@ -25,7 +25,7 @@ package struct ImmediateBackup: Sendable {
     }
     silent = view.nodes.filter { $0.status == nil }.map(\.name)
     guard !view.writers.isEmpty else {
-      throw OperatingError(.notApplied, "noWriter", "no node that answers has a [backup] table in its settings")
+      throw OperatingError(.notApplied, "noWriter", "no reachable node has a [backup] table in its settings")
     }
     for (node, _) in view.writers { try await client.hurryBackup(at: node.file.client, wantsBase: wantsBase) }
     progress("waiting for \(WriteProblem.list(view.writers.map(\.node.name)))")
@@ -67,7 +67,8 @@ package struct ImmediateBackup: Sendable {
       }
       guard Clock.now() < deadline else {
         throw OperatingError(
-          .unavailable, "backupStalled", backup.problem.isEmpty ? "its storage does not answer" : backup.problem)
+          .unavailable, "backupStalled",
+          backup.problem.isEmpty ? "the backup storage is not responding" : backup.problem)
       }
       // Ask again, because a follower may not have applied the target revisions the first time. Ask a failing writer
       // only every two seconds, because each attempt may leave a file behind.

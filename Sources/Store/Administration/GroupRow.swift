@@ -57,7 +57,7 @@ public struct GroupRow: Hashable, Sendable {
 
     init(_ value: JSONValue) throws(RowError) {
       var reader = try RowReader(value, named: "home")
-      let rule = try reader.text("rule", "a nation, with +node if wanted") { HomeRule(word: $0) }
+      let rule = try reader.text("rule", "a nation, optionally followed by +node") { HomeRule(word: $0) }
       guard let elements = try reader.value("voters").array, elements.allSatisfy({ $0.uint64 != nil }) else {
         throw .invalid("voters", expected: "an array of replica ids")
       }

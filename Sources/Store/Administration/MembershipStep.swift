@@ -59,7 +59,7 @@ public enum MembershipWait: Hashable, Sendable, CustomStringConvertible {
     case .joint(let shortfall?): "the change of voters cannot be committed: \(shortfall)"
     case .majority(let shortfall): "the group accepts no writes: \(shortfall)"
     case .newcomers(let absentees): list(absentees)
-    case .desiredMajority(let shortfall): "the desired voters could accept no writes: \(shortfall)"
+    case .desiredMajority(let shortfall): "the new voter set would lack a quorum: \(shortfall)"
     case .place(let present, let shortfall):
       "\(present) must stop voting before its replacement can join, but without it \(shortfall)"
     case .losses(let losses):

@@ -33,7 +33,7 @@ public struct NodeRow: Hashable, Sendable {
   private init(
     _ node: NodeDescription, _ store: Identifier, _ replaced: [Identifier], _ state: State, _ others: [JSONMember]
   ) throws(RowError) {
-    guard !store.isZero, !replaced.contains(where: \.isZero) else { throw .invalid("store", expected: "not zero") }
+    guard !store.isZero, !replaced.contains(where: \.isZero) else { throw .invalid("store", expected: "non-zero") }
     guard Set(replaced + [store]).count == replaced.count + 1 else { throw .twice("a data directory") }
     guard node.labels.count <= Member.labelsMax else {
       throw .invalid("labels", expected: "at most \(Member.labelsMax)")
@@ -42,7 +42,7 @@ public struct NodeRow: Hashable, Sendable {
       // Check only that the address is safe to log, and leave the rest to the network layer. An empty string means no
       // address.
       guard text.utf8.count <= 261, text.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
-        throw .invalid(name, expected: "an address without blanks, of at most 261 characters")
+        throw .invalid(name, expected: "an address without spaces, of at most 261 characters")
       }
     }
     self.node = node

@@ -21,8 +21,8 @@ public enum RowError: Error, Hashable, Sendable, CustomStringConvertible {
     case .missing(let name): "'\(name)' is missing"
     case .invalid(let name, let expected): "'\(name)' must be \(expected)"
     case .twice(let what): "\(what) is named twice"
-    case .noVoter: "no member votes"
-    case .tooManyMembers(let count): "\(count) members are more than a group may have"
+    case .noVoter: "the group must have at least one voter"
+    case .tooManyMembers(let count): "the group has too many members (\(count))"
     }
   }
 }

@@ -30,7 +30,7 @@ package struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible 
   /// Returns an error if a path that does not exist looks like `s3://bucket` or rclone's `remote:bucket`.
   package static func objectStorage(_ missingPath: String) -> ArchiveError? {
     guard missingPath.utf8.contains(UInt8(ascii: ":")) else { return nil }
-    let advice = "Object storage needs a mount or a copy by rclone: see S3.md"
+    let advice = "To use object storage, mount it or copy it with rclone: see S3.md"
     return ArchiveError(.notThere, "there is no directory '\(missingPath)'. \(advice)")
   }
 }

@@ -141,7 +141,7 @@ package final class BackupWriter {
       let name = SeriesName(writer: setting.writer, number: keyspace.lastNumber)
       let newest = try SeriesWriter(name, in: keyspaceDirectory, files, at: clock.now)
       series = series.suffix(Self.openSeriesMax - 1) + [newest]
-      setting.note("begins a full copy of '\(task.source.keyspace)' as the backup series \(name)")
+      setting.note("starting a full copy of '\(task.source.keyspace)' as the backup series \(name)")
     }
 
     let hasNewestEnded = try advance(&series, &keyspace.indexes, task, from: state)
@@ -199,7 +199,8 @@ package final class BackupWriter {
       }
     }
     guard let failure else { return }
-    throw ArchiveError(.unreadable, "\(failure). If the storage is sound otherwise, run 'quartet backup create --base'")
+    throw ArchiveError(
+      .unreadable, "\(failure). If the storage is otherwise healthy, run 'quartet backup create --base'")
   }
 
   /// Opens this writer's newest series in the repository. If its full copy is unfinished and the previous series is

@@ -5,7 +5,7 @@ extension Files {
   package func require(repository: String) throws {
     guard try exists(repository) else {
       throw ArchiveError.objectStorage(repository)
-        ?? ArchiveError(.notThere, "the directory '\(repository)' is missing: mount its storage, or make it")
+        ?? ArchiveError(.notThere, "the directory '\(repository)' is missing: mount its storage, or create it")
     }
   }
 

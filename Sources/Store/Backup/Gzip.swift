@@ -10,7 +10,7 @@ package enum Gzip {
   package static func compress(_ plain: [UInt8]) -> [UInt8] {
     let room = plain.count + plain.count / inputBytesPerExtraByte + spareBytes
     guard let packed = run(plain, room: room, quartet_begin_gzip, deflate, deflateEnd) else {
-      preconditionFailure("zlib has no memory")
+      preconditionFailure("zlib is out of memory")
     }
     return packed
   }

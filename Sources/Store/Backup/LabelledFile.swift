@@ -89,7 +89,7 @@ package struct LabelledFile {
 
     guard try files.contents(of: path, limit: Self.bytesMax) == bytes else {
       throw ArchiveError(
-        .damaged, "a file does not read back from '\(repository)' as it was written: is the storage full?")
+        .damaged, "a file written to '\(repository)' was different when read back: is the storage full?")
     }
     return Written(file: self, summary: Summary(description: description, fileBytes: bytes.count))
   }
@@ -150,7 +150,7 @@ package struct LabelledFile {
   var indexedChecksum: UInt64? { indexed.map { Self.checksum($0.description) } }
 
   package var damaged: ArchiveError {
-    ArchiveError(.damaged, "'\(path)' is corrupt: its bytes are not those that were written")
+    ArchiveError(.damaged, "'\(path)' is corrupt: its contents failed verification")
   }
 
   private func opened<Result>(_ read: (any File) throws -> Result) throws -> Result {
@@ -178,7 +178,7 @@ package struct LabelledFile {
     var reader = ByteReader(summary.description)
     let version = try reader.u16("label's version")
     guard [Self.version, Self.encryptableVersion].contains(version) else {
-      throw ArchiveError(.damaged, "'\(path)' was written by a newer program: use that one")
+      throw ArchiveError(.damaged, "'\(path)' was written by a newer version of quartet: use that version")
     }
     return reader
   }

@@ -45,7 +45,8 @@ struct HistoryDivergence: Error {
       return ["the rows of \(other.names) do not match the digest that was recorded for revision \(revision)."]
     }
     return [
-      "the sources have two histories of \(keyspace), which differ by revision \(revision):", chosen.line, other.line,
+      "the sources have two histories of \(keyspace), which diverge at or before revision \(revision):", chosen.line,
+      other.line,
     ]
   }
 
@@ -54,7 +55,7 @@ struct HistoryDivergence: Error {
     var lines = all.flatMap(\.lines)
     var advice = "Leave out the series of the wrong history with --without, or restore an earlier point."
     if all.contains(where: { $0.chosen.hasSurvivors || $0.other.hasSurvivors }) {
-      advice += " If the survivors are wrong, do not name their directories."
+      advice += " If the surviving nodes hold the wrong history, omit their data directories."
     }
     lines.append(advice)
 
@@ -70,7 +71,7 @@ struct HistoryDivergence: Error {
 
   /// The warning that replaces the error if the recovery point is before the known divergence.
   var warning: String {
-    "\(other.names) had a divergent history of \(keyspace) by revision \(revision). "
-      + "Its requests are not listed as undone, and may run again"
+    "the history of \(keyspace) in \(other.names) diverges from the chosen source at or before revision \(revision). "
+      + "Requests found only in the divergent history are not listed as undone, and may run again if retried"
   }
 }

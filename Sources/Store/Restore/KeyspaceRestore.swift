@@ -69,8 +69,8 @@ final class KeyspaceRestore {
     guard known.rawValue < revisionLimit else {
       throw ArchiveError(
         .damaged,
-        "a file of \(keyspace) claims revision \(known), which no cluster reaches. "
-          + "Find its series with 'quartet backup list', and leave that out with --without")
+        "a file of \(keyspace) claims revision \(known), which is implausibly high. "
+          + "Find its series with 'quartet backup list', and exclude it with --without")
     }
     let steps = (known.rawValue + revisionStep / 2) / revisionStep + 1
     return Revision(steps * revisionStep)
@@ -141,7 +141,7 @@ final class KeyspaceRestore {
   private func warnOfGap(through end: Revision) {
     let consequence =
       isSystem
-      ? "revocations of that time may be missing: check them" : "their requests may run again"
+      ? "revocations from that period may be missing: check them" : "requests from that period may run again if retried"
     report.warnings.append(
       "the revisions \(position.rawValue + 1) to \(end) of \(sources.keyspace) "
         + "are not complete in any source, so \(consequence)")
@@ -263,7 +263,8 @@ final class KeyspaceRestore {
     let controlChanges = try decideControlRows()
     if distrustedRows.count > 0 {
       report.warnings.append(
-        "\(sources.keyspace) keeps rows that distrusted names have written (\(distrustedRows.count), the last at "
+        "\(sources.keyspace) still contains rows written by principals named in --distrust "
+          + "(\(distrustedRows.count), the last at "
           + "\(UTCText.time(distrustedRows.last))): restore to an earlier time, or revert them in the new cluster")
     }
     guard let file else { return }

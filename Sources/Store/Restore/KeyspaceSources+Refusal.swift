@@ -34,7 +34,7 @@ extension KeyspaceSources {
         return ArchiveError(
           .notThere,
           "the state of \(keyspace) at \(UTCText.time(time)) is not known: "
-            + "it is compacted, or its rows have no times. "
+            + "that history is compacted, or its rows have no timestamps. "
             + "'quartet backup list' shows the earliest time; --at takes \(range)")
       }
     }

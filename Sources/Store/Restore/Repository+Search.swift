@@ -87,7 +87,7 @@ extension Repository {
     if let cluster = parts.lastIndex(where: { Identifier(String($0)) != nil }) {
       candidates.append("/" + parts[..<cluster].joined(separator: "/"))
     }
-    guard !candidates.isEmpty else { return ": name the directory that a [backup] table names, or a copy of it" }
+    guard !candidates.isEmpty else { return ": give the directory from a node's [backup] settings, or a copy of it" }
     return ". Did you mean " + candidates.map { "'\($0)'" }.joined(separator: " or ") + "?"
   }
 }

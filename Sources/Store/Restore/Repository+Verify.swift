@@ -21,12 +21,13 @@ extension Repository {
   ) throws -> Verdict {
     var verdict = Verdict()
     verdict.faults = unreadable.map(\.error)
-    verdict.notes = nestedWarnings + indexFaults.map { "\($0); an index holds no data" }
+    verdict.notes =
+      nestedWarnings + indexFaults.map { "\($0); no data is lost, because index files only speed up reading" }
 
     for keyspace in keyspaces {
       let all = series[keyspace] ?? []
       if !all.contains(where: \.hasCaughtUp) {
-        verdict.faults.append(ArchiveError(.gap, "\(keyspace) has no complete copy"))
+        verdict.faults.append(ArchiveError(.gap, "\(keyspace) has no complete backup"))
       }
 
       for series in all {
@@ -77,7 +78,7 @@ extension Repository {
 
     // Summarise these files in one note, because full storage leaves an unfinished file at every attempt.
     guard let first = repeated.first else { return }
-    let more = repeated.count > 1 ? ". The same holds for \(repeated.count - 1) more of this series" : ""
+    let more = repeated.count > 1 ? ". The same applies to \(repeated.count - 1) more in this series" : ""
     verdict.notes.append("\(first); other files have its revisions\(more)")
   }
 
@@ -87,7 +88,7 @@ extension Repository {
         ArchiveError(
           .gap,
           "a file is missing in '\(series.directory)': "
-            + "none has the revisions \(gap.lowerBound) to \(gap.upperBound)"))
+            + "no file contains the revisions \(gap.lowerBound) to \(gap.upperBound)"))
     }
   }
 
@@ -136,7 +137,7 @@ extension Repository {
       _ = try BackupMark(file)
     } catch {
       if error.code == .unfinished {
-        verdict.notes.append("\(error); a mark holds no data, only the writer's progress")
+        verdict.notes.append("\(error); no data is lost, because this file only records backup progress")
       } else {
         verdict.faults.append(error)
       }

@@ -101,6 +101,6 @@ package struct Repository {
   package var unreadWarnings: [String] { unreadable.map(\.error.description) + nestedWarnings }
 
   var nestedWarnings: [String] {
-    nested.map { "'\($0)' holds backups too, and was not read: name it as a repository of its own" }
+    nested.map { "'\($0)' holds backups too, and was not read: pass it as a separate repository" }
   }
 }

@@ -110,7 +110,7 @@ struct RestoredMetadata {
     if atPoint[key] == nil {
       notes.append("the role \(name) was defined after the recovery point, and is dropped")
     } else if atPoint[key] != newest[key] {
-      notes.append("the role \(name) is as it was at the recovery point, but was changed or removed later")
+      notes.append("the role \(name) is restored as of the recovery point, although it was changed or removed later")
     }
   }
 
@@ -142,7 +142,9 @@ struct RestoredMetadata {
     rows[.revokedName(name)] = Value(row.bytes)
 
     if history.activities[name.description] == nil {
-      notes.append("\(name) has changed no permissions after the recovery point: check the name and that point")
+      notes.append(
+        "\(name) has changed no permissions after the recovery point: "
+          + "check the name given to --distrust, and the recovery point")
     }
   }
 
@@ -167,7 +169,7 @@ struct RestoredMetadata {
     for grantee in lost where !distrusted.contains(grantee) {
       notes.append(
         "\(grantee) was an administrator at the recovery point, and lost that access later. "
-          + "If a thief did that, see 'An administrator's key is stolen' in RECOVERY.md")
+          + "If an attacker removed it, see 'An administrator's key is stolen' in RECOVERY.md")
     }
 
     let lacksAdministrator = !isOpenAtEnd && kept.administrators.isEmpty
@@ -198,7 +200,9 @@ struct RestoredMetadata {
     for (hash, token) in kept.tokens where token.roles.contains(role) { rows[.token(hash)] = nil }
 
     if kept.grants.isEmpty {
-      notes.append("there were no grants, so every service needs one now: see 'quartet grant'")
+      notes.append(
+        "the old cluster had no grants, but --administrator enables access control, "
+          + "so every service now needs a grant: see 'quartet grant'")
     }
     for name in wanted.sorted() {
       if !parsedAtPoint.administrators.contains(name) {
@@ -211,8 +215,10 @@ struct RestoredMetadata {
       guard kept.shutsOut(name) else { continue }
       refusal = ArchiveError(
         .refused,
-        "\(name) is revoked or isolated, so it could not administer the new cluster. If a thief did that, choose "
-          + "a point before it and add --distrust with the thief's name, which a plan without --administrator shows. "
+        "\(name) is revoked or isolated, so it could not administer the new cluster. "
+          + "If an attacker caused this, choose "
+          + "a recovery point before the attack and add --distrust with the name that the attacker used. "
+          + "To find that name, run with --plan and without --administrator. "
           + "Otherwise name another person")
     }
   }

@@ -22,14 +22,14 @@ extension Restoring {
       let isNamed = leftOut.contains(where: series.hasTitle)
       guard isNamed || series.end > report.known else { continue }
       report.warnings.append(
-        "\(series.title(among: all)) goes through revision \(series.end), and is left out: "
-          + "the requests and revocations that only it has are not known here")
+        "\(series.title(among: all)) reaches revision \(series.end), but is excluded: "
+          + "the restore ignores requests and revocations that are found only in that series")
     }
   }
 
   func warningsOfClusters(otherThan cluster: Identifier) -> [String] {
     repositories.filter { $0.cluster != cluster }.map {
-      "'\($0.directory)' and the survivors belong to different clusters, so it was not used. "
+      "'\($0.directory)' was not used, because it is from a different cluster than the surviving nodes. "
         + "It was last written at \(UTCText.time($0.written))"
     }
   }

@@ -204,7 +204,7 @@ package struct Restoring {
     if let writer, !all.contains(where: { $0.name.node == writer }) {
       throw ArchiveError(
         .notThere,
-        "\(writer) has written no backups there; 'quartet backup list' shows the writers")
+        "\(writer) has written no backups in the given repositories; 'quartet backup list' shows the writers")
     }
     for title in leftOut where !all.contains(where: { $0.hasTitle(title) }) {
       throw ArchiveError(
@@ -255,7 +255,7 @@ package struct Restoring {
       history.keepOnlyCertain()
       report = try attempt()
       warnings.append(
-        "the survivors' logs of \(keyspace) end with entries that were never committed; "
+        "the surviving nodes' logs of \(keyspace) end with entries that were never committed; "
           + "they are left out")
     }
     report.warnings += warnings

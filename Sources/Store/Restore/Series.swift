@@ -97,7 +97,7 @@ package final class Series {
   var indexWarning: String? {
     guard let first = misindexed.first else { return nil }
     let others = misindexed.count > 1 ? " and \(misindexed.count - 1) more" : ""
-    return "an index misdescribes '\(first)'\(others), so somebody has replaced or added files: "
+    return "an index file does not match '\(first)'\(others), so somebody has replaced or added files: "
       + "remove the '.index' files of that series"
   }
 

@@ -43,8 +43,8 @@ final class SurvivingHistory: RowSource {
       let isKept = try Self.isLastEntry(of: replica, in: keptLogs)
       if isKept { continue }
       warn(
-        "the log of \(keyspace) in '\(replica.node.path)' ends with entries that the kept history "
-          + "lacks: keep that directory")
+        "the log of \(keyspace) in '\(replica.node.path)' ends with entries that the restored history "
+          + "does not include: do not delete that directory")
     }
 
     reader = try state.makeReader() as? any RowExporter

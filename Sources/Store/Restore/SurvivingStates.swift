@@ -79,7 +79,7 @@ struct SurvivingStates {
     }
 
     if replica.group.dispute != nil {
-      warn("other nodes have disputed the state of \(keyspace) in '\(replica.node.path)'")
+      warn("the state of \(keyspace) in '\(replica.node.path)' may be corrupt: it did not match other replicas")
     }
     return OpenState(replica: replica, state: state)
   }

@@ -26,11 +26,11 @@ public struct ClusterDescription: Hashable, Sendable {
   /// What makes this no cluster, one plain sentence each; empty when nothing does.
   public var problems: [String] {
     var problems: [String] = []
-    if nodes.isEmpty { problems.append("there is no node") }
+    if nodes.isEmpty { problems.append("no nodes are defined") }
     if nodes.count > Limits.membersMax {
       problems.append("there are \(nodes.count) nodes; at most \(Limits.membersMax) are possible")
     }
-    for id in repeated(nodes.map(\.id.name)) { problems.append("node '\(id)' is there twice: give each its own name") }
+    for id in repeated(nodes.map(\.id.name)) { problems.append("node '\(id)' is defined twice: give each its own name") }
     let addresses = nodes.flatMap { [$0.clientAddress, $0.peerAddress, $0.httpAddress] }.map { $0.lowercased() }
     // Port 0 lets the system choose, so it may stand at many nodes.
     for address in repeated(addresses.filter { !$0.isEmpty && !$0.hasSuffix(":0") }) {

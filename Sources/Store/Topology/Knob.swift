@@ -53,7 +53,7 @@ public struct Knob: Hashable, Sendable {
   /// What is written there, for people: `a duration from 10ms to 10s`.
   public var allowed: String {
     switch form {
-    case .text: "a text in double quotes that is not empty"
+    case .text: "a non-empty string in double quotes"
     case .path: "a path in double quotes, without ~ or variables"
     case .nodeName: "a name in double quotes: 1 to 63 characters of a-z, 0-9 and -"
     case .nation: "one of " + Nation.allCases.map { "\"\($0)\"" }.joined(separator: ", ")
@@ -118,7 +118,7 @@ public struct Knob: Hashable, Sendable {
     let scalars = ArraySlice(path.unicodeScalars)
     let isHidden = scalars.contains { $0 != " " && (TypedText.isBlank($0) || $0.properties.generalCategory == .control) }
     guard isHidden || scalars.trimmed != scalars else { return nil }
-    return .unwanted(key: key, what: "a blank at one end, a tab or a line end", mend: "take it out")
+    return .unwanted(key: key, what: "a leading or trailing space, a tab or a newline", mend: "remove it")
   }
 
   private func hint(for value: SettingsValue) -> String {
@@ -133,7 +133,7 @@ public struct Knob: Hashable, Sendable {
       }
       return "did you mean \(number)\(meant.name)? Sizes count in powers of 1024"
     case .boolean: return "write it in lower case"
-    case .integer: return "write digits alone"
+    case .integer: return "use only digits"
     default: return "put the value in double quotes"
     }
   }

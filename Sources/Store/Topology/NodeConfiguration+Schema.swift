@@ -27,7 +27,7 @@ extension NodeConfiguration {
   private static let listen = SettingsSchema.Table(
     "listen",
     doc: """
-      Listen addresses. A host name means its addresses on this machine; the node waits until there is one. Without \
+      Listen addresses. For a host name, the node waits until it resolves to an address on this machine. Without \
       [tls], client and peer must be on loopback.
       """,
     [
@@ -35,7 +35,7 @@ extension NodeConfiguration {
       Knob("peer", .address(listening: true), .means(.text("127.0.0.1:7401")), "For other nodes."),
       Knob(
         "http", .address(listening: true), .means(.text("127.0.0.1:7402")),
-        "For plain keys, health and metrics. Without [tls], a non-loopback address serves only /livez, /readyz and /metrics."),
+        "For the key-value API, health and metrics. Without [tls], a non-loopback address serves only /livez, /readyz and /metrics."),
     ])
 
   private static let tls = SettingsSchema.Table(

@@ -206,7 +206,7 @@ public struct NodeConfiguration: Hashable, Sendable {
       "write at least \(SettingsValue.size(Int64(cap)))")
     require(
       service.httpIdle <= service.httpRequestMax, "service", "http-idle",
-      "http-idle is longer than a whole request may take", "write at most \(shown(service.httpRequestMax))")
+      "http-idle must not exceed http-request-max", "write at most \(shown(service.httpRequestMax))")
     let paths = ["directory", "certificate"] + Nation.allCases.map { "\($0)-certificate" }
     if let given = paths.first(where: { settings["backup"].optionalText($0) != nil }) {
       require(backup != nil, "backup", given, "[backup] needs directory and certificate", "give both")
@@ -243,8 +243,8 @@ public struct NodeConfiguration: Hashable, Sendable {
         SettingsProblem(
           line: table.line,
           .relation(
-            what: "this node's own [[node]] has another nation, supplier or labels than the top of the file",
-            mend: "make the two alike, or take this one out")))
+            what: "the nation, supplier or labels in this node's own [[node]] table differ from the top-level settings",
+            mend: "make them match, or remove this table")))
     }
     let isListed = isListed(tables)
     problems += ClusterDescription(nodes: (isListed ? [] : [node]) + tables.map(NodeDescription.init))

@@ -50,11 +50,11 @@ public struct SettingsProblem: Error, Hashable, Sendable, CustomStringConvertibl
   /// How to mend it.
   public var mend: String {
     switch kind {
-    case .unknownTable(_, let nearest): nearest.map { "did you mean '\($0)'?" } ?? "take the table out"
-    case .duplicateTable: "join the two"
+    case .unknownTable(_, let nearest): nearest.map { "did you mean '\($0)'?" } ?? "remove the table"
+    case .duplicateTable: "merge the two tables"
     case .tableForm(let name, let repeated): repeated ? "write [[\(name)]]" : "write [\(name)]"
     case .missingTable(let name): "add at least one [[\(name)]]"
-    case .unknownKey(_, let nearest): nearest.map { "did you mean '\($0)'?" } ?? "take the line out"
+    case .unknownKey(_, let nearest): nearest.map { "did you mean '\($0)'?" } ?? "remove the line"
     case .duplicateKey: "keep one of the two"
     case .missingKey(let key, let example): "add, for example, `\(key) = \(example)`"
     case .outOfRange(_, let allowed): "write \(allowed)"

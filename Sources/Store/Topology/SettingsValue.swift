@@ -68,7 +68,7 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
     }
     let word = String(line.prefix { $0 != "#" }.trimmed)
     line = line.drop { $0 != "#" }
-    guard !word.isEmpty else { throw SyntaxFault("there is no value after `=`", "add one, or take the line out") }
+    guard !word.isEmpty else { throw SyntaxFault("there is no value after `=`", "add one, or remove the line") }
     return SettingsValue(word: word) ?? .word(word)
   }
 
@@ -79,7 +79,7 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
     var text: [Unicode.Scalar] = []
     while let scalar = line.popFirst() {
       if scalar == quote { return String(text[...]) }
-      guard scalar != "\u{FFFD}" else { throw SyntaxFault("the text cannot be read", "save the file as UTF-8") }
+      guard scalar != "\u{FFFD}" else { throw SyntaxFault("the string is not valid UTF-8", "save the file as UTF-8") }
       guard scalar == "\\", quote == "\"" else {
         text.append(scalar)
         continue
@@ -89,10 +89,10 @@ public enum SettingsValue: Hashable, Sendable, CustomStringConvertible {
       case "\\": text.append("\\")
       case "n": text.append("\n")
       case "t": text.append("\t")
-      default: throw SyntaxFault("the text has an unknown escape", "write \\\\ for a backslash")
+      default: throw SyntaxFault("the string has an unknown escape", "write \\\\ for a backslash")
       }
     }
-    throw SyntaxFault("the text has no closing quote", "end it with \(quote)")
+    throw SyntaxFault("the string has no closing quote", "end it with \(quote)")
   }
 
   /// Reads a number, a duration, a size, true or false. A blank may stand before a unit.

@@ -23,7 +23,7 @@ public struct TopologyFile: Hashable, Sendable {
         [
           Knob(
             "data", .path, .means(.text(".quartet")), "The parent of the nodes' data directories."),
-          Knob("host", .text, .means(.text("127.0.0.1")), "The host name or IP address that goes with base-port."),
+          Knob("host", .text, .means(.text("127.0.0.1")), "The host name or IP address to use with base-port."),
           Knob(
             "base-port", .integer(1...65_000), .off(example: .integer(7_400)),
             """
@@ -76,7 +76,7 @@ public struct TopologyFile: Hashable, Sendable {
         if !Knob.isAddress(address, portFrom: 1) {
           let mend = "correct host or base-port, or give the node its own addresses"
           let odd = TypedText.oddCharacter(in: host.unicodeScalars).map { "host has \($0)" }
-          let what = odd ?? "host and base-port give no address here"
+          let what = odd ?? "host and base-port do not form a valid address for this node"
           problems.append(SettingsProblem(line: table.line, .relation(what: what, mend: mend)))
         }
         return address
@@ -96,7 +96,7 @@ public struct TopologyFile: Hashable, Sendable {
       case .supplier, .nation: return goal
       case .label(let name) where nodes.contains { $0.label(name) != nil }: return goal
       default:
-        let mend = "write supplier, nation or a label that nodes have, each with +node for one node more"
+        let mend = "write supplier, nation or a node label; append +node to tolerate one more node failure"
         let what = TypedText.oddCharacter(in: word.unicodeScalars).map { "it has \($0)" } ?? "'\(word)' is not a goal"
         problems.append(
           SettingsProblem(line: settings[""].line(of: "survives"), .relation(what: "survives: \(what)", mend: mend)))
@@ -121,7 +121,7 @@ public struct TopologyFile: Hashable, Sendable {
       }
       let odd = TypedText.oddCharacter(in: word.unicodeScalars).map { "it has \($0)" }
       let what = rule.map { "\($0.nation) is listed twice" } ?? odd ?? "'\(word.drop(while: \.isWhitespace))' is not a nation"
-      let mend = "write england, scotland, wales or northern-ireland, each with +node if wanted and commas between, or none"
+      let mend = "write england, scotland, wales or northern-ireland (comma-separated, each optionally with +node), or none"
       problems.append(SettingsProblem(line: line, .relation(what: "ruled-at-home: \(what)", mend: mend)))
     }
     return rules.sorted { $0.nation.rawValue < $1.nation.rawValue }

@@ -23,7 +23,8 @@ package struct AccessChange {
   package func role(_ name: String) throws(OperatingError) -> Role {
     guard let role = roles.first(where: { $0.name == Role.plainName(name) }) else {
       throw OperatingError(
-        .notApplied, "unknownRole", "there is no role '\(name)'; there are \(roles.map(\.name).joined(separator: ", "))"
+        .notApplied, "unknownRole",
+        "there is no role '\(name)'; known roles: \(roles.map(\.name).joined(separator: ", "))"
       )
     }
     return role
@@ -54,7 +55,8 @@ package struct AccessChange {
         })
       else { continue }
       throw .refused(
-        "\(grantee) would keep the role \(name), which is granted to all of \(wider.key). Take that back too, or run "
+        "\(grantee) would keep the role \(name), which is granted to all of \(wider.key). "
+          + "Remove that grant too, or run "
           + "'quartet cert revoke \(grantee)'")
     }
     return changes(to: grants)
@@ -103,7 +105,7 @@ package struct AccessChange {
     let name = try role(name).name
     try refuseBuiltIn(name)
     guard holders(of: name).isEmpty else {
-      throw .refused("the role \(name) is in use: take it from \(WriteProblem.list(holders(of: name))) first")
+      throw .refused("the role \(name) is in use: remove it from \(WriteProblem.list(holders(of: name))) first")
     }
     return [.deletion(.role(name))]
   }
@@ -117,7 +119,7 @@ package struct AccessChange {
 
   private func refuseBuiltIn(_ name: String) throws(OperatingError) {
     guard Role.builtIn.contains(where: { $0.name == name }) else { return }
-    throw .refused("the role \(name) is built in and cannot be changed: make one with another name")
+    throw .refused("the role \(name) is built in and cannot be changed: create a role with another name")
   }
 
   package func create(_ token: AccessRules.Token, now: WallTime, level: UInt16)
@@ -186,7 +188,7 @@ package struct AccessChange {
       throw OperatingError(.notApplied, "unknownToken", "there is no token '\(name)'; see 'quartet token list'")
     }
     guard names.count == 1 else {
-      throw .usage("several tokens match; say which one: \(names.joined(separator: " or "))")
+      throw .usage("several tokens match; specify one: \(names.joined(separator: " or "))")
     }
     return found.map { ($0.key, $0.value) }
   }

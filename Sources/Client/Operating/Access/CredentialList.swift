@@ -34,7 +34,8 @@ package struct CredentialList: Sendable {
     guard let status = node.status else { return .missing(reason: "it does not answer: \(node.failure)") }
     guard status.detail?.facts?.certificates != nil else {
       let cause =
-        status.version == Versions.program ? "does not know your role yet" : "may be too old to list certificates"
+        status.version == Versions.program
+        ? "has not received your role grant yet" : "may be too old to list certificates"
       return .missing(reason: "it runs \(status.version), and \(cause)")
     }
     return .seen(since: WallTime(milliseconds: now.milliseconds - status.uptime.milliseconds))

@@ -24,7 +24,8 @@ package struct RevocationCheck {
 
   package func checkCallerKeepsAccess() throws(OperatingError) {
     if caller.context.roots.certificates.contains(where: { added.keys.contains($0.keyHash) }) {
-      throw OperatingError(.notApplied, "root", "a root cannot be revoked: take it out of the nodes' root files")
+      throw OperatingError(
+        .notApplied, "root", "a root cannot be revoked: remove it from the nodes' root certificate files")
     }
     if caller.context.chain.contains(where: { added.keys.contains($0.keyHash) })
       || added.names[caller.name.principal.description] != nil
@@ -60,7 +61,8 @@ package struct RevocationCheck {
       let taken = out.isEmpty ? "" : "it would exclude \(out.sorted().joined(separator: ", ")), and "
       throw OperatingError(
         .notApplied, "noMajority",
-        "nothing was revoked: \(taken)\(loss). First give nodes new certificates, or bring back those that are down")
+        "nothing was revoked: \(taken)\(loss). "
+          + "First issue new certificates to the affected nodes, or restart the nodes that are down")
     }
     return out.sorted()
   }
@@ -72,7 +74,7 @@ package struct RevocationCheck {
     among staying: [NodeStatus], leaves: (String) -> Bool, resumes: (NodeStatus) -> Bool = { _ in false }
   ) -> String? {
     let groups = staying.flatMap(\.groups)
-    guard !groups.isEmpty else { return "no node that answers would be left" }
+    guard !groups.isEmpty else { return "no reachable node would remain" }
     // A keyspace with a local quorum and no leader in sight is partitioned or down. Its voters are counted more
     // leniently below, so that the outage does not block the revocation of a stolen key.
     let ruled = Set(staying.flatMap(\.controlRows.homeRules).map(\.nation.description))

@@ -17,7 +17,7 @@ extension ClusterView {
   package var backupLines: [String] {
     guard !keyspaces.isEmpty else { return [] }
     guard !writers.isEmpty else {
-      return ["No node \(nodes.allSatisfy { $0.status != nil } ? "" : "that answers ")writes backups."]
+      return ["No \(nodes.allSatisfy { $0.status != nil } ? "" : "reachable ")node writes backups."]
     }
     let lags = writers.map { node, backup in
       backup.keyspaces.contains { $0.revision == .zero }
@@ -33,9 +33,9 @@ extension ClusterView {
     let members = writers.map(\.node).filter { ($0.row?.state ?? .member) == .member }
     let suppliers = Set(members.map(\.file.supplier))
     guard suppliers.count == 1, let supplier = suppliers.first else { return nil }
-    let scope = nodes.allSatisfy { $0.status != nil } ? "" : "of the nodes that answer, "
+    let scope = nodes.allSatisfy { $0.status != nil } ? "" : "among the reachable nodes, "
     return "\(scope)only supplier \(supplier) writes backups (\(WriteProblem.list(members.map(\.name)))). "
-      + "Keep a writer at a second supplier: see 'Set up backups' in BACKUP.md"
+      + "Enable backups at a second supplier: see 'Set up backups' in BACKUP.md"
   }
 
   private var writerWarnings: [String] {

@@ -21,10 +21,10 @@ package struct PendingHandOver {
   package var text: String {
     let start = "\(leader ?? "") is drained but still leads \(keyspace)"
     return switch cause {
-    case .allVotersDrained: "\(start), because all its voters are drained: undo a drain"
+    case .allVotersDrained: "\(start), because all voters of that keyspace are drained: undo one of the drains"
     case .noOtherVoterReady: "\(start), because no undrained voter is ready to lead: bring one back"
-    case .notHandedOver: "\(start): it has not handed over yet"
-    case .noLeader: "no leader of \(keyspace) is known from here: see 'quartet cluster status'"
+    case .notHandedOver: "\(start): it has not transferred leadership yet"
+    case .noLeader: "no reachable node reports a leader for \(keyspace): see 'quartet cluster status'"
     }
   }
 }

@@ -61,8 +61,8 @@ extension ClusterView {
     keyspaces.compactMap { keyspace in
       guard let home = keyspace.home, keyspace.leader != nil, keyspace.change.isEmpty else { return nil }
       guard keyspace.isRuledAtHome else {
-        return "\(keyspace.name) lacks its configured local quorum. Bring its nodes back if it has too few, "
-          + "then run 'quartet cluster apply' with this version to choose its voters again"
+        return "\(keyspace.name) lacks its configured local quorum. Make sure that enough nodes run in that nation, "
+          + "then run 'quartet cluster apply' with this version of quartet to reassign the voters"
       }
       let isKnown = home.members.allSatisfy { node($0)?.status != nil }
       guard isKnown, !writers.isEmpty, !writers.contains(where: { home.members.contains($0.node.name) }) else {
@@ -86,13 +86,14 @@ extension ClusterView {
   private func prospect(of keyspace: KeyspaceHealth) -> String {
     if cutOffKeyspaces.contains(keyspace.name) {
       return
-        "It is unreachable, but may be taking writes there. Restore nothing until you know that its nodes are lost."
+        "The nation is unreachable, but may still accept writes. Do not restore until you know that its nodes are lost."
     }
     let margin = keyspace.marginInCut
     if isInsideCut(of: keyspace) {
       return "Only its own nodes answer, so it seems to be partitioned. "
-        + (margin.writesPossible ? "It goes on writing." : "To resume writes, start its local voters that are down.")
-        + " Restore nothing, and stop no voter there."
+        + (margin.writesPossible
+          ? "It still accepts writes." : "To resume writes, start its local voters that are down.")
+        + " Do not restore from backup, and do not stop its voters."
     }
     guard margin.writesPossible else {
       return "Too few of its local voters are healthy, so a partition would stop its writes."

@@ -30,18 +30,18 @@ extension ClusterView {
   private static func sentence(_ node: String, _ left: Interval) -> String {
     let hours = left.milliseconds / 3_600_000
     let time = hours >= 48 ? "\(hours / 24) days" : hours >= 2 ? "\(hours) hours" : "less than 2 hours"
-    return "disk of \(node) is full in \(time)"
+    return "disk of \(node) will be full in \(time)"
   }
 
   /// A line about the disk that will fill up first, unless `spaceWarnings` already covers it.
   package var spaceLines: [String] {
     guard let first = forecasts.first, first.left >= Self.warningTime else { return [] }
-    return ["At its present pace the \(Self.sentence(first.node, first.left))."]
+    return ["At the current rate the \(Self.sentence(first.node, first.left))."]
   }
 
   var spaceWarnings: [String] {
     forecasts.filter { $0.left < Self.warningTime }.map {
-      "the \(Self.sentence($0.node, $0.left)) at its present pace: enlarge it \($0.left < Self.day ? "NOW" : "in time")"
+      "the \(Self.sentence($0.node, $0.left)) at the current rate: enlarge it \($0.left < Self.day ? "NOW" : "soon")"
     }
   }
 }

@@ -28,7 +28,7 @@ extension ClusterView {
     }
     if well == 0, problems.count == 1 { return Self.sentence("No keyspace takes writes", problems[0].problem) }
     if well == 1, let own = keyspaces.first(where: { $0.problem == nil && isInsideCut(of: $0) }) {
-      return "\(own.name) takes writes. The other keyspaces take none from here: no other nation answers."
+      return "\(own.name) takes writes. The other keyspaces cannot be written from here: no other nation answers."
     }
     let cutOff = cutOffKeyspaces
     var sentences = problems.map { problem, names in
@@ -42,10 +42,11 @@ extension ClusterView {
 
   private func adviceForBlankNodes(silent: [String]) -> String {
     if nodes.contains(where: { $0.status?.facts.isRefusedByCluster == true }) {
-      return "the nodes that answer are blank, and their peers have a cluster. Name a member in the cluster file."
+      return "the reachable nodes have not joined their peers' cluster. Add one of its members to the cluster file."
     }
     guard silent.isEmpty else {
-      return "the nodes that answer are blank. Start \(WriteProblem.list(silent)): the cluster's data may be there."
+      return "the reachable nodes belong to no cluster. Start \(WriteProblem.list(silent)): "
+        + "the cluster's data may be there."
     }
     let isRestored = nodes.contains { $0.status?.facts.restored.isEmpty == false }
     return "no node belongs to a cluster. 'quartet cluster init\(isRestored ? " --restored" : "")' creates one."
@@ -79,7 +80,7 @@ extension ClusterView {
       let exception = goal.dimension == .nation && !ruled.isEmpty ? " except for \(WriteProblem.list(ruled))" : ""
       return "\(goal.word) is \(meets(goal) ? "met" + exception : "NOT met now")"
     }
-    return (roomy.isEmpty ? [] : ["After the loss of any one \(domains), one more node may be lost."])
+    return (roomy.isEmpty ? [] : ["After the loss of any one \(domains), writes survive one more node failure."])
       + (goals.isEmpty ? [] : ["Goals: \(goals.joined(separator: ", "))"])
   }
 

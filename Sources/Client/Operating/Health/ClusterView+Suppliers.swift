@@ -45,6 +45,8 @@ extension ClusterView {
   var accessWarnings: [String] {
     let serving = nodes.compactMap(\.status).filter { !$0.cluster.isZero }
     guard !serving.isEmpty, serving.allSatisfy(\.facts.lacksGrants) else { return [] }
-    return ["there is no grant, so every certificate may read, change and erase all data: see 'quartet grant --help'"]
+    return [
+      "no roles are granted, so every certificate may read, change and erase all data: see 'quartet grant --help'"
+    ]
   }
 }

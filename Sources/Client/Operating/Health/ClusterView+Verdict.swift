@@ -21,7 +21,7 @@ extension ClusterView {
     var text: String {
       switch self {
       case .revoked: "revoked"
-      case .otherCluster: "of another cluster"
+      case .otherCluster: "in another cluster"
       case .down: "down"
       case .lowOnSpace: "low on disk space"
       case .notServing: "not serving"
@@ -48,7 +48,7 @@ extension ClusterView {
   }
 
   package var verdict: String {
-    guard isAnswered else { return "Unknown: no node gives its status." }
+    guard isAnswered else { return "Unknown: no node reports its status." }
     guard !keyspaces.isEmpty else { return "Unavailable: the nodes that answer belong to no cluster." }
     let causes: [String] = causes
     let stopped: [String] = keyspaces.filter { $0.problem != nil }.map(\.name)
@@ -70,7 +70,7 @@ extension ClusterView {
     guard isAnswered else {
       return nodes.contains(where: \.isUnauthorised)
         ? "Next: check this caller's certificate and roles."
-        : "Next: check that the nodes run, and the network from here."
+        : "Next: check that the nodes are running and reachable from this machine."
     }
     guard !keyspaces.isEmpty else { return nil }
     if faults.first?.fault == .unreachableFromHere, lacksQuorum, !nodes.contains(where: \.isUnauthorised) {
@@ -78,7 +78,7 @@ extension ClusterView {
     }
     if let (fault, names) = faults.first { return "Next: \(fault.step(for: WriteProblem.list(names)))." }
     if !writesPossible { return "Next: see 'Writes are refused' in RECOVERY.md." }
-    if !isolatedSuppliers.isEmpty { return "Next: go on with 'A supplier is compromised' in RECOVERY.md." }
+    if !isolatedSuppliers.isEmpty { return "Next: continue with 'A supplier is compromised' in RECOVERY.md." }
     if !rows.goals.allSatisfy(meets) { return "Next: add nodes or lower the goal: see 'Goals' in MACHINES.md." }
     if !justRestarted.isEmpty {
       return "Next: if nobody restarted \(WriteProblem.list(justRestarted)), see 'A node is down' in RECOVERY.md."
@@ -116,7 +116,7 @@ extension ClusterView {
 
   private var outlook: String {
     let margin = SurvivalMargin(ofAll: keyspaces.map { $0.standing() })
-    guard margin.nodes > 0 else { return "One more failure stops them." }
+    guard margin.nodes > 0 else { return "One more failure would stop writes." }
     let start: String = "They survive the loss of any \(margin.nodes == 1 ? "one node" : "\(margin.nodes) nodes")"
     guard !margin.harmfulSuppliers.isEmpty else { return "\(start) or any one supplier." }
     return "\(start), but not of supplier \(margin.harmfulSuppliers.map(\.name).joined(separator: " or "))."

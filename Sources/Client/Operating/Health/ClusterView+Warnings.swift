@@ -31,7 +31,8 @@ extension ClusterView {
     let hasUpgradedNode = nodes.contains { $0.status?.detail?.featureLevel ?? 1 >= Versions.levelOfEras }
     guard hasUpgradedNode, keyspaces.contains(where: { $0.leader?.era == 0 }) else { return [] }
     return [
-      "the upgrade is not finished, so start no node from an old copy of its disk. Once every node is upgraded, run "
+      "the upgrade is not finished, so do not start a node from an old copy of its disk. "
+        + "Once every node is upgraded, run "
         + "'quartet cluster upgrade --finish'"
     ]
   }
@@ -46,17 +47,17 @@ extension ClusterView {
   private var dissentWarnings: [String] {
     guard !dissenters.isEmpty else { return [] }
     return [
-      "a divergent history with other members runs on \(WriteProblem.list(dissenters)). Both sides have changed their "
-        + "members, so either may win on reconnecting, and this status shows only one. Stop the nodes of the side that you "
-        + "give up: see 'Split brain' in RECOVERY.md"
+      "a divergent history was found on \(WriteProblem.list(dissenters)). Both sides have changed their "
+        + "membership, so either may win when they reconnect. This status shows only one side. Choose the side to "
+        + "discard, and stop its nodes: see 'Split brain' in RECOVERY.md"
     ]
   }
 
   private var rivalWarnings: [String] {
     byKeyspace { keyspace in
       keyspace.rivals.map { rival in
-        "\(rival.node) claims to lead under outdated voters (\(rival.voters.joined(separator: ", "))). "
-          + "It may run from an old copy of its disk, and writes that it acknowledges may be set aside: see "
+        "\(rival.node) claims to lead with an outdated voter set (\(rival.voters.joined(separator: ", "))). "
+          + "It may run from an old copy of its disk, and writes that it acknowledges may be rolled back: see "
           + "'Split brain' in RECOVERY.md"
       }.joined(separator: "; ")
     }
@@ -70,7 +71,7 @@ extension ClusterView {
         + "Replace or remove \(nodes.count == 1 ? "it" : "them"), or use certificates of a new authority"
     }
       + nodes.filter { revoked[$0.name] == .revokedKey }.map {
-        "the certificate of \($0.name) is revoked, so the other nodes refuse it. Give it one made with --new-key"
+        "the certificate of \($0.name) is revoked, so the other nodes refuse it. Issue a new certificate with --new-key"
       }
   }
 
@@ -110,7 +111,7 @@ extension ClusterView {
     if !status.notServing.isEmpty {
       lines.append("\(node.name) does not serve: \(status.notServing)")
     } else if !deaf.isEmpty, revoked[node.name] == nil {
-      lines.append("\(node.name) runs, but has no contact with its leader in \(WriteProblem.list(deaf))")
+      lines.append("\(node.name) is running, but has no contact with its leader in \(WriteProblem.list(deaf))")
     }
     if status.isLowOnSpace {
       lines.append("\(node.name) is low on disk space: \(Quantities.bytes(status.diskFree)) are free")

@@ -39,7 +39,7 @@ package enum WriteProblem: Hashable {
       if !isolated.isEmpty { text += ". \(list(isolated)) \(isolated.count == 1 ? "is" : "are") isolated" }
       if idle > 0 {
         text +=
-          ". \(idle) more \(idle == 1 ? "runs but takes" : "run but take") no part; 'Look at' in the status says why"
+          ". \(idle) more \(idle == 1 ? "is" : "are") running but not participating; see the status warnings"
       }
       guard waitsWithoutEnd else { return text }
       return text + ". An older copy or an empty disk cannot replace a lost disk, so writes wait indefinitely for "
@@ -53,11 +53,11 @@ package enum WriteProblem: Hashable {
     case .noMajority(let shortage): return shortage.cause
     case .noLeader:
       return
-        "it has no leader, although enough voters run. Check the disks and links under 'Look at' in the status, and "
+        "it has no leader, although enough voters are running. Check the status for disk and network warnings, and "
         + "see 'Writes are refused' in RECOVERY.md"
     case .leaderUnreachable(let name):
       return
-        "its leader \(name) runs, but cannot be reached from here. Repair or stop that node: see "
+        "its leader \(name) is running, but cannot be reached from here. Repair or stop that node: see "
         + "'Partial failure of a node' in RECOVERY.md"
     case .noRoom(let names):
       return "\(Self.list(names)) \(names.count == 1 ? "is" : "are") low on disk space: free space there, or add disks"
@@ -82,7 +82,9 @@ package enum WriteProblem: Hashable {
     case .noMajority(let shortage) where shortage.waitsWithoutEnd || shortage.isMajorityAbsent:
       "Stale reads still work. If the nodes are lost for good, see 'Quorum loss' in RECOVERY.md."
     case .noMajority, .noLeader, .leaderUnreachable, .full: "Stale reads still work."
-    case .noRoom: "Reads and deletes go on. Revert any damage before you compact: see 'Full disks' in RECOVERY.md."
+    case .noRoom:
+      "Reads and deletes still work. Revert any unwanted writes before you compact: "
+        + "see 'Full disks' in RECOVERY.md."
     case .refusedByLeader: ""
     }
   }

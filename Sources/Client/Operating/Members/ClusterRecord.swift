@@ -68,7 +68,7 @@ package struct ClusterRecord {
   package func write(_ changes: [ControlRows.Change], as caller: Principal? = nil) async throws -> Revision {
     guard outdated.isEmpty else {
       throw OperatingError.refused(
-        "upgrade \(WriteProblem.list(outdated)) first: the program there is too old for this")
+        "upgrade \(WriteProblem.list(outdated)) first: the installed version is too old for this command")
     }
     return try await editor.write(rows.raisingEra(with: changes, in: genesis), as: caller)
   }

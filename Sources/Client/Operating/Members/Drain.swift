@@ -36,8 +36,8 @@ package struct Drain {
 
     let names = Set(known.map(\.name)).sorted().joined(separator: ", ")
     throw isSupplier
-      ? OperatingError(.notApplied, "unknownSupplier", "there is no supplier '\(name)'; there are \(names)")
-      : OperatingError(.notApplied, "unknownNode", "there is no node '\(name)'; there are \(names)")
+      ? OperatingError(.notApplied, "unknownSupplier", "there is no supplier '\(name)'; known suppliers: \(names)")
+      : OperatingError(.notApplied, "unknownNode", "there is no node '\(name)'; known nodes: \(names)")
   }
 
   /// Returns the metadata change that starts the drain. Repeating a drain keeps the original administrator and time.
@@ -60,7 +60,7 @@ package struct Drain {
     if let wider = overlapping(in: rows).first(where: \.isOfSupplier) {
       throw OperatingError(
         .notApplied, "supplierDrained",
-        "nothing was changed: \(name) is drained with \(wider.subject). First run '\(wider.undoCommand)'")
+        "nothing was changed: \(name) is drained as part of \(wider.subject). First run '\(wider.undoCommand)'")
     }
     return .deletion(.drain(target))
   }

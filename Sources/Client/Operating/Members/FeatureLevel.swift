@@ -11,7 +11,7 @@ package enum FeatureLevel {
   package static func common(to nodes: [NodeAnswer]) throws(OperatingError) -> UInt16 {
     let silent = nodes.filter { $0.status == nil }.map(\.file.name)
     guard silent.isEmpty else {
-      throw .refused("no answer from \(WriteProblem.list(silent)): start, replace or remove each, then repeat")
+      throw .refused("no answer from \(WriteProblem.list(silent)): start, replace or remove each, then try again")
     }
     let highest = nodes.compactMap(\.status?.detail?.featureLevel).max() ?? 1
     let older = nodes.filter { $0.status?.detail?.featureLevel != highest }.map(\.file.name)
@@ -36,7 +36,7 @@ package enum FeatureLevel {
     if isDone { return }
     throw OperatingError(
       .partly, "unfinished",
-      "the feature level is raised, but old disk copies may not be fenced yet (\(waits.joined(separator: "; "))). "
+      "the feature level is raised, but nodes started from old disk copies may not be rejected yet (\(waits.joined(separator: "; "))). "
         + "Fix that, and repeat this command", outcome: .applied)
   }
 }

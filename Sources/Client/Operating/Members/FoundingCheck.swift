@@ -39,12 +39,13 @@ package enum FoundingCheck {
     func refuse(_ reason: String) -> OperatingError {
       OperatingError(.notApplied, "restoredStates", "no cluster was created: \(reason)")
     }
-    let mend = "Stop it, copy all files restored-*.db of one restore into its data directory, and start it"
+    let mend =
+      "Stop the node, copy all restored-*.db files from a single restore into its data directory, and restart it"
     for holder in holders {
       let (names, wanted) = (holder.facts.restored.map(\.keyspace), ClusterFounder.keyspaces.map(\.name).sorted())
       guard names == wanted else {
         throw refuse(
-          "\(holder.node) has the restored states of \(WriteProblem.list(names)), not of all keyspaces. \(mend)")
+          "\(holder.node) has restored files only for \(WriteProblem.list(names)), not for all keyspaces. \(mend)")
       }
       if let other = holder.facts.restored.first(where: { !first.facts.restored.contains($0) }) {
         throw refuse("\(holder.node) and \(first.node) have different restored states of \(other.keyspace). \(mend)")
@@ -53,11 +54,12 @@ package enum FoundingCheck {
     guard holders.count > founders.count / 2 else {
       let lacking = founders.filter(\.facts.restored.isEmpty).map(\.node)
       throw refuse(
-        "\(holders.count) of \(founders.count) nodes have the restored states, and a majority must. Copy the files "
+        "\(holders.count) of \(founders.count) nodes have the restored data, but a majority is required. "
+          + "Copy the files "
           + "restored-*.db into the data directories of \(WriteProblem.list(lacking)), and start them again")
     }
     if let older = founders.first(where: { $0.detail?.featureLevel ?? 1 < 2 }) {
-      throw refuse("the program of \(older.node) is too old for a restored cluster")
+      throw refuse("\(older.node) runs a version that is too old for a restored cluster: upgrade it")
     }
     let suppliers = holders.flatMap(\.controlRows.suppliers).filter { $0.value.state == .isolated }.map(\.key)
     let isolated = founders.filter { suppliers.contains(Principal.label(ofSupplier: $0.supplier)) }
@@ -72,7 +74,8 @@ package enum FoundingCheck {
   private static func refusal(_ reason: String) -> OperatingError {
     OperatingError(
       .notApplied, "clusterExists",
-      "no cluster was created: \(reason). A blank node joins it by 'quartet cluster replace' or 'quartet cluster add'. "
-        + "For a separate cluster, take the other cluster's nodes out of the settings and restart")
+      "no cluster was created: \(reason). "
+        + "To join that cluster, use 'quartet cluster replace' or 'quartet cluster add'. "
+        + "For a separate cluster, remove the other cluster's nodes from the settings and restart")
   }
 }

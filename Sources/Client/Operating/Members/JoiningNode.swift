@@ -23,12 +23,12 @@ struct JoiningNode {
       status = try await client.status(at: text)
     } catch {
       let advice = error.code == .unauthorised ? nil : await Self.adviceOnPort(address, client)
-      let start = "no node answers at \(text): start it there with an empty data directory, then repeat"
+      let start = "no node answers at \(text): start the new node with an empty data directory, then try again"
       throw OperatingError(.unavailable, "unavailable", "\(advice ?? start) (\(error.message))")
     }
     guard let detail = status.detail, let id = NodeID(status.node), let nation = Nation(status.nation),
       let supplier = Supplier(status.supplier)
-    else { throw OperatingError.refused("the program at \(text) is too old to join a cluster: upgrade it") }
+    else { throw OperatingError.refused("the node at \(text) runs a version too old to join a cluster: upgrade it") }
     // Replaces a wildcard listen address with the host at which this command reached the node.
     func reachable(_ listed: String?) -> String {
       guard let own = listed.flatMap({ try? Address(parsing: $0) }) else { return "" }
@@ -60,7 +60,7 @@ struct JoiningNode {
         return "\(address.port) is the \(kind) port of \(status.node): give its client address, \(below)"
       }
     }
-    return "something listens at \(address), but no node answers clients there. If \(address.port) is its peer or "
+    return "\(address) accepts connections, but does not answer client requests. If \(address.port) is a peer or "
       + "HTTP port, give the client port"
   }
 

@@ -29,12 +29,14 @@ extension MembershipChange {
     let isForGoals = rule.voters(among: roster.voters.map(\.node), goals: [], present: []) != nil
     let cause =
       isForGoals
-      ? "no three or five voters with a majority there meet the goals. Lower 'survives' in the topology file"
-      : "it needs \(rule.sparesNode ? "three" : "two") nodes there, and three suppliers among its voters. "
+      ? "every set of three or five voters with a majority in that nation would violate the survival goals. "
+        + "Relax 'survives' in the topology file"
+      : "it needs \(rule.sparesNode ? "three" : "two") nodes in that nation, and voters from three suppliers. "
         + "Add or replace a node"
     throw .refused(
-      "\(rule.word) could not have a local quorum: \(cause), or give the rule up. For that, leave it out of "
-        + "'ruled-at-home' or write \"none\" there, and run 'quartet cluster apply'")
+      "\(rule.word) could not have a local quorum: \(cause), or disable the local quorum. "
+        + "To do so, remove the nation from "
+        + "'ruled-at-home' (write \"none\" if no nation remains), and run 'quartet cluster apply'")
   }
 
   var placementSteps: [String] {
@@ -55,16 +57,17 @@ extension MembershipChange {
     let nations = newRules.map(\.nation).filter { new in !before.homeRules.contains { $0.nation == new } }
     var lines = nations.flatMap { nation in
       [
-        "If \(nation) loses a majority of its keyspace's voters for good, as with all its nodes, the whole cluster must "
-          + "be restored. Writes that had not left the nation are then lost, so give it a backup writer.",
+        "If \(nation) permanently loses a majority of its voters (for example, all its nodes), the whole cluster must "
+          + "be restored. Writes not yet copied outside the nation are then lost, so enable backups on a node there.",
         "While \(nation) is partitioned, nobody outside can write to its keyspace, so there is no mutual aid. "
-          + "Revocations do not reach it meanwhile.",
+          + "Revocations do not reach its nodes until the partition ends.",
       ]
     }
     if nations.contains(.england) {
       lines.append(
-        "A local quorum in england harms the other three nations. It registers all NHS numbers and electronic "
-          + "prescriptions, so its partition would stop both everywhere.")
+        "A local quorum in england puts the other three nations at risk. "
+          + "Its keyspace registers all NHS numbers and electronic "
+          + "prescriptions, so a partition of england would stop the others from registering either.")
     }
     return lines
   }

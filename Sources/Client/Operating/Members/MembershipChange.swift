@@ -97,7 +97,8 @@ package struct MembershipChange {
     guard let row = roster.nodes[new.node.id], row.state == .member else { return try admit(new, as: new.node) }
     guard row.store == new.store, row.node.clientAddress == address else {
       throw OperatingError.refused(
-        "the cluster has a node \(new.node.id): give the new one another name, or use 'quartet cluster replace'")
+        "the cluster already has a node \(new.node.id): "
+          + "give the new one another name, or use 'quartet cluster replace'")
     }
   }
 
@@ -134,28 +135,29 @@ package struct MembershipChange {
     guard new.matches(node) else {
       throw OperatingError.refused(
         "the node at \(node.clientAddress) is \(Self.text(new.node)), not \(Self.text(node)): "
-          + "correct the file or its settings"
+          + "correct the topology file or the node's settings"
       )
     }
     let voters = record.view.keyspaces.compactMap(\.leader?.group).flatMap { $0.voters + $0.outgoing }
     if roster.nodes[node.id]?.state ?? .member != .member, voters.contains(node.id.name) {
       throw OperatingError.refused(
-        "\(node.id) is being removed and still votes: keep it running until that has ended, or use another name")
+        "\(node.id) is being removed and still votes: keep it running until the removal finishes, or use another name")
     }
     if let row = roster.nodes[node.id], row.state == .member, new.store == row.store || isHeard(row) {
       guard record.view.revoked[node.id.name] == nil else {
         throw OperatingError.refused(
-          "the node at \(node.clientAddress) is the revoked \(node.id) itself: start a blank node on another machine, "
+          "the node at \(node.clientAddress) is still the revoked \(node.id): "
+            + "start an empty replacement on another machine, "
             + "and give its address")
       }
       throw OperatingError.refused(
         "\(node.id) still runs with its old data: stop it, and start the new node with an empty data directory")
     }
     guard new.isBlank else {
-      throw OperatingError.refused("\(node.id) holds data of a cluster: start it with an empty data directory")
+      throw OperatingError.refused("\(node.id) already holds cluster data: start it with an empty data directory")
     }
     guard new.level >= record.level else {
-      throw OperatingError.refused("the program of \(node.id) is too old for feature level \(record.level): upgrade it")
+      throw OperatingError.refused("\(node.id) runs a version too old for feature level \(record.level): upgrade it")
     }
     try isReturning ? roster.admit(node, store: new.store, as: .learner) : roster.admit(node, store: new.store)
   }
@@ -201,7 +203,8 @@ package struct MembershipChange {
       .flatMap { [$0.peerAddress, $0.clientAddress] }.first { HostAndPort($0)?.isName == true }
     guard let named, !older.isEmpty else { return }
     throw OperatingError.refused(
-      "upgrade \(WriteProblem.list(older.map(\.name))) first: the program there cannot dial a host name such as \(named)"
+      "upgrade \(WriteProblem.list(older.map(\.name))) first: "
+        + "the installed version cannot connect to a host name such as \(named)"
     )
   }
 

@@ -69,7 +69,7 @@ struct MembershipChangeWatcher {
       }
       return voters.contains { $0.store == node.status?.store } && view.isHeard(node.name)
         && own?.allSatisfy { $0.voters.contains(node.name) } == false
-    }.map { "\($0.file.name) does not know yet that it is a voter" }
+    }.map { "\($0.file.name) has not yet received its promotion to voter" }
   }
 
   private func checkStillWanted(_ client: QuartetClient, _ view: ClusterView) async throws {

@@ -32,7 +32,8 @@ package struct MembershipRiskAssessment {
       let known = change.record.rows.goals.contains(goal) ? before.shortfalls(of: goal) : []
       for new in electorate.shortfalls(of: goal)
       where !known.contains(where: { $0.value == new.value && $0.votes - $0.mayLose >= new.votes - new.mayLose }) {
-        costs["\(new.dimension) \(new.value.isEmpty ? "unset" : new.value)"] = "the goal '\(goal)' breaks: \(new)"
+        costs["\(new.dimension) \(new.value.isEmpty ? "unset" : new.value)"] =
+          "the goal '\(goal)' would not be met: \(new)"
       }
     }
   }
@@ -44,7 +45,7 @@ package struct MembershipRiskAssessment {
         change.record.view.cutOffKeyspaces.contains(keyspace.name)
         ? "has a local quorum and is unreachable, so members cannot change until it reconnects" : "has no leader"
       throw OperatingError(
-        .unavailable, "unavailable", "\(keyspace.name) \(cause); see 'quartet cluster status', then repeat")
+        .unavailable, "unavailable", "\(keyspace.name) \(cause); see 'quartet cluster status', then try again")
     }
     var present = try change.before.goal(of: keyspace.name).members
     for place in present.indices {
@@ -71,7 +72,7 @@ package struct MembershipRiskAssessment {
     // Name the keyspace if it has a local quorum, because its voters, and so its risks, differ from the others'.
     let scope = keyspace.home == nil ? "" : " in \(keyspace.name)"
     for loss in forecast.losses.subtracting(forecast.existingLosses) {
-      costs["\(loss)"] = "the loss of \(loss) would stop writes\(scope); now it would not"
+      costs["\(loss)"] = "the loss of \(loss) would stop writes\(scope), whereas the cluster tolerates it now"
     }
   }
 
@@ -84,9 +85,11 @@ package struct MembershipRiskAssessment {
   package var lines: [String] {
     let tolerated: Int = (members.count - 1) / 2
     let failures: String = tolerated == 1 ? "1 failure" : "\(tolerated) failures"
-    let even = "\(members.count) voters tolerate \(failures), as \(members.count - 1) would; one more voter would help."
+    let even =
+      "\(members.count) voters tolerate \(failures), no more than \(members.count - 1) would; "
+      + "consider adding a voter."
     return ["Afterwards, writes survive the loss of: \(margin)"]
-      + (lost.isEmpty ? [] : ["That is without \(WriteProblem.list(lost)), which will still be out of service."])
+      + (lost.isEmpty ? [] : ["This does not count \(WriteProblem.list(lost)), which will still be out of service."])
       + (members.count.isMultiple(of: 2) ? [even] : [])
   }
 
@@ -101,7 +104,7 @@ package struct MembershipRiskAssessment {
       throw OperatingError(
         .notApplied, "lossNotAccepted",
         "nothing was changed, because\n" + open.map { "  \($0.value)\n" }.joined()
-          + "To do it all the same, add --accept-loss-of '\(costs.keys.sorted().joined(separator: ", "))'")
+          + "To proceed anyway, add --accept-loss-of '\(costs.keys.sorted().joined(separator: ", "))'")
     }
     // Also record any other loss that the operator named. Leaders may see a risk that this command does not, for
     // example if a node answers but lags.

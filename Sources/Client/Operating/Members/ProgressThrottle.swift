@@ -19,7 +19,8 @@ struct ProgressThrottle {
     let news = (causes + [line]).filter { !lastReported.contains($0) }
     guard !news.isEmpty else { return [] }
     let opening =
-      lastReported.isEmpty ? ["The nodes go on if you stop watching: 'quartet cluster status' shows more."] : []
+      lastReported.isEmpty
+      ? ["The nodes continue if you interrupt this command. Check progress with 'quartet cluster status'."] : []
     lastReported = Set(causes + [line])
     due = now + pause
     pause = min(pause * 2, .seconds(60))

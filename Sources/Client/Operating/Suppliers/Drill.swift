@@ -53,7 +53,7 @@ package struct Drill {
       throw OperatingError.refused("a drill needs feature level \(level): run 'quartet cluster upgrade --finish' first")
     }
     guard view.changes.isEmpty else {
-      throw OperatingError.refused("members are being changed: wait until that has ended")
+      throw OperatingError.refused("a membership change is in progress: wait for it to finish")
     }
     if let stopped = view.keyspaces.first(where: { $0.problem != nil }) {
       throw OperatingError(
@@ -77,7 +77,8 @@ package struct Drill {
     let pause = try await WritePauseMeter.during(client, view.keyspaces.map(\.name)) { meter in
       if case let stuck = try await meter.keyspacesWithoutWrites(within: .seconds(10)), !stuck.isEmpty {
         throw OperatingError(
-          .unavailable, "unavailable", "the drill was not started: \(WriteProblem.list(stuck)) took no write")
+          .unavailable, "unavailable",
+          "the drill was not started: \(WriteProblem.list(stuck)) did not accept a test write")
       }
       meter.reset()
       if case let refusals = await tell(.drill), let failure = refusals.first?.error {
@@ -85,7 +86,7 @@ package struct Drill {
         _ = await tell(.endOfDrill, except: refusals.filter { $0.error.code == .invalidArgument }.map(\.node))
         throw failure
       }
-      say("the other nodes do not talk to \(WriteProblem.list(silenced))")
+      say("the other nodes have stopped communicating with \(WriteProblem.list(silenced))")
       var stuck = try await meter.keyspacesWithoutWrites(within: .seconds(5))
       if stuck.isEmpty {
         say("every keyspace takes writes \(isRuledAtHome ? "despite the partition of" : "without") \(subject)")

@@ -62,7 +62,8 @@ package struct SupplierIsolation {
     let older = view.nodes.filter { $0.status != nil && $0.status?.detail?.facts == nil }.map(\.name)
     guard older.isEmpty else {
       throw OperatingError.refused(
-        "the program of \(WriteProblem.list(older)) is too old for this. Run 'quartet cert revoke' with the supplier's "
+        "the version on \(WriteProblem.list(older)) is too old for isolation. "
+          + "Run 'quartet cert revoke' with the supplier's "
           + "authority, and then 'quartet cluster remove' for each of its nodes")
     }
     if let loss = Self.lostMajority(in: view) {
@@ -289,6 +290,7 @@ extension OperatingError {
     let names = Set(known).sorted().map(\.name).joined(separator: ", ")
     return OperatingError(
       .notApplied, "unknownSupplier",
-      "no node is run by a supplier '\(name)'; there are \(names). 'quartet cert revoke' shuts out any other authority")
+      "no node is run by a supplier '\(name)'; known suppliers: \(names). "
+        + "To block an authority that has no nodes, use 'quartet cert revoke'")
   }
 }

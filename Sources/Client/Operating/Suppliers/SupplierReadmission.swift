@@ -33,7 +33,8 @@ package struct SupplierReadmission {
       row.accepted.insert(authority.keyHash)
     }
     guard caller == nil || !row.accepted.isEmpty else {
-      throw OperatingError.usage("--authority FILE is needed: make it with 'quartet cert authority \(label) --new-key'")
+      throw OperatingError.usage(
+        "--authority FILE is required: create it with 'quartet cert authority \(label) --new-key'")
     }
     do {
       var change = try MembershipChange(client, record)
@@ -89,7 +90,8 @@ package struct SupplierReadmission {
       case .node(let node)? = try await TLSProbe.ask([try Address(parsing: text)], as: caller, within: .seconds(5))
         .first
     else {
-      throw OperatingError(.unavailable, "unavailable", "the node at \(text) does not show its certificate: repeat")
+      throw OperatingError(
+        .unavailable, "unavailable", "the node at \(text) did not present its certificate: try again")
     }
     guard node.revocation(among: revocations) != nil else { return }
     throw OperatingError(
@@ -132,7 +134,7 @@ package struct SupplierReadmission {
     if !learners.isEmpty {
       try await untilCaughtUp(say: say)
       say(
-        "\(WriteProblem.list(learners)) \(learners.count == 1 ? "has" : "have") all data; comparing it with the others'"
+        "\(WriteProblem.list(learners)) \(learners.count == 1 ? "has" : "have") caught up; verifying the data"
       )
       try await compare(timeout: timeout)
     }
@@ -151,7 +153,7 @@ package struct SupplierReadmission {
 
   private static var superseded: OperatingError {
     OperatingError(
-      .partly, "superseded", "the members were changed meanwhile; see 'quartet cluster status' and repeat",
+      .partly, "superseded", "the membership was changed concurrently; see 'quartet cluster status' and try again",
       outcome: .applied)
   }
 
@@ -167,7 +169,7 @@ package struct SupplierReadmission {
         let late = learners.filter { !keyspace.hasCaughtUp(learner: $0) }.map { name in
           guard let group = keyspace.replica(name)?.group else { return "\(name) has not joined yet" }
           return group.receiving > 0
-            ? "\(name) has \(Quantities.bytes(group.received)) of \(Quantities.bytes(group.receiving))"
+            ? "\(name) has received \(Quantities.bytes(group.received)) of \(Quantities.bytes(group.receiving))"
             : "\(name) is catching up"
         }
         return late.joined(separator: "; ")
@@ -185,7 +187,7 @@ package struct SupplierReadmission {
       throw OperatingError(
         .partly, "notVerified",
         "the supplier's nodes stay learners: the data of \(WriteProblem.list(doubtful)) differ, or could not be compared. "
-          + "See 'quartet cluster verify', then repeat", outcome: .applied)
+          + "See 'quartet cluster verify', then try again", outcome: .applied)
     }
   }
 }

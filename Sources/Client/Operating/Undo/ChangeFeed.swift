@@ -21,7 +21,7 @@ struct ChangeFeed {
       guard after >= compacted else {
         throw OperatingError(
           .notApplied, "compacted",
-          "\(keyspace) is compacted through revision \(compacted): begin there or later")
+          "\(keyspace) is compacted through revision \(compacted): start at that revision or a later one")
       }
     }
   }

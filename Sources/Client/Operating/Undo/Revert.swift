@@ -240,7 +240,8 @@ package struct Revert {
   private mutating func postpone(_ batch: [RevertLedger.Step], in attempt: inout Attempt) async throws {
     let changedFamilies = try await catchUp(attempt.waiting)
     guard !changedFamilies.isEmpty else {
-      throw OperatingError(.partly, "conflict", "a compare failed although no key has changed")
+      throw OperatingError(
+        .partly, "conflict", "the revert stopped: a conditional write failed, although none of its keys has changed")
     }
     attempt.disturbedFamilies.formUnion(changedFamilies)
     attempt.disturbedFamilies.formUnion(batch.map(\.family))

@@ -78,7 +78,7 @@ enum RevertPacking {
       let value = earlierValues.popFirst() ?? nil
       guard value != nil else {
         throw OperatingError(
-          .partly, "valueGone", "an earlier value of revision \(loaded.step.revision) cannot be read")
+          .partly, "valueGone", "cannot read the value that a key had before revision \(loaded.step.revision)")
       }
       values.append(value)
     }

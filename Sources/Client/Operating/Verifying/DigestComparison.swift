@@ -170,7 +170,7 @@ package struct DigestComparison: Sendable {
     guard let next = slice.next else { return nil }
     let hasAdvanced = next.isPlaceBehindKeys ? next != range.start : next > range.start
     guard hasAdvanced else {
-      throw QuartetError(code: .malformedAnswer, outcome: .notApplied, message: "a slice of digests ends where it began")
+      throw QuartetError(code: .malformedAnswer, outcome: .notApplied, message: "the node's page of digests made no progress")
     }
     let rest = KeyRange(start: next, end: range.end)
     return rest.isEmpty ? nil : rest

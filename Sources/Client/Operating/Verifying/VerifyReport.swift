@@ -91,9 +91,9 @@ extension DigestComparison.NodeReport {
 extension DigestComparison.Step {
   func text(keys: Int, revision: Revision) -> String {
     switch self {
-    case .keysCompared(let count): "\(count) of \(keys) keys are compared"
+    case .keysCompared(let count): "\(count) of \(keys) keys compared"
     case .historyChecked(let checked):
-      "all keys are compared, and the history is checked through revision \(min(checked, revision)) of \(revision)"
+      "all keys compared; history checked through revision \(min(checked, revision)) of \(revision)"
     }
   }
 }
