@@ -84,7 +84,7 @@ struct ControlState: Sendable {
     if (ownEra, own.revision) > (rows.era, copy.revision) { return true }
     // The local metadata is not newer, but wins if a leader confirmed it after the peer's copy was adopted. If the
     // local era is older, this node may be on the outdated side of a split brain. Keep the peer's copy for 3 s longer
-    // then, so that a member that only it lists has time to connect.
+    // then, so that a member of the other side has time to connect.
     let isBehind = ownEra < rows.era
     return ownAsOf.map { $0 > adopted + .seconds(isBehind ? 3 : 0) } ?? false
   }
