@@ -37,7 +37,7 @@ extension RaftGroup {
     }
     for (place, member) in new.members.enumerated() {
       guard !new.members[..<place].contains(where: { $0.node == member.node }) else {
-        return .illegalChange("two replicas on one node")
+        return .illegalChange("a node cannot hold two replicas of one keyspace")
       }
       guard let before = old.member(member.replica) else { continue }
       guard before.node == member.node, before.store == member.store else {
@@ -54,7 +54,7 @@ extension RaftGroup {
   private func refusal(ofNewVotersOf new: Configuration, after old: Configuration) -> Refusal? {
     for member in new.members where member.votes && !(old.member(member.replica)?.votes ?? false) {
       guard old.member(member.replica) != nil, let place = lead.place(of: member.replica) else {
-        return .illegalChange("a new voter is not a learner yet")
+        return .illegalChange("a new voter must first join as a learner")
       }
       let peer = lead.peers[place]
       guard peer.state == .replicate, !peer.isLost, peer.match + capacity.promotionLag >= commit else {

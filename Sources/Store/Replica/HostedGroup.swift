@@ -138,7 +138,7 @@ struct HostedGroup {
         reason: "its state file cannot be read: \(damage)", cure: .snapshot(floor: .zero), isLogWhole: isLogWhole))
     } else if header.applied < first || header.applied > last {
       causes.beginQuarantine(Quarantine(
-        reason: "its state file holds the log through \(header.applied), its log runs from \(first) to \(last): they do "
+        reason: "its state file is at entry \(header.applied), but its log runs from \(first) to \(last): they do "
           + "not belong together", cure: .snapshot(floor: .zero), isLogWhole: isLogWhole))
     } else if var dispute = record.dispute {
       savedDispute = dispute

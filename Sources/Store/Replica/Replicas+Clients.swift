@@ -206,7 +206,7 @@ extension Replicas {
       guard let node = NodeID(target), let member = groups[slot].raft.configuration.member(on: node) else {
         reply(
           slot, token,
-          Failure(code: .invalidArgument, outcome: .notApplied, message: "no member of that name in this keyspace"),
+          Failure(code: .invalidArgument, outcome: .notApplied, message: "that node is not a member of this keyspace"),
           into: &effects)
         return
       }

@@ -55,7 +55,7 @@ extension Replicas {
     guard let nodes = majorityWithout(slot, at: now, isNearlyFull) else { return nil }
     return refusal(
       "the disks of too many nodes of '\(keyspace)' are nearly full (\(nodes)): even an administrator's new data is refused. "
-        + "Free space on them or add disks, and do not compact what you still need to revert")
+        + "Free space on them or add disks, and do not compact history that you still need for a revert")
   }
 
   /// An administrator must be able to put earlier values back before a compaction removes them. A request that is passed on

@@ -75,7 +75,7 @@ extension Replicas {
     let name = configuration.node
     return isRefusedByCluster
       ? "node \(name) is blank and has not joined the cluster of its peers: see 'quartet cluster status'"
-      : "node \(name) belongs to no cluster yet: 'quartet cluster status' says what to do"
+      : "node \(name) belongs to no cluster yet: run 'quartet cluster status' for the next step"
   }
 
   /// Why new data is refused by the group, as far as this replica knows; empty when it is taken.
@@ -154,7 +154,7 @@ extension Replicas {
     case .unwell(let replica, let ailment):
       switch ailment {
       case .silent: return "\(name(replica)) is not responding"
-      case .suspended: return "\(name(replica)) may not lead just now"
+      case .suspended: return "\(name(replica)) is temporarily unable to lead"
       case .behind: return "\(name(replica)) is not caught up"
       case .slowDisk: return "the disk of \(name(replica)) is slow"
       case .unfit(let fitness): return fitness.text(of: name(replica))

@@ -167,13 +167,13 @@ public struct AccessRules: Hashable, Sendable {
       // An administrator's certificate suffices without a role. A node restored from an old disk lacks recent grants,
       // and administrators must still see its status.
       let maySee = caller.hasAdministratorsCertificate || hasRole(caller) { _ in true }
-      return maySee ? nil : "see the cluster's status: it has no role. An administrator runs 'quartet grant'"
+      return maySee ? nil : "see the cluster's status: it has no role. Ask an administrator to run 'quartet grant'"
     case .steer, .transferLeadership:
-      return isAdministrator(caller) ? nil : "transfer leadership: that needs the role administrator"
+      return isAdministrator(caller) ? nil : "transfer leadership: that needs the administrator role"
     case .write(.compact):
       // Refuse forwarded compactions. Otherwise any node's stolen key could erase history in an administrator's name.
-      if caller.isPassedOn { return "compact over HTTP: an administrator runs 'quartet kv compact'" }
-      return isAdministrator(caller) ? nil : "compact: that needs the role administrator"
+      if caller.isPassedOn { return "compact over HTTP: ask an administrator to run 'quartet kv compact'" }
+      return isAdministrator(caller) ? nil : "compact: that needs the administrator role"
     case .write where caller.isPassedOn && keyspace == Self.system:
       return "write in 'system' over HTTP"
     case .read, .write, .see:
@@ -184,10 +184,10 @@ public struct AccessRules: Hashable, Sendable {
   private func objection(toSteering steering: String, by caller: Caller) -> String? {
     guard caller.hasAdministratorsCertificate else {
       return "\(steering): that needs a person's certificate from an authority made with "
-        + "--administrators, and not HTTP"
+        + "--administrators, and cannot be done over HTTP"
     }
     let maySteer = isOpen || isAdministrator(caller)
-    return maySteer ? nil : "\(steering): that needs the role administrator"
+    return maySteer ? nil : "\(steering): that needs the administrator role"
   }
 
   private func objection(
@@ -206,7 +206,7 @@ public struct AccessRules: Hashable, Sendable {
     // Session commands and outcome queries name no key, so any permission in the keyspace allows them.
     let hasAnyRight = hasRole(caller) { $0.rights.contains { $0.holds(in: keyspace) } }
     if hasAnyRight { return nil }
-    return "use '\(keyspace)': \(rolesText(caller)). An administrator runs 'quartet grant'"
+    return "use '\(keyspace)': \(rolesText(caller)). Ask an administrator to run 'quartet grant'"
   }
 
   private func objection(toMissing needs: [RequiredPermission], in keyspace: String, by caller: Caller) -> String {
@@ -216,7 +216,7 @@ public struct AccessRules: Hashable, Sendable {
     if needs[0].isReplacement {
       text =
         "overwrite a key fingerprint, index marker or request record in '\(keyspace)': \(rolesText(caller)), "
-        + "and may only create one under the condition that it does not exist"
+        + "and may write such a key only in a transaction that checks that the key does not exist"
     }
 
     let least = Role.least { role in needs.allSatisfy { role.covers($0, in: keyspace) } }
@@ -224,7 +224,7 @@ public struct AccessRules: Hashable, Sendable {
     text += least.map(\.name).joined(separator: " or ")
     let isWide = least.contains { !Role.desks.contains($0) }
     guard isWide, !needs[0].isReplacement else { return text }
-    return text + ". 'quartet role set' makes a narrower one"
+    return text + ". Use 'quartet role set' to define a narrower role"
   }
 
   /// Authorises a request that a node makes in its own name. A node may read, because it holds the data anyway. It
@@ -236,7 +236,7 @@ public struct AccessRules: Hashable, Sendable {
     case .write(.openSession), .write(.closeSession):
       keyspace == system ? "write in 'system' over HTTP" : nil
     case .write, .transferLeadership, .steer:
-      "change anything in its own name: use a service's or a person's certificate"
+      "make changes with a node's certificate: use a service's or a person's certificate"
     }
   }
 

@@ -92,7 +92,7 @@ public struct AsideDirectory: Sendable {
 
   func reader(of aside: SetAside, vfs: VFS) throws(StorageError) -> any StateReader {
     guard try !files.exists("\(directory)/\(aside.file)\(StateFileName.condemnedSuffix)") else {
-      throw .corrupt(what: "a state that was found to be wrong before it was set aside")
+      throw .corrupt(what: "the divergent history's state file, which was marked unusable before it was set aside")
     }
     return try SQLiteStateReader(
       path: "\(directory)/\(aside.file)", files: files, vfs: vfs, cacheBytes: 8 << 20, interrupts: ReaderInterrupts())
@@ -114,7 +114,7 @@ public struct AsideDirectory: Sendable {
   private static func page(_ reader: any StateReader, after revision: Revision) throws(StorageError) -> [StateRow] {
     do throws(ReadError) { return try reader.changes(after: revision, limit: 1_000) } catch {
       if case .storage(let error) = error { throw error }
-      throw .corrupt(what: "a state that was set aside")
+      throw .corrupt(what: "the divergent history's state file")
     }
   }
 

@@ -146,7 +146,7 @@ public final class SQLiteNodeStore: NodeStore {
 
   public func openState(_ group: GroupID, file: String) throws(StorageError) -> any StateStore {
     guard try !files.exists(path(file) + StateFileName.condemnedSuffix) else {
-      throw .corrupt(what: "a state file that was found to be wrong before this start")
+      throw .corrupt(what: "a state file that was marked unusable before the node restarted")
     }
     try RestoredStateFile.adopt(as: file, in: directory, files: files)
     let frames = max(options.walCapBytes / StatePages.frameBytes, 16)
@@ -158,7 +158,7 @@ public final class SQLiteNodeStore: NodeStore {
   /// A read transaction on a state file that lasts until the connection is closed, for simulations: no checkpoint gets
   /// past what it sees.
   package func holdReader(of file: String) throws(StorageError) -> Connection {
-    try storing("hold a state as it is") { () throws(SQLiteError) in
+    try storing("pin a consistent view of a state file") { () throws(SQLiteError) in
       let connection = try Connection(path(file), vfs: vfs, mode: .readOnly)
       connection.leaveWALOnClose()
       do throws(SQLiteError) {
@@ -249,7 +249,7 @@ public final class SQLiteNodeStore: NodeStore {
     let history = BuriedHistory(connection: raftLog.connection)
     for known in try history.all() {
       if try aside.isDiscarded(known) {
-        try storing("forget a history") { () throws(SQLiteError) in try history.forget(known) }
+        try storing("delete a discarded divergent history") { () throws(SQLiteError) in try history.forget(known) }
       } else {
         try aside.keep(known)
       }
@@ -290,7 +290,7 @@ public final class SQLiteNodeStore: NodeStore {
 
   public func setReserve(_ held: Bool) throws(StorageError) {
     guard held else { return try reserve.giveBack() }
-    guard try reserve.take() else { throw .full(what: "the reserve") }
+    guard try reserve.take() else { throw .full(what: "the disk space reserve") }
   }
 }
 
@@ -335,10 +335,10 @@ private final class ChunkFile: Sendable {
   }
 
   func write(_ path: String, offset: UInt64, bytes: [UInt8]) throws(StorageError) {
-    guard let offset = Int64(exactly: offset) else { throw .corrupt(what: "a chunk beyond any file") }
+    guard let offset = Int64(exactly: offset) else { throw .corrupt(what: "a snapshot chunk's offset is out of range") }
     try with(path, .create) { file throws(StorageError) in
       if offset == 0 { try file.truncate(to: 0) }
-      guard try file.size() >= offset else { throw .corrupt(what: "a chunk that leaves a gap before it") }
+      guard try file.size() >= offset else { throw .corrupt(what: "a snapshot chunk starts beyond the end of the file") }
       try file.write(bytes, at: offset)
       // Gigabytes that reach the disk at once stall every log on it. This also holds the sender to the disk's pace.
       if (offset + Int64(bytes.count)) / Self.unsyncedBytesMax > offset / Self.unsyncedBytesMax { try file.sync() }

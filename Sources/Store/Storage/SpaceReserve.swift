@@ -34,7 +34,7 @@ struct SpaceReserve {
       let found = try file.bytes(at: 0, count: Self.header.count)
       // A header cut short is that of a start that lost power.
       guard found == Array(Self.header.prefix(found.count)) || found.allSatisfy({ $0 == 0 }) else {
-        throw .corrupt(what: "the file 'reserve' is not this program's; move it out of the data directory")
+        throw .corrupt(what: "the file 'reserve' was not created by Quartet; move it out of the data directory")
       }
       if size == Int64(bytes) && found == Self.header { return true }
     }

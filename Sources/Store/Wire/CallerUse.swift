@@ -17,7 +17,7 @@ package enum SharedResource: UInt8, Hashable, Sendable, CaseIterable {
   package var title: String {
     switch self {
     case .bytes: "written bytes"
-    case .remembered: "remembered requests"
+    case .remembered: "idempotency keys"
     case .sessions, .leases, .watchers: word
     }
   }

@@ -6,7 +6,7 @@ extension ClientReply {
   /// skip such rows and show an empty queue.
   package mutating func withholdEncryptedValues() {
     guard values.contains(where: { $0?.isEncrypted == true }) else { return }
-    let message = "these values are encrypted: upgrade this program"
+    let message = "these values are encrypted, and this client is too old to decrypt them: upgrade this program"
     body = .failed(Failure(code: .unsupported, outcome: .notApplied, message: message))
   }
 

@@ -87,14 +87,14 @@ public enum PreambleError: Error, Hashable, Sendable, CustomStringConvertible {
   public var description: String {
     switch self {
     case .looksLikeHTTP:
-      "this looks like HTTP: the caller wants the node's HTTP address, this one speaks Quartet's protocol"
+      "this looks like HTTP: use the node's HTTP address, because this port speaks Quartet's own protocol"
     case .looksLikeTLS:
       "this looks like TLS, but the listener is a plaintext one: give the caller a plaintext address"
     case .notQuartet: "the first bytes are not Quartet's protocol"
     case .unknownRole(let role): "the caller's role \(role) is not known here"
     case .otherRole(.peer), .otherRole(.tunnel):
-      "a peer called the address for clients: correct its peer address of this node"
-    case .otherRole: "a client called the address for peers: give it the client address of this node"
+      "a peer connected to the client port: configure that peer with this node's peer address"
+    case .otherRole: "a client connected to the peer port: configure it with this node's client address"
     case .unknownVersion(let version):
       "the caller uses framing version \(version), this node version \(ConnectionPreamble.version): upgrade the older program"
     }

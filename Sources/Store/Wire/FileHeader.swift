@@ -115,10 +115,10 @@ public enum FileHeaderError: Error, Hashable, Sendable, CustomStringConvertible 
     case .truncated: "the file ends inside its header"
     case .damaged: "the file's header is corrupt: its checksum does not match"
     case .trailing(let count): "\(count) unexpected bytes follow the file's header"
-    case .otherKind(let kind): "the file has another purpose (kind \(kind))"
+    case .otherKind(let kind): "the file is of the wrong type (kind \(kind))"
     case .unknownVersion(let version): "the file has version \(version): a newer program wrote it"
     case .newerFeatureLevel(let level):
-      "the file needs feature level \(level), this program has \(Versions.featureLevel): upgrade it"
+      "the file needs feature level \(level), but this program supports only \(Versions.featureLevel): upgrade the program"
     }
   }
 }

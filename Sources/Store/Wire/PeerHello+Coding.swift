@@ -121,7 +121,7 @@ extension PeerRefusal: CustomStringConvertible {
       "no protocol version in common: \(refuser) speaks \(versions.lowerBound) through \(versions.upperBound); "
         + "upgrade the older of the two programs"
     case .otherCluster(.zero):
-      "\(refuser) does not know the data directory of \(refused), and shows no record of this cluster or a later one, so its "
+      "\(refuser) rejects the data directory of \(refused), but has not shown that it belongs to this cluster or a newer one. Its "
         + "refusal is ignored: see 'A disk of another cluster' in RECOVERY.md"
     case .otherCluster(let cluster):
       "\(refuser) belongs to cluster \(cluster), \(refused) to another: correct the peer's address, or the data directory in use"
@@ -129,14 +129,14 @@ extension PeerRefusal: CustomStringConvertible {
       "\(refuser) is in epoch \(epoch) of this cluster, so one of the two missed a recovery from a lost quorum: "
         + "the node with the lower epoch must be wiped and added again"
     case .notAMember:
-      "\(refused) is in no group that \(refuser) knows: add it to the cluster, or, if it was removed, stop it"
+      "\(refused) is not a cluster member according to \(refuser): add it to the cluster, or, if it was removed, stop it"
     case .wrongCallee(let node):
-      "the address that \(refused) called leads to node \(node): correct the peer's address"
+      "the address that \(refused) dialled belongs to node \(node): correct the peer's address"
     case .otherStore(let bound):
-      "the cluster knows \(refused) by data directory \(bound), but it runs on a different one: restore the right "
+      "\(refused) is registered with data directory \(bound), but is running on a different one: restore the right "
         + "directory, or start it with an empty one and run 'quartet cluster replace \(refused)'"
     case .olderBoot(let seen):
-      "\(refused) was rolled back to an older copy of its data directory (a later start, number \(seen), is known): it rejoins "
+      "\(refused) was rolled back to an older copy of its data directory (a peer has already seen boot count \(seen)): it rejoins "
         + "once the other voters have reported what it missed"
     case .doubled:
       "another process with a copy of the data directory of \(refused) is or was running: stop one, then restart the other"

@@ -45,7 +45,7 @@ struct SimulationPlan {
     if let name = invocation.text("--defect") {
       defect = PlantedDefect(rawValue: name)
       guard defect != nil else {
-        throw .usage("there is no defect '\(name)'; 'quartet simulate --defect list' prints their names")
+        throw .usage("there is no defect '\(name)'; run 'quartet simulate --defect list' for the valid names")
       }
     }
     let seed = try invocation.integer("--seed", in: 0...UInt64.max)
@@ -94,7 +94,7 @@ struct SimulationPlan {
     var kept: Set<Int> = []
     for word in text.split(separator: ",") {
       guard let number = Int(word), number >= 0 else {
-        throw .usage("--keep takes numbers of faults, such as 3,17,21, or 'none'")
+        throw .usage("--keep takes a list of fault numbers, such as 3,17,21, or 'none'")
       }
       kept.insert(number)
     }
@@ -105,7 +105,8 @@ struct SimulationPlan {
     let words = (invocation.text("--without") ?? "").split(separator: ",")
     let kinds = words.compactMap { WeatherKind(rawValue: String($0)) }
     guard kinds.count == words.count else {
-      throw .usage("--without takes some of \(WeatherKind.allCases.map(\.rawValue).joined(separator: ", "))")
+      throw .usage(
+        "--without takes a comma-separated list of \(WeatherKind.allCases.map(\.rawValue).joined(separator: ", "))")
     }
     return Set(kinds)
   }

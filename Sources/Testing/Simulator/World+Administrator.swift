@@ -94,7 +94,7 @@ extension World {
 
   private func renew(_ node: Int) {
     guard let before = administrator, node != laggard, mayLose(storesOf: [node], keeping: 0) else { return }
-    note("\(nodes[node].id) loses its disk, and is to join with a blank one")
+    note("\(nodes[node].id) loses its disk, and will rejoin with an empty one")
     count(.memberReplaced)
     if !unfinishedChange.isEmpty { count(.changeChanged) }
     if nodes[node].isUp { kill(node) }
@@ -122,7 +122,7 @@ extension World {
       observe(.caughtUp(node: node))
       startOldDisk(of: node)
     }
-    do { try writeRows() } catch { violation = violation ?? "members: no rows can be written: \(error)" }
+    do { try writeRows() } catch { violation = violation ?? "members: cannot write the cluster metadata: \(error)" }
   }
 
   /// Reads the cluster metadata from the leader of `system`. Returns nil if no leader is available.
@@ -219,16 +219,16 @@ extension World {
     for (slot, group) in genesis.groups.enumerated() {
       guard let leader = leader(of: group.group), let replicas = nodes[leader].replicas,
         let members = replicas.configuration(of: group.group)?.members
-      else { return "nobody leads '\(group.keyspace)'" }
+      else { return "'\(group.keyspace)' has no leader" }
       let voters = members.filter(\.votes).map(\.store).sorted()
       if members.map(\.store).sorted() == wanted, voters == wantedVoters(of: group.keyspace, among: wanted) { continue }
       let wait = replicas.groupDetails(at: reading(leader))[slot].change
-      return "the members of '\(group.keyspace)' are not the wanted ones: \(wait)"
+      return "the membership change of '\(group.keyspace)' is not complete: \(wait)"
     }
     guard let rows = (try? controlRows())?.rows, rows.missingEra(in: genesis) == nil else {
-      return "'c/era' is not raised"
+      return "the era in the cluster metadata ('c/era') was not incremented after the membership change"
     }
     let open = genesis.groups.first { endedEra(of: $0.group) < rows.era }
-    return open.map { "'\($0.keyspace)' has committed nothing of era \(rows.era)" } ?? ""
+    return open.map { "'\($0.keyspace)' has not committed an entry in era \(rows.era)" } ?? ""
   }
 }

@@ -24,7 +24,7 @@ extension World {
     guard plan.healsBareMajority, laggard == nil, lived >= options.faultyTime * 3 / 4,
       let node = shuffled(survival.sound).first(where: { nodes[$0].isUp && administrator?.wanted[$0] != nil })
     else { return false }
-    note("\(nodes[node].id) stays down until a bare majority needs it")
+    note("\(nodes[node].id) is stopped until the minimal-quorum phase begins")
     count(.crash)
     kill(node)
     laggard = node
@@ -42,7 +42,7 @@ extension World {
     let majority = drawBareMajority()
     let rest = everyone.filter { !majority.contains($0) }
     let hung = random.oneIn(2) ? [] : rest.filter { _ in !random.oneIn(4) }
-    note("only \(names(majority)) are healed" + (hung.isEmpty ? "" : ", and the disks of \(names(hung)) hang"))
+    note("only \(names(majority)) recover" + (hung.isEmpty ? "" : ", and the disks of \(names(hung)) hang"))
     bareMajority = BareMajority(
       nodes: majority, hung: hung, deadline: lived + .seconds(30), unserved: Array(genesis.groups.indices))
     network.weather = SimulatedNetwork.Weather()
@@ -86,7 +86,7 @@ extension World {
     }
     guard lived < known.deadline else {
       let keyspace = genesis.groups[waiting].keyspace
-      violation = violation ?? "bare majority: \(names(known.nodes)) do not serve '\(keyspace)' within 30 s"
+      violation = violation ?? "bare majority: \(names(known.nodes)) acknowledged no write to '\(keyspace)' within 30 s"
       return
     }
     for slot in known.unserved {

@@ -65,6 +65,6 @@ extension World {
     guard nodes[node].replicas?.isDisowned == true else { return }
     violation =
       violation
-      ?? "identity: a disk of an earlier cluster on \(nodes[machine].id) takes \(nodes[node].id) out of service"
+      ?? "identity: \(nodes[machine].id), running from an earlier cluster's disk, took \(nodes[node].id) out of service"
   }
 }

@@ -68,7 +68,7 @@ extension World {
     guard !isHealing, !isHeld, let step = huntedEraStep, slot < nodes[node].pulses.count,
       nodes[node].inspection(of: slot).flatMap(EraStep.init) == step
     else { return }
-    note("\(nodes[node].id) is killed while it opens an era of '\(genesis.groups[slot].keyspace)': \(step)")
+    note("\(nodes[node].id) is killed while starting a new era in '\(genesis.groups[slot].keyspace)', at step \(step)")
     count(.changeInterrupted)
     meet(step.probe)
     crash(node, restartAfter: random.interval(.milliseconds(1), plan.timing.electionMax * 4))

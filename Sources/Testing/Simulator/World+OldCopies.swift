@@ -44,7 +44,7 @@ extension World {
 
   func restore(_ backup: Backup) {
     let node = backup.node
-    note("\(nodes[node].id) is put back to an older copy\(backup.process == nil ? "" : ", with its memory")")
+    note("\(nodes[node].id) is rolled back to an older disk copy\(backup.process == nil ? "" : ", with its memory")")
     count(backup.process == nil ? .restoredNode : .restoredMachine)
     if nodes[node].isUp { kill(node) }
     replaceDisk(of: node, with: backup.disk)
@@ -68,7 +68,7 @@ extension World {
       // Capture the memory of at most one node. Processes that are rolled back together cannot detect it by comparing
       // their clocks.
       let process = node == chosen.first ? freeze(node) : nil
-      note("a \(process == nil ? "backup" : "snapshot with its memory") of \(nodes[node].id) is made")
+      note("a \(process == nil ? "backup" : "disk and memory snapshot") of \(nodes[node].id) is made")
       let disk =
         (process == nil ? nil : nodes[node].disk as? MemoryNodeDisk)?.copyWithMemory() ?? nodes[node].disk.copy()
       backups.append(backup(of: node, on: disk, process: process))

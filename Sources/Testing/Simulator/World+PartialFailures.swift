@@ -31,7 +31,7 @@ extension World {
     guard mayFailPartially, let victims = drawSupplierToFail() else { return }
     let kind = PartialFailure.Kind(&random)
     partialFailure = PartialFailure(kind: kind, nodes: victims)
-    note("\(names(victims)) half fail for good: \(kind)")
+    note("\(names(victims)) suffer a permanent partial failure: \(kind)")
     count(kind.fault)
     core.removeAll(where: victims.contains)
     for client in homes.indices where victims.contains(homes[client]) {

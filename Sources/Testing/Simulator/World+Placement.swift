@@ -31,7 +31,7 @@ extension World {
       HomeRule($0, sparesNode: plan.topology.nodes(in: $0).count >= 3 && random.oneIn(2))
     }
     guard rules != administrator?.homeRules else { return }
-    note("ruled at home: \(rules.map(\.word).joined(separator: ", "))")
+    note("local quorums requested: \(rules.map(\.word).joined(separator: ", "))")
     count(.homeRulesChanged)
     administrator?.homeRules = rules
   }
@@ -56,7 +56,7 @@ extension World {
     else { return false }
     hasRelapsed = true
     calmDown()
-    note("the voters of \(nation) are to be restored from a time at which it was ruled at home")
+    note("the voters of \(nation) will be rolled back to disk copies taken while it had a local quorum")
     administrator?.homeRules = [HomeRule(nation, sparesNode: false)]
     relapse = Relapse(
       restored: [], oldVoters: [], grown: Array(everyone), isOfWaitingChange: false, stage: .rules(nation),
@@ -107,7 +107,7 @@ extension World {
       inside.allSatisfy({ status(of: slot, at: $0)?.voters.sorted() == voters.map(\.node.name).sorted() })
     else { return false }
     calmDown()
-    note("\(nation) is cut off, and must go on")
+    note("\(nation) is partitioned, and its local quorum must keep committing writes")
     count(.ruledNationCut)
     siege = Siege(
       slot: slot, inside: inside, cut: network.cut(World.between(inside, others(than: inside)), .nationCut),
@@ -126,7 +126,7 @@ extension World {
     }
     guard now < known.deadline else {
       return violation =
-        violation ?? "placement: '\(keyspace)' is ruled at home, and commits nothing when it is cut off"
+        violation ?? "placement: '\(keyspace)' has a local quorum, but committed nothing during a partition"
     }
     for node in known.inside where status(of: known.slot, at: node)?.role == "leader" {
       let command = Command(envelope: Envelope(), body: .transaction(Transaction(success: [])))

@@ -70,12 +70,12 @@ extension World {
       relapse = Relapse(
         restored: Array(order[2..<6]), oldVoters: Array(order.prefix(3)), grown: Array(order.prefix(7)),
         isOfWaitingChange: true, stageEnds: ends, crashesLeft: crashes)
-      note("\(names(Array(order[2..<6]))) are to be restored from a time at which a change of members waits")
+      note("\(names(Array(order[2..<6]))) will be rolled back to disk copies taken during a stalled membership change")
     } else {
       relapse = Relapse(
         restored: Array(order.prefix(count)), oldVoters: Array(order.prefix(count * 2 - 1)), grown: Array(everyone),
         isOfWaitingChange: false, stageEnds: ends, crashesLeft: crashes)
-      note("\(names(Array(order.prefix(count)))) are to be restored from before the cluster grows")
+      note("\(names(Array(order.prefix(count)))) will be rolled back to disk copies taken before the cluster grew")
     }
     queue.schedule(.relapseGoesOn, at: now)
     return true
@@ -113,7 +113,7 @@ extension World {
       let members = known.restored.filter { !known.isOfWaitingChange || known.oldVoters.contains($0) }
       guard let straggler = members.first(where: { !hasAdoptedClusterHistory($0) }) else { return endRelapse() }
       guard !extendDeadlineOnProgress(known), isOver else { return }
-      violation = violation ?? "rivals: \(nodes[straggler].id) does not give up its old history"
+      violation = violation ?? "rivals: \(nodes[straggler].id) did not replace its divergent history in time"
     }
   }
 
@@ -200,7 +200,7 @@ extension World {
   // MARK: The copies
 
   private func startOldDisks(_ known: Relapse) {
-    note("\(names(known.restored)) are restored together, and cut from the others")
+    note("\(names(known.restored)) are rolled back together, and partitioned from the other nodes")
     count(.restoredRivals)
     relapse?.eras = Dictionary(uniqueKeysWithValues: genesis.groups.map { ($0.group, endedEra(of: $0.group)) })
     for (node, disk) in zip(known.restored, known.oldDisks) {
@@ -218,7 +218,7 @@ extension World {
   }
 
   private func healPartitionBriefly(_ known: Relapse) {
-    note("the copies hear the other nodes for a moment")
+    note("the rolled-back nodes briefly receive messages from the other nodes")
     network.heal()
     // Sometimes keep dropping the copies' outgoing messages. The other nodes then cannot refuse them, so only the ban
     // on campaigning in a newer era stops the copies from electing a leader.
@@ -231,13 +231,13 @@ extension World {
 
   func partitionRivalsAgain() {
     guard let restored = relapse?.restored else { return }
-    note("a copy has learnt the era, and the copies are cut off again")
+    note("the rolled-back nodes are partitioned again, after one of them has seen the cluster's current era")
     _ = network.cut(World.between(restored, others(than: restored)), .partition)
     enter(.partedAgain, for: plan.timing.patience + plan.timing.electionMax * 2)
   }
 
   private func healPartitionForGood() {
-    note("the copies meet the other nodes")
+    note("the partition between the rolled-back nodes and the other nodes is healed")
     network.heal()
     enter(.meets, for: timeToYield)
   }

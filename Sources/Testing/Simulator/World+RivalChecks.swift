@@ -30,10 +30,13 @@ extension World {
       let hasOwnHistory = isDivergentEntry(replica.commit, of: node, in: replica.group)
       if hasOwnHistory { countProbeOnce(.splitBrain) }
       guard isOfClusterEra(replica.term, in: replica.group) else { continue }
-      if case .rivals = relapse?.stage { fail(node, "reaches term \(replica.term) of \(replica.group) among copies") }
+      if case .rivals = relapse?.stage {
+        fail(
+          node, "reached the real cluster's era (term \(replica.term) of \(replica.group)) while partitioned from it")
+      }
       let lacksStamp = replica.configuration.era < replica.term.era
       if [.preCandidate, .candidate, .leader].contains(replica.role), hasOwnHistory || lacksStamp {
-        fail(node, "campaigns in term \(replica.term) of \(replica.group) without the cluster's history")
+        fail(node, "campaigned in term \(replica.term) of \(replica.group) with a divergent or outdated log")
       }
       guard hasOwnHistory else { continue }
       let last = checks.facts.committed(replica.group).last
@@ -51,7 +54,7 @@ extension World {
     guard case .appendReply(let reply) = message.body, case .matched(let index) = reply.result,
       isOfClusterEra(message.term, in: group), isDivergentEntry(index, of: node, in: group)
     else { return }
-    fail(node, "acknowledges \(index) of \(group) in term \(message.term), where it has an entry of its own")
+    fail(node, "acknowledged index \(index) of \(group) in term \(message.term), but has a divergent entry there")
   }
 
   /// Sends a linearizable read to each divergent copy that has learnt of the newer era. The key exists only in the
@@ -72,7 +75,7 @@ extension World {
     guard case .read(let result) = reply.body, case .range(let found) = result.value, !found.items.isEmpty else {
       return
     }
-    fail(node, "knows the era, and answers a linearizable read from its own history")
+    fail(node, "answered a linearizable read with divergent data after seeing the real cluster's newer term")
   }
 
   /// Returns true if the node has abandoned its divergent history, and serves the real cluster's state in every group.

@@ -24,7 +24,7 @@ enum StalledShrinkStep {
 extension World {
   func beginShrinking(_ known: Relapse) {
     let kept = known.oldVoters.filter { !known.restored.contains($0) }
-    note("\(names(kept)) are cut off, so that a change of members will wait")
+    note("\(names(kept)) are partitioned, so that the next membership change stalls")
     let cut = network.cut(World.between(kept, others(than: kept)), .partition)
     enter(.waits(.isCutOff(cut: cut)), for: plan.timing.electionMax * 3)
   }

@@ -23,7 +23,7 @@ enum DrillNode {
     var files: any Files =
       configuration.storage.powerLossVFS ? PowerLossFiles(syncIsNoop: syncIsNoop) : PosixFiles()
     if let faultFile = configuration.storage.faultFile {
-      warn("a drill: the disk fails as \(faultFile) says")
+      warn("this is a drill: injecting the disk faults listed in \(faultFile)")
       files = FaultFiles(files, faultFile: faultFile, report: warn)
     }
     return try NodeStorage.openStores(configuration, on: files, warn: warn)

@@ -6,7 +6,7 @@ import QuartetDrill
 struct Main {
   static func main() {
     guard let words = CommandLineTool.ownWords else {
-      Console.standard.say("quartet-drill: a word is not UTF-8")
+      Console.standard.say("quartet-drill: a command-line argument is not valid UTF-8")
       exit(ExitCode.usage.number)
     }
     if words == [SimulationWorker.word] { exit(SimulationWorker.serve(.real)) }

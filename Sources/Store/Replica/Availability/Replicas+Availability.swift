@@ -49,7 +49,7 @@ extension Replicas {
     case .notMember:
       return groups[slot].causes.absence
     case .duplicateProcess:
-      return "this node's data directory is an old copy or is in use twice: \(disownedText)"
+      return "this node's data directory is an old copy, or a duplicate of it is running: \(disownedText)"
     case .digestMismatch, .lastingDigestMismatch:
       return "the replicas' states differ, and too few have reported a digest to decide which is right"
     case .majorityQuarantined:

@@ -9,10 +9,10 @@ package struct ClientPortState: Equatable, Sendable {
 
     var text: String {
       switch self {
-      case .invalidCertificate: "a certificate of its chain is not valid now. Renew it, or correct the clock"
-      case .notListening: "it does not listen at its client address. Correct that address"
-      case .stuckHandshakes: "its TLS thread hangs. Restart the node"
-      case .connectionLimit: "it has too many connections. Raise service.max-connections or its limit of open files"
+      case .invalidCertificate: "a certificate in its chain is expired or not yet valid. Renew it, or fix the clock"
+      case .notListening: "the node is not listening on its client address. Correct that address"
+      case .stuckHandshakes: "the node's TLS thread is stuck. Restart the node"
+      case .connectionLimit: "it has too many connections. Raise service.max-connections or the open file limit"
       }
     }
   }

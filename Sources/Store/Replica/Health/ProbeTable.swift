@@ -111,7 +111,7 @@ struct ProbeTable: Sendable {
       } else if isAtBusyNode, pending.isAccepted, mayWait, pending.sent >= peers[probe.node]?.failure?.since ?? .zero {
         peers[probe.node]?.failure = nil
       } else {
-        finish(probe, failure: "no answer to a message of \(ClientProbe.byteCount >> 10) KiB", at: now)
+        finish(probe, failure: "no answer to a \(ClientProbe.byteCount >> 10) KiB health probe", at: now)
       }
     }
   }

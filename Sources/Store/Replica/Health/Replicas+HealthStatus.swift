@@ -13,15 +13,15 @@ extension Replicas {
         return "the leader \(leader) is not responding"
       }
       guard health.verdicts.report(of: leader).blockedGroups.contains(groups[slot].group) else { return nil }
-      return "writes do not complete at the leader \(leader): 'quartet cluster status' says why"
+      return "writes do not complete at the leader \(leader): run 'quartet cluster status' for the cause"
     }
     if areWritesStalled(slot) {
       let laggards = laggards(slot)
-      let cause = laggards.isEmpty ? "" : ", which waits for \(laggards.joined(separator: ", "))"
+      let cause = laggards.isEmpty ? "" : ", which is waiting for \(laggards.joined(separator: ", "))"
       return "writes do not complete at the leader \(leader)\(cause): \(Self.runbook)"
     }
     guard isOutOfClientsReach(at: now) else { return nil }
-    return "the leader \(leader) fails its probes, and no client has reached it lately: \(Self.runbook)"
+    return "the leader \(leader) is failing health probes and has had no recent client requests: \(Self.runbook)"
   }
 
   /// At a leader, the voters that lack the next entry to commit.
@@ -43,7 +43,7 @@ extension Replicas {
       warnings.append("resigned as leader, because it could not replicate its log. \(advice(for: configuration.node))")
     } else if isStalled {
       warnings.append(
-        "does not apply committed writes: its disk or a thread hangs. \(advice(for: configuration.node))")
+        "has stopped applying committed writes: its disk or a thread is stuck. \(advice(for: configuration.node))")
     }
     if let obstacle = clientPort.obstacle { warnings.append("cannot take new clients: \(obstacle.text)") }
     // A node at its connection limit refuses the status command too, so its peers report the warning for it.
@@ -54,8 +54,8 @@ extension Replicas {
     for slot in groups.indices {
       guard let holder = groups[slot].raft.awaitedLeader.flatMap({ node(slot, $0) }) else { continue }
       warnings.append(
-        "waiting for \(holder) to lead \(groups[slot].keyspace), because it has the longest log. If that lasts, check "
-          + "its disk")
+        "waiting for \(holder) to lead \(groups[slot].keyspace), because it has the longest log. If this persists, "
+          + "check that node's disk")
     }
     return warnings
   }
@@ -71,8 +71,8 @@ extension Replicas {
     // Keep this warning identical on all nodes, so that the status command can merge the duplicates.
     guard !hasNetworkFault(silentPeers: silentPeers) else {
       return [
-        "most nodes fail their peers' probes, which points to the network, so leaders stay where they are. Services "
-          + "may be cut off too. Check the MTU, and the firewalls of all client ports: \(Self.runbook)"
+        "most nodes fail their peers' probes. This suggests a network fault, so leadership is not being moved. "
+          + "Clients may be affected too. Check the MTU and the firewall rules for all client ports: \(Self.runbook)"
       ]
     }
     var warnings: [String] = []
@@ -83,7 +83,7 @@ extension Replicas {
       else { continue }
       let next =
         health.verdicts.failingSince[node] != nil
-        ? advice(for: node) : "Other suppliers do not report this, so check the network between them: \(Self.runbook)"
+        ? advice(for: node) : "Other suppliers do not report this, so check the link to that node: \(Self.runbook)"
       warnings.append("cannot reach \(node) as a client at \(failure.address) (\(failure.reason)). \(next)")
     }
     let unreliable = health.probes.nodes.filter {
@@ -91,14 +91,14 @@ extension Replicas {
     }
     if !unreliable.isEmpty {
       let names = unreliable.map(\.name).joined(separator: ", ")
-      warnings.append("probes of \(names) are often late, so a link loses packets or is congested: \(Self.runbook)")
+      warnings.append("probes of \(names) are often late, which suggests packet loss or congestion: \(Self.runbook)")
     }
     return warnings
   }
 
   private func advice(for node: NodeID) -> String {
-    "Have supplier \(placement(of: node)?.supplier ?? "") repair it. 'quartet cluster drain \(node)' keeps leadership "
-      + "away meanwhile: \(Self.runbook)"
+    "Ask supplier \(placement(of: node)?.supplier ?? "") to repair the node. Meanwhile, run "
+      + "'quartet cluster drain \(node)' to keep leadership off it: \(Self.runbook)"
   }
 }
 
@@ -106,7 +106,7 @@ extension Fitness {
   func text(of node: String) -> String {
     switch self {
     case .failing: "\(node) fails its health probes"
-    case .atCapacity: "\(node) has reached its connection limit lately"
+    case .atCapacity: "\(node) recently reached its connection limit"
     case .drained: "\(node) is drained"
     case .recovering: "\(node) failed its health probes a moment ago"
     case .fit: "\(node) passes its health probes"

@@ -20,5 +20,5 @@ public struct ControlView: Hashable, Sendable {
   /// Whether this node's name has been reassigned to another data directory.
   public var isReplaced = false
 
-  public static let replacedText = "this node is refused because its data directory was replaced: stop it"
+  public static let replacedText = "this node is refused because its data directory was replaced: stop the node"
 }

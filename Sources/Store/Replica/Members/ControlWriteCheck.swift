@@ -64,7 +64,7 @@ struct ControlWriteCheck {
       needed = max(needed, 3)
       // An older `quartet` command makes every new node a voter, which could move a local quorum out of its nation.
       guard row.members.allSatisfy({ $0.role == .learner || home.voters.contains($0.replica) }) else {
-        return "'\(keyspace)' has a local quorum, and this would add a voter to it: upgrade this program"
+        return "this change would add a voter to '\(keyspace)', which has a local quorum: use a newer 'quartet'"
       }
     }
     guard needed <= max(level, after.level ?? 1) else {
@@ -92,7 +92,7 @@ struct ControlWriteCheck {
     if !(rows.access.isOpen && after.access.isOpen), !after.access.isAdministrator(caller) {
       return rows.access.isOpen
         ? "the first grant must make you an administrator: begin with 'quartet grant \(own) administrator'"
-        : "this would lock you out, and you may be the last administrator. Another administrator can do it"
+        : "this would lock you out, and you may be the last administrator. Ask another administrator to do it"
     }
     let isShutOut =
       !after.revocations.keys.isDisjoint(with: caller.keys)
@@ -101,7 +101,7 @@ struct ControlWriteCheck {
         return rows.revocations.names[name].map { !$0.isSubset(of: accepted) } ?? true
       }
     return isShutOut
-      ? "this would lock you out: it revokes you, your key or your supplier. Another administrator can do it" : nil
+      ? "this would lock you out: it revokes you, your key or your supplier. Ask another administrator to do it" : nil
   }
 }
 

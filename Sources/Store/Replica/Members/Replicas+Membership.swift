@@ -83,7 +83,7 @@ extension Replicas {
       if waited > .seconds(2) { control.isAwaited = true }
       guard !goal.members.contains(where: { $0.replica == own }), waited > .seconds(2),
         !handOver(slot, within: goal, conditions, at: now, into: &effects), waited > configuration.timing.patience
-      else { return "the leader waits for the latest cluster metadata" }
+      else { return "the leader is waiting for the latest cluster metadata" }
     }
     let next: Configuration
     let unreachedSince = groups[slot].drive.unreachedSince ?? now
@@ -95,7 +95,7 @@ extension Replicas {
       if present.era < desiredEra(slot), control.eraCommand == nil {
         step(slot, .change(present.with(era: desiredEra(slot))), at: now, into: &effects)
       }
-      return "the last step is being committed"
+      return "the last step of the membership change is being committed"
     case .wait(.newcomers(let late)) where late.contains(where: { !$0.condition.isReachable }):
       groups[slot].drive.unreachedSince = unreachedSince
       // Do not report a fault yet: a healthy new node needs a few seconds to get the genesis record and connect to
@@ -111,16 +111,16 @@ extension Replicas {
     // Remove a node from `system` last. While it votes in another group it may have to lead there, and then needs
     // `system` to continue the change.
     if slot == control.slot, let needed = leaving.first(where: { votesOutsideSystem($0.store) }) {
-      return "\(needed.node) leaves the other keyspaces first"
+      return "waiting for \(needed.node) to leave the other keyspaces first"
     }
     if !next.incoming.contains(own), handOver(slot, within: goal, conditions, at: now, into: &effects) {
-      return "\(configuration.node) transfers its leadership before it leaves"
+      return "\(configuration.node) is transferring leadership before it is removed"
     }
     refusal = nil
     step(slot, .change(next), at: now, into: &effects)
     if case .illegalChange(let why) = refusal { return "\(why)" }
     if refusal == nil { effects.append(.note(.membersProposed(groups[slot].group, next))) }
-    return "a step is being committed"
+    return "a step of the membership change is being committed"
   }
 
   private func votesOutsideSystem(_ store: Identifier) -> Bool {
@@ -210,6 +210,6 @@ extension Replicas {
     guard groups[slot].raft.role == .leader, isChanging(slot) else { return "" }
     let drive = groups[slot].drive
     let progress = learners(slot).map { "\($0.node) \($1.text(since: drive.starts[$0.replica], at: now))" }
-    return ([drive.wait.isEmpty ? "the change begins" : drive.wait] + progress).joined(separator: "; ")
+    return ([drive.wait.isEmpty ? "the membership change is starting" : drive.wait] + progress).joined(separator: "; ")
   }
 }

@@ -59,16 +59,19 @@ extension Replicas {
   }
 
   private func objection(to order: SupplierCut) -> String? {
-    guard order.nation != nil || Principal.isPart(order.supplier),
-      !order.covers(configuration.nation, configuration.supplier)
-    else { return "a node can be cut off only from other \(order.nation == nil ? "suppliers" : "nations")" }
+    guard order.nation != nil || Principal.isPart(order.supplier) else {
+      return "a supplier label must consist of one or more lower-case letters, digits, '-', '_' or '.'"
+    }
+    guard !order.covers(configuration.nation, configuration.supplier) else {
+      return "a node cannot be partitioned from its own \(order.nation == nil ? "supplier" : "nation")"
+    }
     switch order.purpose {
     case .isolation: return nil
     // Refuse a second drill order. A repeated order could restart a drill that this node had aborted, and hide the
     // interruption.
-    case .drill: return cuts.cuts.isEmpty ? nil : "a supplier is cut off already, by a drill or an isolation"
+    case .drill: return cuts.cuts.isEmpty ? nil : "another drill or a supplier isolation is already in progress"
     case .endOfDrill:
-      return cuts.drill?.order.subject == order.subject ? nil : "\(configuration.node) has ended the drill by itself"
+      return cuts.drill?.order.subject == order.subject ? nil : "\(configuration.node) is no longer running this drill"
     }
   }
 

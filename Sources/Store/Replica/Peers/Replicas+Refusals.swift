@@ -75,12 +75,12 @@ extension Replicas {
       if reasons.contains(.removed) {
         "it was removed from the cluster. Stop it, and add it again with an empty data directory"
       } else if reasons.contains(.superseded) {
-        "a newer cluster has replaced this node's cluster, unless the newer one is only a test "
+        "a newer cluster was found, which has either replaced this node's cluster or is only a test "
           + "restore. See 'A disk of another cluster' in RECOVERY.md before you stop a node"
       } else {
         "its certificate is revoked. Give it a new key and certificate, or undo the revocation"
       }
-    return "takes no part while it is refused by \(names): \(advice). If the refusal is wrong, stop \(names) and "
-      + "restart this node"
+    return "this node cannot rejoin while it is refused by \(names): \(advice). If the refusal is mistaken, "
+      + "stop \(names) and restart this node"
   }
 }

@@ -107,11 +107,11 @@ extension Replicas {
       return "this replica has no data yet, and no leader answered: ask another node"
     }
     if isClockBehind(read.witness) {
-      return "this node's clock is earlier than its data's timestamp, and no leader answered: set the clock, "
-        + "allow an age of 24 hours or more, or ask another node"
+      return "this node's clock is earlier than its data's timestamp, and no leader answered: correct the clock, "
+        + "raise the read's maximum age to 24 hours or more, or ask another node"
     }
     let staleness = staleness(of: read, at: now)
-    return "the newest state here is \(staleness.isLeast ? "at least " : "")\(staleness.age.milliseconds) ms old, "
-      + "and no leader answered: allow a greater age, or ask another node"
+    return "this replica's data is \(staleness.isLeast ? "at least " : "")\(staleness.age.milliseconds) ms old, "
+      + "and no leader answered: raise the read's maximum age, or ask another node"
   }
 }

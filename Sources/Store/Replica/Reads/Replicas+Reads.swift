@@ -50,7 +50,7 @@ extension Replicas {
     case .rows(let keys, _):
       guard keys.count <= Limits.readKeysMax else {
         return Failure(
-          code: .tooLarge, outcome: .notApplied, message: "one read names at most \(Limits.readKeysMax) keys")
+          code: .tooLarge, outcome: .notApplied, message: "a read must request at most \(Limits.readKeysMax) keys")
       }
       for key in keys { if let refusal = inadmissible(KeyRange(only: key), limit: 0) { return refusal } }
       return nil
@@ -65,7 +65,7 @@ extension Replicas {
     // The first key after the longest has a byte more.
     guard range.start.bytes.count <= Limits.keyBytesMax + 1, (range.end?.bytes.count ?? 0) <= Limits.keyBytesMax + 1 else {
       return Failure(
-        code: .tooLarge, outcome: .notApplied, message: "a key has at most \(Limits.keyBytesMax) bytes")
+        code: .tooLarge, outcome: .notApplied, message: "a key must be at most \(Limits.keyBytesMax) bytes")
     }
     return nil
   }

@@ -67,18 +67,18 @@ extension Replicas {
     guard let contradiction = groups[slot].contradiction else { return "" }
     let count = contradiction.commit - contradiction.from + 1
     let what = "it holds \(count) acknowledged entr\(count == 1 ? "y" : "ies") that the leader's history lacks"
-    return what + (whyNotSetAside(slot).map { ", and \($0)" } ?? "; they are set aside before it follows the leader")
+    return what + (whyNotSetAside(slot).map { ", and \($0)" } ?? "; it will set them aside, then follow the leader")
   }
 
   /// Returns why the replica cannot set its divergent history aside, or nil if it can.
   func whyNotSetAside(_ slot: Int) -> String? {
     guard let contradiction = groups[slot].contradiction else { return nil }
     if groups[slot].aside.count >= Self.asideMax {
-      return "\(Self.asideMax) such histories are set aside on this node already: export and discard one of them with "
+      return "\(Self.asideMax) divergent histories are set aside on this node already: export and discard one with "
         + "'quartet aside'"
     }
     if isLowOnSpace || disk.free.map({ $0 < contradiction.bytesNeeded }) ?? false {
-      return "there is no room on this node to set them aside: free space on it"
+      return "this node has no room to set the divergent entries aside: free some disk space"
     }
     return nil
   }

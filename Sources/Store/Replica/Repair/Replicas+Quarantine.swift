@@ -28,7 +28,7 @@ extension Replicas {
         slot, client,
         Failure(
           code: .notServing, outcome: .unknown,
-          message: "the replica left service while the write was under way; ask for its outcome at another node"),
+          message: "the replica went out of service during the write; ask another node whether the write was applied"),
         into: &effects)
     }
     for read in groups[slot].reads.takeUnstarted() { refuse(slot, read.client, into: &effects) }

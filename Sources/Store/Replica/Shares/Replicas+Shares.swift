@@ -169,7 +169,7 @@ private enum QuotaRefusal {
       }
     var failure = Failure(
       code: .overloaded, outcome: .notApplied,
-      message: "\(reason): try again later. 'quartet cluster callers' shows who uses how much")
+      message: "\(reason): try again later. 'quartet cluster callers' shows each caller's usage")
     failure.isOverRate = metShare == .bytes
     return failure
   }

@@ -82,7 +82,7 @@ extension Replicas {
           answer(slot, poll, page, basis: isComplete ? reading.basis : nil, at: now, into: &effects)
         }
       case .value, .digest, .remembered:
-        preconditionFailure("job \(done.id) of a watch returned another kind of result")
+        preconditionFailure("watch read job \(done.id) returned an unexpected kind of result")
       }
     }
   }

@@ -79,7 +79,7 @@ struct WatchTable: Sendable {
       places[range] = watched.count
       watched.append(WatchedRange(range: range, touched: revision, lastAsked: poll.arrived))
     }
-    guard let place = places[range] else { preconditionFailure("a range that was just added is missing") }
+    guard let place = places[range] else { preconditionFailure("the poll's range is missing from the watch table") }
     count += 1
     if let name = poll.caller?.writer.name { counts[name, default: 0] += 1 }
     watched[place].lastAsked = poll.arrived

@@ -104,7 +104,7 @@ extension Replicas {
         condemning: false, isLogWhole: true, at: now, into: &effects)
     case .brokenChain(let index):
       leaveService(
-        slot, "entry \(index) does not follow what was applied: log and state file differ", at: now, into: &effects)
+        slot, "entry \(index) does not follow the last applied entry: log and state file differ", at: now, into: &effects)
     }
     updateSuspension(slot, at: now, into: &effects)
   }
@@ -167,7 +167,7 @@ extension Replicas {
         slot, client,
         Failure(
           code: .unavailable, outcome: .unknown,
-          message: "this node was removed from the keyspace before the write was committed; ask another for its outcome"),
+          message: "this node was removed from the keyspace before the write was committed; ask another node for its outcome"),
         into: &effects)
     }
   }
@@ -208,12 +208,12 @@ extension Replicas {
       case .sessionWindowFull:
         (.memoryFull, "more than \(Limits.sessionWindowMax) requests of the session are unacknowledged")
       case .tooManySessions: (.memoryFull, "the keyspace has reached its limit of \(Limits.sessionsMax) sessions and leases (new leases stop at half that); 'quartet cluster callers' shows who holds them")
-      case .requestReused: (.requestReused, "the request id was used before with another body")
+      case .requestReused: (.requestReused, "the request id was used before for a different request")
       case .requestMemoryFull: (.memoryFull, "the keyspace cannot store more request ids; some must expire first")
       case .compacted(let oldest): (.compacted, "that revision is compacted; the oldest that can be read is \(oldest)")
       case .futureRevision(let newest): (.futureRevision, "that revision does not exist yet; the newest is \(newest)")
       case .tooManyKeys:
-        (.tooLarge, "a range delete touches at most \(Limits.rangeDeleteKeysMax) keys, and a lease has at most \(LeaseState.keysMax)")
+        (.tooLarge, "too many keys: the limit is \(Limits.rangeDeleteKeysMax) for a range delete and \(LeaseState.keysMax) for a lease")
       case .resultTooLarge: (.tooLarge, "the transaction's result is larger than \(Limits.rangeBytesMax) bytes")
       }
     return Failure(code: code, outcome: refusal.outcome, message: message)
@@ -225,7 +225,7 @@ extension Failure {
   fileprivate static func undone(at revision: Revision) -> Failure {
     var failure = Failure(
       code: .requestReused, outcome: .notApplied,
-      message: "the request was applied at revision \(revision), and a restore has undone it. It does not run again: "
+      message: "the request was applied at revision \(revision), but a restore has undone it. It will not run again: "
         + "check what effects it had before you send it under a new id")
     failure.isUndone = true
     return failure

@@ -27,7 +27,7 @@ extension Replicas {
         slot, token,
         Failure(
           code: .unavailable, outcome: .notApplied,
-          message: "node \(configuration.node) is stopping; another node is about to lead"),
+          message: "node \(configuration.node) is stopping; another node will take over as leader"),
         into: &effects)
       return
     }
@@ -36,7 +36,7 @@ extension Replicas {
         slot, token,
         Failure(
           code: .diskFull, outcome: .notApplied,
-          message: "node \(configuration.node) has no disk space left; another node is about to lead"),
+          message: "node \(configuration.node) has no disk space left; another node will take over as leader"),
         into: &effects)
       return
     }
@@ -139,7 +139,7 @@ extension Replicas {
       ? Failure(code: .notServing, outcome: .notApplied, message: "this node has no replica of '\(keyspace)'")
       : Failure(
         code: .unknownKeyspace, outcome: .notApplied,
-        message: "no such keyspace; there are \(known.joined(separator: ", "))")
+        message: "no such keyspace; the keyspaces are \(known.joined(separator: ", "))")
   }
 
   func failure(_ slot: Int, _ refusal: Refusal) -> Failure {
@@ -163,9 +163,9 @@ extension Replicas {
         code: .overloaded, outcome: .notApplied, message: "too many requests are in progress; try again later")
     case .changeUnderWay:
       return Failure(
-        code: .unavailable, outcome: .notApplied, message: "an earlier change of membership is not finished")
+        code: .unavailable, outcome: .notApplied, message: "an earlier membership change is still in progress")
     case .illegalChange(let why):
-      return Failure(code: .invalidArgument, outcome: .notApplied, message: "not a legal change: \(why)")
+      return Failure(code: .invalidArgument, outcome: .notApplied, message: "invalid membership change: \(why)")
     case .unsuitableTarget:
       return Failure(
         code: .invalidArgument, outcome: .notApplied, message: "that node cannot lead now: it is not a voter, or is too far behind")

@@ -14,7 +14,7 @@ struct DatabaseGuard {
 
     init(_ descriptor: Int32) throws(StorageError) {
       var status = stat()
-      if fstat(descriptor, &status) != 0 { throw Posix.failure("look at a database file") }
+      if fstat(descriptor, &status) != 0 { throw Posix.failure("stat a database file") }
       device = UInt64(status.st_dev)
       inode = UInt64(status.st_ino)
     }

@@ -99,7 +99,7 @@ public final class PosixFiles: Files {
 
   public func freeSpace(_ path: String) throws(StorageError) -> Int64 {
     var volume = statvfs()
-    if Posix.retry({ statvfs(path, &volume) }) != 0 { throw Posix.failure("ask for free space") }
+    if Posix.retry({ statvfs(path, &volume) }) != 0 { throw Posix.failure("measure free disk space") }
     let (bytes, overflow) = Int64(clamping: volume.f_bavail).multipliedReportingOverflow(
       by: Int64(clamping: volume.f_frsize))
     return overflow ? .max : bytes
@@ -199,7 +199,7 @@ final class PosixFile: File {
   func size() throws(StorageError) -> Int64 {
     precondition(isOpen.load(ordering: .relaxed), "size of a closed file")
     var status = stat()
-    if fstat(descriptor, &status) != 0 { throw Posix.failure("ask for a size") }
+    if fstat(descriptor, &status) != 0 { throw Posix.failure("get a file's size") }
     return Int64(status.st_size)
   }
 

@@ -37,7 +37,7 @@ struct BuriedHistory {
 
   /// Returns the records of all set-aside histories, sorted by name.
   func all() throws(StorageError) -> [SetAside] {
-    let rows = try storing("histories set aside") { () throws(SQLiteError) -> [[UInt8]] in
+    let rows = try storing("reading the list of divergent histories") { () throws(SQLiteError) -> [[UInt8]] in
       guard try hasTable else { return [] }
       let select = try connection.prepare("SELECT record FROM aside ORDER BY name")
       var rows: [[UInt8]] = []
@@ -58,7 +58,7 @@ struct BuriedHistory {
   }
 
   func entries(of aside: SetAside) throws(StorageError) -> [Entry] {
-    let rows = try storing("entries set aside") { () throws(SQLiteError) -> [[UInt8]] in
+    let rows = try storing("reading a divergent history's log entries") { () throws(SQLiteError) -> [[UInt8]] in
       let select = try connection.prepare("SELECT entry FROM buried WHERE boot = ?1 AND replica = ?2 ORDER BY idx")
       try select.bind(1, Self.place(aside))
       try select.bind(2, Int64(aside.group.rawValue))
@@ -95,7 +95,7 @@ struct BuriedHistory {
 }
 
 extension SetAside {
-  private static let what: StaticText = "the record of a history that was set aside"
+  private static let what: StaticText = "the record of a divergent history"
 
   /// The checksummed encoding, used both in `raft.db` and in the `.record` file.
   var row: [UInt8] {

@@ -135,21 +135,21 @@ extension GroupShape {
 /// another copy of this node's promises is not.
 package enum StorageWords {
   package static let identity: StaticText =
-    "raft.db: the node's identity; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
+    "raft.db: the node's identity; move the directory aside, start with an empty one and run 'quartet cluster replace'"
   package static let hardState: StaticText =
-    "raft.db: a term and vote; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
+    "raft.db: a term and vote; move the directory aside, start with an empty one and run 'quartet cluster replace'"
   package static let place: StaticText =
-    "raft.db: where a log begins; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
+    "raft.db: a log's start position; move the directory aside, start with an empty one and run 'quartet cluster replace'"
   package static let genesis: StaticText =
-    "raft.db: the genesis record; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
+    "raft.db: the genesis record; move the directory aside, start with an empty one and run 'quartet cluster replace'"
   package static let impossibleGenesis: StaticText = "an inconsistent genesis record; the cluster was not bootstrapped"
   package static let peers: StaticText =
-    "raft.db: the records of peers; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
+    "raft.db: the records of peers; move the directory aside, start with an empty one and run 'quartet cluster replace'"
   package static let file: StaticText =
-    "raft.db: the file's structure; keep the directory aside, start with an empty one and run 'quartet cluster replace'"
-  package static let foreign: StaticText = "raft.db is another program's database; name another data directory"
+    "raft.db: the file's structure; move the directory aside, start with an empty one and run 'quartet cluster replace'"
+  package static let foreign: StaticText = "raft.db is another program's database; use a different data directory"
   package static let missing: StaticText =
-    "raft.db is missing, but other data files exist; keep them aside, start without them and run 'quartet cluster replace'"
+    "raft.db is missing, but other data files exist; move them aside, start without them and run 'quartet cluster replace'"
   package static let foundedDamaged: StaticText =
-    "raft.db lost data before the cluster was bootstrapped; keep the directory aside and start with an empty one"
+    "raft.db lost data before the cluster was bootstrapped; move the directory aside and start with an empty one"
 }

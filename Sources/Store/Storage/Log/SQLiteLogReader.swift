@@ -40,7 +40,7 @@ final class SQLiteLogReader: LogReader {
       for entry in try GroupTable.entries(statement.bytes(0)).drop(while: { isFirst && $0.index < from }) where wantsMore {
         guard entry.header.group == group, entry.index == from + UInt64(entries.count),
           entries.last.map({ $0.hash == entry.header.previousHash }) ?? true
-        else { throw .corrupt(what: "entries of the log do not follow each other") }
+        else { throw .corrupt(what: "log entries are not consecutive") }
         entries.append(entry)
         bytes += entry.byteCount
       }

@@ -187,7 +187,7 @@ public final class SQLiteLogStore: LogStore {
       shapes[slot].rebuild(description, stateFile: file)
       try savePlace(slot)
     case .setAside(let aside):
-      try storing("set a history aside") { () throws(SQLiteError) in
+      try storing("save a divergent history") { () throws(SQLiteError) in
         try BuriedHistory(connection: connection).bury(aside)
       }
     case .control(let copy):
@@ -242,7 +242,7 @@ public final class SQLiteLogStore: LogStore {
 
   private func entries(_ slot: Int, inRowOf index: LogIndex) throws(StorageError) -> [Entry] {
     let found = try storing("read an entry") { () throws(SQLiteError) in try tables[slot].row(holding: index) }
-    guard let found else { throw .corrupt(what: "an entry of the log is gone") }
+    guard let found else { throw .corrupt(what: "a log entry is missing") }
     return try GroupTable.entries(found)
   }
 

@@ -26,14 +26,16 @@ struct TruncationKeeper {
         let keyspace = groups.first(where: { $0.group == shape.group })?.keyspace
       else { continue }
       func lose(through: LogIndex, _ reason: String) {
-        losses.append("did not keep truncated commands of '\(keyspace)' in entries \(from) to \(through): \(reason)")
+        losses.append(
+          "could not save the commands truncated from the log of '\(keyspace)' in entries \(from) to \(through): \(reason)"
+        )
       }
       let commands = newestCommands(in: from...shape.last.index, of: table, lose)
       do throws(StorageError) { try files.keep(commands, of: keyspace) } catch {
         lose(through: shape.last.index, "\(error)")
       }
       for name in files.trim(to: bytesMax) {
-        warn("dropped the truncated commands \(name.id) to limit their disk usage")
+        warn("deleted the saved copy of truncated log entries \(name.id) to limit disk usage")
       }
     }
     return losses
@@ -72,7 +74,7 @@ struct TruncationKeeper {
       if entry.kind == .command {
         bytes += StoredEntry(entry).byteCount
         guard bytes <= bytesMax / 4 else {
-          lose(index, "they exceed the size limit")
+          lose(index, "the commands exceed the size limit")
           break
         }
         commands.append(entry)

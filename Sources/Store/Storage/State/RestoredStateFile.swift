@@ -55,7 +55,7 @@ package final class RestoredStateFile {
 
   /// Adds a row. Rows must be added in revision order.
   package func add(_ row: StateRow) throws(StorageError) {
-    guard row.id > last else { throw .corrupt(what: "the order of restored rows") }
+    guard row.id > last else { throw .corrupt(what: "restored rows are not in revision order") }
     last = row.id
     content.update(row)
     if row.value?.isEncrypted == true { header.featureLevel = Value.levelOfEncryption }
@@ -125,10 +125,10 @@ package final class RestoredStateFile {
         state.close()
       } catch {
         guard case .corrupt = error else { throw error }
-        throw .corrupt(what: "a file restored-….db is truncated or corrupt; copy the files of 'quartet restore' again")
+        throw .corrupt(what: "a restored-*.db file is truncated or corrupt; copy the files of 'quartet restore' again")
       }
       guard header.applied <= 2, !header.skipped.isEmpty else {
-        throw .corrupt(what: "a file restored-….db has changed since 'quartet restore' wrote it")
+        throw .corrupt(what: "a restored-*.db file has changed since 'quartet restore' wrote it")
       }
       starts.append(
         Restoration.Start(keyspace: keyspace, base: header.base, logTime: header.logTime, digest: header.chainHead))

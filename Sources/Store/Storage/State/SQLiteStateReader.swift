@@ -140,7 +140,7 @@ final class SQLiteStateReader: StateReader {
     case .range(let query): try range(query, between: between)
     case .history(let key, let before, let limit): try history(key, before: before, limit: limit)
     case .outcome(let request):
-      try slice("a remembered request", .brief) { (header) throws(SQLiteError) in
+      try slice("reading an idempotency key", .brief) { (header) throws(SQLiteError) in
         (.outcome(RequestOutcome(try tables.requests.get(request))), header.revision)
       }
     case .sessionOutcome(let session, let sequence):
@@ -152,7 +152,7 @@ final class SQLiteStateReader: StateReader {
   }
 
   func remembered(under names: Envelope) throws(ReadError) -> Remembered? {
-    try slice("a remembered result", .brief) { (header) throws(SQLiteError) -> [Remembered] in
+    try slice("reading a request's stored result", .brief) { (header) throws(SQLiteError) -> [Remembered] in
       if let result = try tables.sessionResult(names.session, names.sequence) { return [result] }
       return try tables.requests.get(names.request).flatMap { $0.keepUntil < header.logTime ? nil : [$0] } ?? []
     }.first

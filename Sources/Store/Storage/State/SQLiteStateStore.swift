@@ -350,11 +350,11 @@ public final class SQLiteStateStore: StateStore {
   }
 
   public func remembered(_ request: Identifier) throws(StorageError) -> Remembered? {
-    try guarded("a remembered request") { (tables) throws(SQLiteError) in try tables.requests.get(request) }
+    try guarded("reading an idempotency key") { (tables) throws(SQLiteError) in try tables.requests.get(request) }
   }
 
   public func expiredRequests(before time: LogTime, limit: Int) throws(StorageError) -> [Identifier] {
-    try guarded("requests that end") { (tables) throws(SQLiteError) in
+    try guarded("reading expired idempotency keys") { (tables) throws(SQLiteError) in
       try tables.requests.expired(before: time, limit: limit)
     }
   }

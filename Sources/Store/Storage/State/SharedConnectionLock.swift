@@ -28,7 +28,7 @@ final class SharedConnectionLock: @unchecked Sendable {
     pthread_condattr_init(&attributes)
     pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC)
     let isReady = pthread_mutex_init(mutex, nil) == 0 && pthread_cond_init(changed, &attributes) == 0
-    precondition(isReady, "a mutex or condition could not be made")
+    precondition(isReady, "could not initialise a mutex or condition variable")
     pthread_condattr_destroy(&attributes)
   }
 

@@ -149,7 +149,7 @@ public enum StateFile {
         """)
       return connection
     }
-    let (application, version, page, journal) = try storing("a state file's marks") { () throws(SQLiteError) in
+    let (application, version, page, journal) = try storing("reading a state file's format settings") { () throws(SQLiteError) in
       (
         try connection.pragma("application_id"), try connection.pragma("user_version"),
         try connection.pragma("page_size"), try connection.pragmaText("journal_mode")

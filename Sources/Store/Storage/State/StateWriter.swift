@@ -104,13 +104,15 @@ final class StateWriter {
   }
 
   func apply(_ effects: [StateEffect], revision: Revision) throws(StorageError) {
-    precondition(isInBatch, "effects outside a batch")
+    precondition(isInBatch, "apply was called without an open batch")
     uncommitted.append((effects, revision))
     try guarded("storing effects") { (_) throws(SQLiteError) in try store(effects, revision) }
   }
 
   func hold(_ header: StateHeader) {
-    precondition(isInBatch && header.applied >= self.header.applied, "no open batch can end at index \(header.applied)")
+    precondition(
+      isInBatch && header.applied >= self.header.applied,
+      "no batch is open, or the applied index moved back to \(header.applied)")
     self.header = header
     heldCount = uncommitted.count
     isHolding = true
@@ -118,7 +120,9 @@ final class StateWriter {
   }
 
   func commit(_ header: StateHeader) throws(StorageError) {
-    precondition(isInBatch && header.applied >= self.header.applied, "no open batch can end at index \(header.applied)")
+    precondition(
+      isInBatch && header.applied >= self.header.applied,
+      "no batch is open, or the applied index moved back to \(header.applied)")
     try commitTransaction(header)
     self.header = header
     endBatch()
@@ -132,7 +136,7 @@ final class StateWriter {
   }
 
   func commitHeld() throws(StorageError) {
-    precondition(!isInBatch, "a commit of held batches within a batch")
+    precondition(!isInBatch, "commitHeld was called while a batch was open")
     try alone { (_) throws(StorageError) in try commitIfHolding() }
   }
 

@@ -21,6 +21,7 @@ struct BanSparesCompleteLogs: Rule {
     // A snapshot counts only through the commit index, because it is on disk before the replica starts to use it.
     let isInLog = mark != nil && facts.appended[node, replica.group].mark(at: index)?.hash == mark?.hash
     guard isInLog || replica.commit == index else { return nil }
-    return "node \(node + 1) is banned in term \(replica.term) of \(replica.group), and holds all that is committed"
+    return "node \(node + 1) is banned from campaigning in term \(replica.term) of \(replica.group), "
+      + "although it has every committed entry"
   }
 }

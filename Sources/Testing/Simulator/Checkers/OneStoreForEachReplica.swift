@@ -16,9 +16,11 @@ struct OneStoreForEachReplica: Rule {
       let next = Configuration(in: committed.entry)
     else { return nil }
     for member in next.members {
-      if gone[group].contains(member.replica) { return "replica \(member.replica) of \(group) was removed and is back" }
+      if gone[group].contains(member.replica) {
+        return "replica \(member.replica) of \(group) reappeared after its removal"
+      }
       if present[group].contains(where: { $0.replica == member.replica && $0.store != member.store }) {
-        return "replica \(member.replica) of \(group) is on another store"
+        return "replica \(member.replica) of \(group) moved to a different data directory"
       }
     }
     gone[group].formUnion(present[group].map(\.replica).filter { next.member($0) == nil })

@@ -47,7 +47,9 @@ struct AlertLedger {
   func violation(in store: SettledStore) -> String? {
     for (patient, alerts) in known.alerts.sorted(by: { $0.key < $1.key }) {
       let kept = store.person(patient)?.alerts ?? []
-      if let lost = alerts.first(where: { !kept.contains($0) }) { return "'\(lost)' of Patient/\(patient) is lost" }
+      if let lost = alerts.first(where: { !kept.contains($0) }) {
+        return "the alert '\(lost)' of Patient/\(patient) is lost"
+      }
     }
     var judged: Set<Identifier> = []
     for wish in wishes {
@@ -59,7 +61,7 @@ struct AlertLedger {
         else { continue }
         let warned = record.warnings.map(\.code.name)
         if let passed = wish.known.alerts(ofPersonWith: patient).first(where: { !warned.contains($0.name) }) {
-          return "\(wish.name) passed '\(passed)' of Patient/\(patient) without a warning"
+          return "\(wish.name) succeeded despite the alert '\(passed)' of Patient/\(patient) without a warning"
         }
       }
     }

@@ -31,7 +31,9 @@ struct ChangeLedger {
             revision: committed.revision, ordinal: ordinal, key: key, value: value, createRevision: created,
             version: version, lease: lease))
         guard key == Self.guardedKey, let token = Workload.number(value) else { continue }
-        guard token >= lastToken else { return "locks: the holder \(token) has written after the holder \(lastToken)" }
+        guard token >= lastToken else {
+          return "locks: a write with fencing token \(token) succeeded after one with the newer token \(lastToken)"
+        }
         lastToken = token
       case .delete(let ordinal, let key, _):
         deleted += [live[key]].compactMap(\.self)
@@ -42,12 +44,14 @@ struct ChangeLedger {
       }
     }
     if step == .expire { for lease in ended { expired[lease] = now } }
-    if step == nil, !ended.isEmpty { return "leases: an ordinary command has ended a lease at \(committed.revision)" }
+    if step == nil, !ended.isEmpty {
+      return "leases: a command that is not a lease operation ended a lease at revision \(committed.revision)"
+    }
     if step != nil, deleted.contains(where: { $0.lease.map(ended.contains) != true }) {
-      return "leases: the end of a lease has deleted a key of another at \(committed.revision)"
+      return "leases: ending a lease deleted a key that was not attached to it, at revision \(committed.revision)"
     }
     let isOrphan = live.values.contains { $0.lease.map(leases.contains) == false }
-    return isOrphan ? "leases: a live row names a lease that has ended, at \(committed.revision)" : nil
+    return isOrphan ? "leases: a key still exists after its lease ended, at revision \(committed.revision)" : nil
   }
 
   private mutating func add(_ row: StateRow) {

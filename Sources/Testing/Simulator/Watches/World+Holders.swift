@@ -72,7 +72,7 @@ extension World {
       guard let ended = expired[lease] else { continue }
       holders[position]?.promised[lease] = nil
       if ended + clockError(over: .seconds(4)) < end {
-        violation = violation ?? "leases: lease \(lease) has expired \(end - ended) before its time"
+        violation = violation ?? "leases: lease \(lease) expired \(end - ended) too early"
       }
     }
   }

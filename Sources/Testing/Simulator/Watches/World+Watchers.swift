@@ -67,7 +67,9 @@ extension World {
       }
     case .failure(let failure) where failure.code == .compacted:
       let compacted = log.header(at: log.last)?.compacted ?? .zero
-      if compacted <= query.after { violation = violation ?? "watches: \(query.after) is called compacted, and is not" }
+      if compacted <= query.after {
+        violation = violation ?? "watches: revision \(query.after) was wrongly reported as compacted"
+      }
       watcher = newWatcher(after: compacted)
     case .failure: pause = .milliseconds(100)
     }
@@ -80,18 +82,18 @@ extension World {
     let (log, query) = (checks.facts.committed(group), watcher.cursor.query)
     guard case .changes(let page, let staleness) = reply.body,
       let got = try? watcher.cursor.take(page, age: page.age(staleness, afterAsking: now - watcher.asked), at: now)
-    else { return "an answer cannot be used" }
+    else { return "a watcher received an invalid reply" }
     guard page.through >= query.after, page.through.rawValue <= log.last.rawValue,
       checks.changes[group].matches(
         got, query.range, after: query.after, through: page.through, withPrevious: query.wantsPrevious)
     else {
-      return "the changes of \(group) after \(query.after) through \(page.through) are not those that were committed"
+      return "a watcher of \(group) received the wrong changes between revisions \(query.after) and \(page.through)"
     }
     let hasClockStood = [FaultKind.clockHalt, .machineHalt].contains { checks.faults[$0.rawIndex] > 0 }
     guard !hasClockStood, !watcher.cursor.isBehind(by: Self.maxAge, at: now) else { return nil }
     let due = log.last(before: now - Self.maxAge - clockError(over: Self.maxAge))
     return page.through.rawValue >= due.rawValue
-      ? nil : "a watcher at \(page.through) of \(group) is not behind, and lacks \(due)"
+      ? nil : "a watcher of \(group) claims to be up to date at revision \(page.through), but has not seen \(due)"
   }
 
   /// Returns the largest error that a node's clock can accumulate over `length`, from simulated drift and jumps.
@@ -103,7 +105,9 @@ extension World {
   var unfinishedWatching: String {
     for (position, watcher) in watchers.sorted(by: { $0.key < $1.key }) {
       let last = checks.facts.committed(clients[position].group).last
-      if watcher.cursor.query.after.rawValue < last.rawValue { return "watcher \(position) has not reached \(last)" }
+      if watcher.cursor.query.after.rawValue < last.rawValue {
+        return "watcher \(position) has not reached revision \(last)"
+      }
     }
     guard !watchers.isEmpty, let group = genesis.groups.first(where: { !checks.changes[$0.group].leases.isEmpty })
     else { return "" }
