@@ -152,7 +152,7 @@ extension ClientMachine {
     guard !nodes[node].isReached else { return }
     nodes[node].isReached = true
     guard !nodes[node].hasFailedHandshake else { return }
-    nodes[node].problem = "it has accepted the connection, but not finished the handshake"
+    nodes[node].problem = "the node accepted the connection, but has not finished the handshake"
     if nodes[node].failures > 0, !hasWorkingNode { resumeAfterOutage(with: node, at: now, into: &effects) }
   }
 

@@ -120,7 +120,7 @@ extension ClientMachine {
   }
 
   private func stalledTooMany(_ id: CallID) -> CallFailure {
-    var failure = overloaded("writes that wait for a leader")
+    var failure = overloaded("writes are waiting for a leader")
     failure.outcome = calls[id]!.outcome
     return failure
   }

@@ -135,7 +135,7 @@ extension ClientMachine {
     noteCluster(reply, to: request, node)
     if nodes[node].isForeign, case .call(let id) = request.purpose, calls[id]?.slot != nil {
       // It belonged to none when it greeted. Its keyspaces have the same names as ours, and other rows in them.
-      return drop(node, "it belongs to another cluster now", at: now, into: &effects)
+      return drop(node, "the node belongs to another cluster now", at: now, into: &effects)
     }
     outstanding[reply.number] = nil
     nodes[node].live -= 1
@@ -194,7 +194,7 @@ extension ClientMachine {
   ) {
     guard nodes[node].state == .greeting else { return }
     guard case .hello(let version) = reply.body else {
-      var reason = "it did not answer in Quartet's client protocol"
+      var reason = "the server did not answer in Quartet's client protocol"
       if case .failed(let failure) = reply.body { reason = failure.message }
       // What the two programs disagree about will not change soon.
       nodes[node].failures = max(nodes[node].failures, 5)
@@ -281,7 +281,7 @@ extension ClientMachine {
         if knowsLeader, let own = nodes[known].listedWhileLeaderless, own != listed.client,
           nodes[known].address != listed.client
         {
-          drop(known, "the cluster lists it at another address", at: now, into: &effects)
+          drop(known, "the cluster lists this node at another address", at: now, into: &effects)
         }
         nodes[known].noteListed(listed.client)
       } else if let known = nodes.firstIndex(where: { $0.address == listed.client && !$0.isRetired }) {

@@ -94,7 +94,7 @@ extension ClientMachine {
     _ entry: Int, by name: String, version: UInt16, at now: Moment, into effects: inout [ClientEffect]
   ) {
     guard name == nodes[entry].name, !nodes[entry].isForeign else {
-      return drop(entry, "another node answers behind the relay", at: now, into: &effects)
+      return drop(entry, "the relay connected to the wrong node", at: now, into: &effects)
     }
     nodes[entry].state = .ready
     nodes[entry].version = version

@@ -51,7 +51,7 @@ extension ClientMachine {
 
   private func reasonForNoAnswer(to call: PendingCall) -> String {
     if let wanted = wantedNode(of: call), nodes[wanted].state != .ready {
-      return "it cannot be reached: \(nodes[wanted].problem)"
+      return "the node cannot be reached: \(nodes[wanted].problem)"
     }
     guard !nodes.contains(where: \.isUsable) else {
       guard let slot = call.slot, let reporter = routes[slot].leaderlessAt else { return "no node answered" }

@@ -160,7 +160,7 @@ extension ClientMachine {
     let slot = call.slot!
     guard case .failed(let failure) = reply.body else {
       guard case .applied = reply.body else {
-        return end(id, .internal, "a node answered a write with something else", at: now, into: &effects)
+        return end(id, .internal, "a node sent an unexpected response to a write", at: now, into: &effects)
       }
       if routes[slot].session?.id == call.session { routes[slot].session!.lastUsed = now }
       return finish(id, .success(reply), at: now, into: &effects)

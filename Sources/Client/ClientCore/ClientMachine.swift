@@ -173,7 +173,7 @@ public struct ClientMachine: Sendable {
     }
     add(id, call.body, timeout, keyspace.map { route($0) }, naming, at: now)
     guard timeout > .zero else {
-      return end(id, .deadlineExceeded, "a time-out of \(timeout) leaves no time", at: now, into: &effects)
+      return end(id, .deadlineExceeded, "the timeout of \(timeout) has already expired", at: now, into: &effects)
     }
     dials.shortestTimeout = min(dials.shortestTimeout, timeout)
     watchReach(at: now)
@@ -244,7 +244,7 @@ public struct ClientMachine: Sendable {
     guard (needsLeases ? 3 : body.versionNeeded) <= nodes[node].version else {
       // Nothing else would tell the next call that a newer node leads by now.
       askForMap(node, at: now, into: &effects)
-      return end(id, .unsupported, "the program of node \(nodes[node].name) is too old for this: upgrade it", at: now, into: &effects)
+      return end(id, .unsupported, "node \(nodes[node].name) runs a version that is too old for this request: upgrade it", at: now, into: &effects)
     }
     calls[id]!.live += 1
     calls[id]!.holders |= 1 << node
@@ -290,7 +290,7 @@ public struct ClientMachine: Sendable {
   /// Waits for any node to be reached.
   mutating func park(_ id: CallID, at now: Moment, into effects: inout [ClientEffect]) {
     guard parked.waiting < configuration.parkedMax else {
-      return finish(id, overloaded("calls that wait for a node"), at: now, into: &effects)
+      return finish(id, overloaded("calls are waiting for a node"), at: now, into: &effects)
     }
     calls[id]!.place = .parked
     parked.append(id) { calls[$0]?.place == .parked }

@@ -71,7 +71,7 @@ final class ClientLoop: ReactorHandler {
       // Where the next frame begins is not known any more.
       bytes.removeAll()
       reactor.close(connection)
-      forget(connection, "it sent a malformed response: \(error)")
+      forget(connection, "the node sent a malformed response: \(error)")
     }
   }
 
@@ -161,7 +161,7 @@ final class ClientLoop: ReactorHandler {
     reactor.send(relay, request)
     // The relay has a node's certificate too, and must not pass for the leader.
     let tls = credentials.map { credentials in
-      TLSOptions(credentials) { $0.name == leader ? nil : "the certificate is of \($0), not of node \(leader)" }
+      TLSOptions(credentials) { $0.name == leader ? nil : "the certificate belongs to \($0), not to node \(leader)" }
     }
     return reactor.connect(through: relay, options: Self.options, tls: tls)
   }

@@ -35,7 +35,7 @@ public struct ClusterFounder: Sendable {
   /// was
   ///   sent then. `deadlineExceeded`, `unavailable` when a node does not answer: repeat it.
   public func found() async throws(QuartetError) -> Genesis {
-    guard !nodes.isEmpty else { throw .refused("a cluster needs nodes") }
+    guard !nodes.isEmpty else { throw .refused("a cluster needs at least one node") }
     let client = try QuartetClient(
       nodes: nodes.map(\.client), options: QuartetClient.Options(name: "cluster init", timeout: timeout, tls: tls))
     defer { client.close() }
@@ -62,7 +62,7 @@ public struct ClusterFounder: Sendable {
 
   private func check(_ identity: NodeIdentity, against node: ClusterMap.Node) throws(QuartetError) {
     guard identity.node == node.name else {
-      throw .refused("at \(node.client) answers node '\(identity.node)', not '\(node.name)'")
+      throw .refused("the node at \(node.client) is '\(identity.node)', not '\(node.name)'")
     }
     guard identity.nation == node.nation, identity.supplier == node.supplier else {
       throw .refused(
@@ -101,7 +101,7 @@ public struct ClusterFounder: Sendable {
     var members: [Member] = []
     for (position, identity) in identities.enumerated() {
       guard let node = NodeID(identity.node), let nation = Nation(identity.nation) else {
-        throw .refused("node '\(identity.node)' has no proper name or nation")
+        throw .refused("node '\(identity.node)' has an invalid name or nation")
       }
       members.append(
         Member(

@@ -69,7 +69,7 @@ extension KeyValueStore {
   package func oneLease(_ step: LeaseStep, _ options: WriteOptions) async throws(QuartetError) -> Reply<LeaseState> {
     let reply = try await leaseStep(step, options)
     guard let lease = reply.value.first else {
-      throw .malformed("the result names no lease", outcome: .applied, node: reply.node)
+      throw .malformed("the response contains no lease", outcome: .applied, node: reply.node)
     }
     return reply.map { _ in lease }
   }

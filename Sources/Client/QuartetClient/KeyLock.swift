@@ -47,7 +47,9 @@ extension ChangeSource {
     // The body may end before the other two tasks notice that the lock was lost, as after a pause of the process. So
     // check again.
     let isInTime = Clock.now() < Self.end(of: timeToLive, since: lastRenewal.moment.withLock { $0 })
-    guard await free(lock) ?? isInTime else { throw QuartetError.lockLost("it was gone when the work ended") }
+    guard await free(lock) ?? isInTime else {
+      throw QuartetError.lockLost("it was no longer held when the closure returned")
+    }
     return result
   }
 

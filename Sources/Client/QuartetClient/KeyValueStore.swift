@@ -108,7 +108,7 @@ extension KeyValueStore {
       let branch = succeeded ? "compares held" : "compares did not hold"
       throw QuartetError(
         code: .resultNotKept, outcome: .applied,
-        message: "applied before (\(branch)); its result was too large to be kept for retries", node: reply.origin.node,
+        message: "the request was already applied (\(branch)), but its result was too large to be kept for retries", node: reply.origin.node,
         revision: revision)
     case .compacted, .session, .sessionClosed, .refused: throw .mismatch(reply)
     }
@@ -232,18 +232,18 @@ public enum RememberedOutcome: Hashable, Sendable {
 
 extension QuartetError {
   static func mismatch(_ reply: Reply<CommandResult>) -> QuartetError {
-    malformed("the result is of another kind than the command", outcome: .applied, node: reply.origin.node)
+    malformed("the result type does not match the command", outcome: .applied, node: reply.origin.node)
   }
 
   static func mismatch(_ reply: Reply<TransactionResult>) -> QuartetError {
-    malformed("the result is of another kind than the command", outcome: .applied, node: reply.origin.node)
+    malformed("the result type does not match the command", outcome: .applied, node: reply.origin.node)
   }
 
   static func mismatch(_ reply: Reply<ReadResult.Value>) -> QuartetError {
-    malformed("the answer is of another kind than the question", outcome: .notApplied, node: reply.origin.node)
+    malformed("the response type does not match the request", outcome: .notApplied, node: reply.origin.node)
   }
 
   static func mismatch(_ reply: StaleReply<ReadResult.Value>) -> QuartetError {
-    malformed("the answer is of another kind than the question", outcome: .notApplied, node: reply.origin.node)
+    malformed("the response type does not match the request", outcome: .notApplied, node: reply.origin.node)
   }
 }

@@ -67,7 +67,7 @@ public struct Keyspace: KeyValueStore {
       throw error
     }
     guard case .applied(let bytes, let logTime) = reply.body else {
-      throw .malformed("the answer is of another kind than the command", outcome: .unknown, node: reply.header.node)
+      throw .malformed("the response type does not match the command", outcome: .unknown, node: reply.header.node)
     }
     let result: CommandResult
     do {

@@ -79,7 +79,7 @@ public final class QuartetClient: Sendable {
     guard options.sessionTimeToLive > .zero, options.sessionTimeToLive <= Limits.keepForMax else {
       throw QuartetError(
         code: .invalidArgument, outcome: .notApplied,
-        message: "sessionTimeToLive must lie above 0 and be at most \(Limits.keepForMax.milliseconds / 1_000) s")
+        message: "sessionTimeToLive must be greater than 0 and at most \(Limits.keepForMax.milliseconds / 1_000) s")
     }
     var configuration = ClientConfiguration(
       addresses: nodes, name: options.name, nation: options.nation?.description ?? "",
@@ -276,6 +276,6 @@ extension Origin {
 
 extension QuartetError {
   static func unexpected(_ reply: ClientReply) -> QuartetError {
-    malformed("the answer is of another kind than the question", outcome: .unknown, node: reply.header.node)
+    malformed("the response type does not match the request", outcome: .unknown, node: reply.header.node)
   }
 }

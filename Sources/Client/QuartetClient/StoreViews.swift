@@ -62,7 +62,7 @@ public struct StaleView<Store: KeyValueStore>: Sendable {
       first = oldest
       guard age <= bound.maxAge else {
         throw QuartetError(
-          code: .tooStale, outcome: .notApplied, message: "the rows came in parts, and were \(age) old at the end",
+          code: .tooStale, outcome: .notApplied, message: "the read took several requests, and the data was \(age) old when it finished",
           node: reply.node)
       }
       if gathering.isComplete { 

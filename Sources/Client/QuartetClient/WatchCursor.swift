@@ -52,7 +52,7 @@ package struct WatchCursor: Sendable {
     guard begunBytes <= Self.revisionBytesMax else {
       throw QuartetError(
         code: .tooLarge, outcome: .notApplied,
-        message: "one revision has more than 64 MiB: watch without the previous rows")
+        message: "the changes of one revision exceed 64 MiB: watch without requesting previous values")
     }
     (query.after, query.skip) = (page.through, page.skip)
     return ended

@@ -11,7 +11,7 @@ package struct ClusterAccess: Sendable {
   private let invocation: Invocation
 
   package init(_ command: ParsedCommand) throws(CommandFailure) {
-    let engine = Engine { _ in throw CommandFailure.internal("this program runs no node") }
+    let engine = Engine { _ in throw CommandFailure.internal("this program cannot run a node") }
     invocation = Invocation(command: command, console: .standard, engine: engine)
     let found: ClusterDiscovery.Found = try invocation.findCluster()
     path = found.path

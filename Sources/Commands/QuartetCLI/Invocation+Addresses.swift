@@ -17,7 +17,7 @@ extension Invocation {
     } catch {
       var failure = CommandFailure(error)
       if failure.exit == .unavailable {
-        let advice: String = "Check that the node runs, and that this is its client port (7400 by default)"
+        let advice: String = "Check that the node is running, and that this is its client port (7400 by default)"
         failure = CommandFailure(.unreachable, "unreachable", "\(failure.message). \(advice)")
       }
       invocation.fetchedCluster = .failure(failure)

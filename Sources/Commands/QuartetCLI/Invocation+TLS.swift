@@ -7,8 +7,8 @@ extension OptionSpec {
   /// The TLS options of every command that connects to a cluster.
   package static let tls = [
     OptionSpec("--tls-certificate", "FILE", "Your certificate; see 'quartet help tls'."),
-    OptionSpec("--tls-key", "FILE", "Its private key, if not beside it."),
-    OptionSpec("--tls-root", "FILE", "The root CA certificate, if not beside it."),
+    OptionSpec("--tls-key", "FILE", "The private key, if it is not next to your certificate."),
+    OptionSpec("--tls-root", "FILE", "The root CA certificate, if it is not next to yours."),
   ]
 }
 

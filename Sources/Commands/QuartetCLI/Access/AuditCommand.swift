@@ -81,7 +81,7 @@ enum AuditCommand {
     do {
       return Instant(try ValueKind.moment.reading(wholeDay ?? text)).map { WallTime(milliseconds: $0.milliseconds) }
     } catch {
-      throw .usage("\(option) \(error.text); or how long ago, such as 2h")
+      throw .usage("\(option) \(error.text). You can also give a relative time, such as 2h")
     }
   }
 
@@ -126,7 +126,8 @@ enum AuditCommand {
       }
       if let revision = gaps.unstamped {
         warnings.append(
-          "\(keyspace) has no record of writers through revision \(revision): that needs TLS and feature level 2")
+          "\(keyspace) has no record of writers through revision \(revision): "
+            + "recording them needs TLS and feature level 2")
       }
     }
 

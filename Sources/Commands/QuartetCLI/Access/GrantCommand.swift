@@ -63,9 +63,12 @@ enum GrantCommand {
       return try access.takeBack(pairs)
     }
     for grantee in strangers { invocation.console.say("warning: no grant names \(grantee): check its spelling") }
-    let left = remaining.map { "Access remains: to end it, run 'quartet grant \($0.grantee) \($0.role) --undo'" }
+    let left = remaining.map {
+      "Access remains through another grant. To revoke it, run 'quartet grant \($0.grantee) \($0.role) --undo'"
+    }
     let verb = isUndo ? (isChanged ? "does not have" : "did not have") : (isChanged ? "has" : "had")
-    let first = isFirst && isChanged ? ["From now on, what is not granted is refused."] : []
+    let first =
+      isFirst && isChanged ? ["Access control is now enabled: requests without a matching grant are refused."] : []
     return invocation.report(
       .object(present: [
         "changed": .bool(isChanged), "granted": .bool(!isUndo), "grants": json(pairs),
@@ -86,6 +89,6 @@ enum GrantCommand {
     }
     return invocation.report(
       ["grants": .array(pairs)],
-      grants.isEmpty ? ["There is no grant: every certificate may use all data."] : table.lines)
+      grants.isEmpty ? ["There are no grants, so every certificate has full access to the data."] : table.lines)
   }
 }

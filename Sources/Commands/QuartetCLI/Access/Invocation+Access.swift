@@ -14,7 +14,7 @@ extension Invocation {
 
   func reason(_ what: String) throws(CommandFailure) -> String {
     guard let reason = text("--reason")?.trimmed, (1...500).contains(reason.utf8.count) else {
-      throw .usage("--reason TEXT is needed: \(what), in at most 500 bytes")
+      throw .usage("--reason TEXT is needed: specify \(what), in at most 500 bytes")
     }
     return reason
   }
@@ -58,7 +58,7 @@ extension Invocation {
   /// component, since they may belong to the same person or service.
   func warnOfSimilarNames(of holder: Principal, _ access: AccessChange) {
     for command in access.commandsForNamesakes(of: holder) {
-      console.say("Access remains under a similar name. If it is the same holder's, run '\(command)'")
+      console.say("Access remains under a similar name. If both belong to the same person or service, run '\(command)'")
     }
   }
 

@@ -25,7 +25,7 @@ struct PermissionArgument {
 
     let parts = word.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false).map(String.init)
     try Self.requireVisible(parts.dropLast().map(\.trimmed).joined() + (parts.last ?? ""), in: word)
-    guard parts.count == 3 else { throw .usage("'\(word)' lacks a part: \(Self.form)") }
+    guard parts.count == 3 else { throw .usage("'\(word)' is incomplete: \(Self.form)") }
     guard let access = Right.Access.allCases.first(where: { $0.word == parts[0].trimmed.lowercased() }) else {
       throw .usage("'\(parts[0])' is not a kind of access. Give one of read, write, delete and delete-ranges")
     }
@@ -58,7 +58,7 @@ struct PermissionArgument {
     guard let invisible else { return }
     let digits = String(invisible.value, radix: 16, uppercase: true)
     let name = "U+" + String(repeating: "0", count: max(0, 4 - digits.count)) + digits
-    throw .usage("'\(word)' contains the invisible character \(name): take it out")
+    throw .usage("'\(word)' contains the invisible character \(name): remove it")
   }
 
   /// Refuses a prefix that is too long, has surrounding spaces, or ends in `*`, `,` or `;`. The prefix is not trimmed
@@ -68,7 +68,7 @@ struct PermissionArgument {
       throw .usage("a prefix, like a key, may have at most \(Limits.keyBytesMax) bytes")
     }
     if prefix != prefix.trimmed {
-      throw .usage("the prefix '\(prefix)' begins or ends with a space: take it out")
+      throw .usage("the prefix '\(prefix)' begins or ends with a space: remove it")
     }
     if prefix.hasSuffix("*") {
       throw .usage(

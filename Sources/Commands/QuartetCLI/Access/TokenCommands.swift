@@ -17,7 +17,7 @@ enum TokenCommands {
   private static let lifeMax = Interval.seconds(3_650 * 86_400)
 
   private static let expires = OptionSpec("--expires", "TIME", "Its lifetime. Default 90d.", .duration)
-  private static let name = ArgumentSpec("NAME", "As 'token list' prints it, or its last part.")
+  private static let name = ArgumentSpec("NAME", "The token's name, with or without SUPPLIER/token/.")
 
   private static let create = CommandSpec(
     "create", "Create a token and print it once",
@@ -58,7 +58,7 @@ enum TokenCommands {
         one.setMember("issuer", to: issuers[hash].map { .string($0) } ?? .null)
         list.append(one)
       }
-      return invocation.report(["tokens": .array(list)], list.isEmpty ? ["There is no token."] : table.lines)
+      return invocation.report(["tokens": .array(list)], list.isEmpty ? ["There are no tokens."] : table.lines)
     })
 
   private static let renew = CommandSpec(
@@ -143,7 +143,7 @@ enum TokenCommands {
 
   private static func expiry(_ invocation: Invocation) throws(CommandFailure) -> WallTime {
     let life = try invocation.interval("--expires") ?? .seconds(90 * 86_400)
-    guard life > .zero, life <= lifeMax else { throw .usage("--expires takes a time up to 3650d") }
+    guard life > .zero, life <= lifeMax else { throw .usage("--expires must be a positive duration of at most 3650d") }
     return WallTime(milliseconds: Clock.wall().milliseconds + life.milliseconds)
   }
 
@@ -152,7 +152,7 @@ enum TokenCommands {
     made.setMember("token", to: .string(secret))
     if !invocation.isJSON {
       invocation.console.say(
-        "\(token.principal) lasts until \(UTCText.time(token.expires)). Save its secret, which is shown only once:")
+        "\(token.principal) expires at \(UTCText.time(token.expires)). Save its secret, which is shown only once:")
     }
     return invocation.report(made, [secret])
   }

@@ -118,7 +118,7 @@ public struct ArgumentParser: Sendable {
     }
     guard line.spec.action != nil || line.spec.children.isEmpty else {
       let names = line.spec.children.map(\.name).joined(separator: ", ")
-      throw line.error("which command? There are \(names)")
+      throw line.error("a command is required. Choose one of \(names)")
     }
     let needed = line.spec.arguments.count { $0.count == .one }
     if line.arguments.count < needed {
@@ -158,7 +158,7 @@ public struct ArgumentParser: Sendable {
     if nearest == name {
       let owners = line.spec.children.filter { child in child.optionsOfTree.contains { $0.name == name } }
       let commands = owners.map { "'\(shown) \($0.name)'" }.joined(separator: ", ")
-      return line.error("'\(shown)' has no option \(name)", hint: "it goes with \(commands)")
+      return line.error("'\(shown)' has no option \(name)", hint: "that option belongs to \(commands)")
     }
     return line.error("'\(shown)' has no option \(name)", hint: nearest.map { "did you mean \($0)?" } ?? "")
   }

@@ -31,20 +31,20 @@ struct DateArgument: Hashable, CustomStringConvertible {
     case "nny", "nmy": (day, month, year) = (numbers[0], numbers[1], numbers[2])
     case "mny": (month, day, year) = (numbers[0], numbers[1], numbers[2])
     case "nnn", "nmn", "mnn": throw Problem("takes a year of four digits, \(Self.form)")
-    default: throw Problem("takes a day, \(Self.form)")
+    default: throw Problem("takes a date, \(Self.form)")
     }
     try check()
   }
 
   private func check() throws(ValueKind.Problem) {
-    guard (1800...9999).contains(year) else { throw Problem("takes a year from 1800 on, \(Self.form)") }
+    guard (1800...9999).contains(year) else { throw Problem("takes a year of 1800 or later, \(Self.form)") }
     guard let month else { return }
     guard (1...12).contains(month) else {
-      throw Problem("takes the day before the month, and a month of 1 to 12, \(Self.form)")
+      throw Problem("takes the day before the month, and a month from 1 to 12, \(Self.form)")
     }
     guard let day else { return }
     guard CivilDate(year: year, month: month, day: day) != nil else {
-      throw Problem("takes a date that exists, \(Self.form)")
+      throw Problem("takes a valid calendar date, \(Self.form)")
     }
   }
 
@@ -69,7 +69,7 @@ struct DateArgument: Hashable, CustomStringConvertible {
       } else if word.utf8.count >= 3, let place = months.firstIndex(where: { $0.hasPrefix(word) }) {
         parts.append(Part(kind: "m", number: place + 1))
       } else {
-        throw Problem("takes a day, \(form)")
+        throw Problem("takes a date, \(form)")
       }
     }
     return parts
@@ -93,7 +93,7 @@ struct DateArgument: Hashable, CustomStringConvertible {
         Part(kind: "n", number: number / 1_000_000), Part(kind: "n", number: upper % 100),
         Part(kind: "y", number: number % 10_000),
       ]
-    default: throw Problem("takes a day, \(form)")
+    default: throw Problem("takes a date, \(form)")
     }
   }
 

@@ -25,17 +25,17 @@ enum TimeArgument {
       words.remove(at: place)
     }
     guard let place = words.firstIndex(where: { $0.contains(":") }) ?? fourDigits(words) else {
-      throw Problem("takes a day and the time, \(form)")
+      throw Problem("takes a date and time, \(form)")
     }
     var clock = words.remove(at: place)
     zone = zone ?? takeZone(&clock)
     var half: String?
     if words.indices.contains(place), ["AM", "PM"].contains(words[place]) { half = words.remove(at: place) }
-    guard !words.isEmpty, let time = time(clock, half) else { throw Problem("takes a day and the time, \(form)") }
+    guard !words.isEmpty, let time = time(clock, half) else { throw Problem("takes a date and time, \(form)") }
     let day = try DateArgument(words.joined(separator: " "))
     if zone == nil { zone = try offset(day, time) }
     guard day.day != nil, let moment = Instant("\(day)T\(time)\(zone ?? "")") else {
-      throw Problem("takes a day from 1970 on and the time, \(form)")
+      throw Problem("takes a date and time in 1970 or later, \(form)")
     }
     return "\(moment)"
   }
@@ -101,12 +101,14 @@ enum TimeArgument {
   /// Returns the British zone of a time. It refuses the hour that clocks skip in March, and the one they repeat in October.
   private static func offset(_ day: DateArgument, _ time: String) throws(ValueKind.Problem) -> String {
     guard !(1970..<1996).contains(day.year) else {
-      throw Problem("names a time before 1996, when summer time had other dates: write GMT or BST after it")
+      throw Problem("is before 1996, when British Summer Time had different dates: write GMT or BST after it")
     }
     guard let summer = Instant.summerTime(in: day.year), let shown = Instant("\(day)T\(time)Z") else { return "Z" }
     switch (shown.seconds(since: summer.lowerBound), shown.seconds(since: summer.upperBound)) {
-    case (0..<3_600, _): throw Problem("names a time that clocks leave out that night: write GMT or BST after it")
-    case (_, 0..<3_600): throw Problem("names a time that clocks show twice that night: write GMT or BST after it")
+    case (0..<3_600, _):
+      throw Problem("is in the hour that is skipped when the clocks go forward: write GMT or BST after it")
+    case (_, 0..<3_600):
+      throw Problem("is in the hour that occurs twice when the clocks go back: write GMT or BST after it")
     case (let since, let until): return since > 0 && until < 0 ? "+01:00" : "Z"
     }
   }

@@ -51,7 +51,7 @@ public enum ValueKind: Hashable, Sendable {
     case .duration:
       guard Quantities.interval(trimmed) == nil else { return trimmed }
       guard !Quantities.hasAmbiguousUnit(trimmed) else {
-        throw Problem("cannot tell whether minutes or months are meant: write min for minutes, or mo for months")
+        throw Problem("could mean minutes or months: write min for minutes, or mo for months")
       }
       guard let read = Quantities.spelledInterval(trimmed) else {
         throw Problem("takes a duration such as 250ms, 1.5s, 10s, 5m, 4h, 7d, 5w, 6mo or 1y: a number with its unit")
@@ -106,7 +106,7 @@ public enum ValueKind: Hashable, Sendable {
       return trimmed
     case .prescription:
       do { return try PrescriptionNumber(trimmed).text } catch {
-        throw Problem("takes an electronic prescription's number, as 24F5DA-A83008-7EFE6Z; this one \(error)")
+        throw Problem("takes an electronic prescription's number, such as 24F5DA-A83008-7EFE6Z; this one \(error)")
       }
     }
   }

@@ -102,7 +102,7 @@ enum AsideCommands {
   private static func writeExport(_ invocation: Invocation) throws -> ExitCode {
     let item = try find(invocation)
     guard let path = invocation.text("--out"), path != "-" else {
-      throw CommandFailure.usage("--out FILE is needed: the file to write")
+      throw CommandFailure.usage("--out FILE is needed: specify the file to write")
     }
     guard !LocalFiles.exists(path) else {
       throw CommandFailure.usage("'\(path)' already exists, and an export never overwrites a file: name another file")
@@ -136,8 +136,8 @@ enum AsideCommands {
 
   private static func remove(_ invocation: Invocation) throws -> ExitCode {
     let item = try find(invocation)
-    let who = try words("--by", "NAME is needed: who decided to discard these writes", invocation)
-    let why = try words("--reason", "TEXT is needed: why these writes can be discarded", invocation)
+    let who = try words("--by", "NAME is needed: specify who decided to discard these writes", invocation)
+    let why = try words("--reason", "TEXT is needed: specify why these writes can be discarded", invocation)
     guard let export = item.export else {
       throw CommandFailure(
         .notApplied, "notExported",
@@ -165,7 +165,7 @@ enum AsideCommands {
       throw .internal("this program has no access to data directories: use 'quartet'")
     }
     guard let directory = invocation.text("--data") else {
-      throw .usage("--data DIR is needed: the node's data directory")
+      throw .usage("--data DIR is needed: specify the node's data directory")
     }
     let names = (try? LocalFiles.names(in: directory)) ?? []
     guard names.contains(where: { $0 == "raft.db" || $0.hasPrefix("aside-") || $0.hasPrefix("truncated-") }) else {

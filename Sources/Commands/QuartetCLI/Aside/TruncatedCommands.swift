@@ -24,7 +24,7 @@ struct TruncatedCommands {
 
   var text: String {
     let count = "\(records.count) command\(records.count == 1 ? "" : "s")"
-    let time = records.last.map { "proposed until \(UTCText.time($0.time)), " } ?? ""
+    let time = records.last.map { "last proposed at \(UTCText.time($0.time)), " } ?? ""
     return "\(name.id): \(count) of '\(name.keyspace)' (\(name.from) to \(name.through)), \(Self.mark), \(time)"
       + (isDamaged ? "corrupt, " : "") + (export == nil ? "not exported" : "exported")
   }

@@ -65,7 +65,7 @@ enum BackupPruneCommand {
   /// Returns warnings for mistakes that would remove nearly all backups: a very short `--keep`, or a wrong clock.
   private static func warnings(keep: Interval, cutoff: WallTime, _ repositories: [Repository]) -> [String] {
     if keep < day {
-      return ["this keeps less than a day, only \(Quantities.text(keep)). The unit m is minutes, and mo is months"]
+      return ["--keep is less than a day (\(Quantities.text(keep))). The unit m means minutes; use mo for months"]
     }
     let isAfterAll = repositories.allSatisfy { $0.written.milliseconds < cutoff.milliseconds }
     return isAfterAll ? ["the cut-off is later than every backup: check this machine's clock"] : []
@@ -82,7 +82,7 @@ enum BackupPruneCommand {
       if plan.unproven.isEmpty { continue }
       warnings.append(
         "\(WriteProblem.list(plan.unproven)) of cluster \(repository.cluster): "
-          + "'quartet backup verify --key' has not proven a restore in the last 7 days")
+          + "'quartet backup verify --key' has not completed a test restore in the last 7 days")
     }
 
     guard isAnyProven else {

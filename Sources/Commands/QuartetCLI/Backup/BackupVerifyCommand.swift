@@ -71,7 +71,7 @@ enum BackupVerifyCommand {
     for repository in try Repository.all(in: invocation.required(0)) {
       var verdict = try repository.verify(keyspaces, keys: keys) { count in
         guard count.isMultiple(of: filesPerProgressLine) else { return }
-        console.progress("\(count) files are checked", isMilestone: false)
+        console.progress("\(count) files checked", isMilestone: false)
       }
       if wantsTrial, verdict.faults.isEmpty {
         let trial = trial(of: keyspaces, from: repository, keys: keys, console)
@@ -165,7 +165,8 @@ enum BackupVerifyCommand {
       return "Faults: \(faultCount). Repeat this with all keys, as a user who can read every folder."
     }
     if faultCount > 0, codes == [.gap] {
-      return "Faults: \(faultCount). If the repository was copied during a backup, copy it again with 'marks' first. "
+      return "Faults: \(faultCount). If the repository was copied during a backup, copy it again, "
+        + "starting with the 'marks' directory. "
         + "Otherwise 'quartet backup create --base' makes a new full copy."
     }
     if faultCount > 0 {
@@ -178,9 +179,9 @@ enum BackupVerifyCommand {
         findings.hasCheckedKeyFile
         ? "The key file matches them."
         : "Services also need the key file, which no backup holds: --index-keys checks it."
-      return "A trial has restored \(rows) rows\(point). \(keys)"
+      return "The test restore recovered \(rows) rows\(point). \(keys)"
     }
-    return "None is corrupt or missing. Only --key proves that they can be restored."
+    return "None is corrupt or missing. To test a restore as well, add --key."
   }
 
   private static func json(_ findings: Findings, took: Interval) -> JSONValue {

@@ -70,7 +70,7 @@ enum RestoreCommand {
     let target = invocation.text("--into")
     let isPlan = invocation.has("--plan")
     guard target != nil || isPlan, invocation.argument(0) != nil else {
-      throw CommandFailure.usage("name the sources, and give --into DIR or --plan")
+      throw CommandFailure.usage("specify at least one SOURCE, and either --into DIR or --plan")
     }
     var restoring = try restoring(invocation)
     restoring.progress = RestoreProgress.reporter(on: invocation.console)
@@ -84,7 +84,7 @@ enum RestoreCommand {
     }
     invocation.console.clearProgress()
     if isPlan, keys?.path != nil {
-      invocation.console.say("A plan does not check the key file. 'quartet backup verify --key' does.")
+      invocation.console.say("--plan does not check the key file. To check it, run 'quartet backup verify --key'.")
     }
 
     if invocation.isJSON {
@@ -182,7 +182,7 @@ enum RestoreCommand {
 
     restoring.keys = try keys(invocation)
     let lacksKey = !restoring.repositories.isEmpty && restoring.keys.isEmpty
-    if lacksKey { throw CommandFailure.usage("backups need --key FILE") }
+    if lacksKey { throw CommandFailure.usage("--key FILE is needed to decrypt the backups") }
     return restoring
   }
 
@@ -196,7 +196,7 @@ enum RestoreCommand {
   private static func people(_ option: String, _ invocation: Invocation) throws(CommandFailure) -> [Principal] {
     try words(option, invocation).map { (word) throws(CommandFailure) in
       guard let name = Principal(Invocation.principalText(word)), name.kind == .person else {
-        throw .usage("\(option) takes the whole name of a person, such as health/person/on-call")
+        throw .usage("\(option) must be a person's full principal name, such as health/person/on-call")
       }
       return name
     }
@@ -246,7 +246,7 @@ enum RestoreCommand {
         points.keys.contains(keyspace)
       else {
         throw .usage(
-          "--at takes KEYSPACE:REVISION of a keyspace that is restored, such as england:412000")
+          "--at must be KEYSPACE:REVISION for a keyspace that is being restored, such as england:412000")
       }
       points[keyspace] = .revision(Revision(revision))
     }

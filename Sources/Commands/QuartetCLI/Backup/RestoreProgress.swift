@@ -41,10 +41,10 @@ struct RestoreProgress {
 
   private func text(done: Int, total: Int?, at now: Moment) -> String {
     let rate = max(1, Int64(Double(done) / (now - keyspaceBegun).seconds))
-    guard let total else { return "\(keyspace): \(done) rows, \(rate) a second" }
+    guard let total else { return "\(keyspace): \(done) rows, \(rate) per second" }
 
     let rowsLeft = Int64(max(0, total - done))
     let timeLeft = Quantities.text(.seconds(rowsLeft / rate + 1))
-    return "\(keyspace): \(done) of \(max(total, done)) rows, \(timeLeft) left, \(rate) a second"
+    return "\(keyspace): \(done) of \(max(total, done)) rows, \(timeLeft) left, \(rate) per second"
   }
 }

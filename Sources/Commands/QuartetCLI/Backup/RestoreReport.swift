@@ -67,7 +67,8 @@ struct RestoreReport {
   private var warnings: [String] {
     var lines = keyMisfits + outcome.warnings + keyspaces.flatMap(\.warnings)
     for report in keyspaces where points[report.keyspace] == nil {
-      lines.append("\(report.keyspace) begins empty, and its requests would run again if retried")
+      lines.append(
+        "\(report.keyspace) is not restored and starts empty. Its earlier requests would run again if retried")
     }
     lines += undone.erased.sorted().map { "the erasure of \($0) is undone: run 'quartet patient erase' again" }
     lines += undone.holds.values.map { "a legal hold on \($0) is undone: run 'quartet patient hold' again" }.sorted()
@@ -77,7 +78,7 @@ struct RestoreReport {
           + "They may include ambulance requests. If a data key is missing, add it and restore again")
     }
     if let time = requestedTime, sourcesEnd(before: time) {
-      lines.append("the sources end before \(UTCText.time(time)), so all that they have is restored")
+      lines.append("the sources end before \(UTCText.time(time)), so all their data is restored")
     }
     return lines
   }
@@ -116,7 +117,7 @@ struct RestoreReport {
   private var nextSteps: [String] {
     guard let directory else {
       return [
-        "Next: give --into DIR in place of --plan. Only that run compares the whole state with the writers' digests."
+        "Next: run again with --into DIR instead of --plan. That also verifies the data against the backups' digests."
       ]
     }
     return [
@@ -126,7 +127,7 @@ struct RestoreReport {
   }
 
   private var table: TextTable {
-    let later = isPlan ? ["FROM"] : [">KEYS", "FROM", "ALSO VOUCHED FOR BY"]
+    let later = isPlan ? ["FROM"] : [">KEYS", "FROM", "ALSO CONFIRMED BY"]
     var table = TextTable(["KEYSPACE", ">REVISION", "LAST CHANGE"] + later)
     for report in restored {
       let point = [report.keyspace, "\(report.revision)", Self.text(report.time) ?? "-"]
@@ -161,7 +162,7 @@ struct RestoreReport {
       undone.effects[effect].map { "\(effect.rawValue): \($0)" }
     }
     if !counts.isEmpty {
-      lines.append("People must follow these up\(isPlan ? "" : " now"). \(counts.joined(separator: ", ")).")
+      lines.append("Staff must follow up these requests\(isPlan ? "" : " now"). \(counts.joined(separator: ", ")).")
     }
     return lines
   }

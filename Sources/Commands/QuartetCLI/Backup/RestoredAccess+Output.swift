@@ -16,7 +16,7 @@ extension RestoredAccess {
   }
 
   private var administratorsText: String {
-    if isOpen { return "there is no grant, so every administrator's certificate is accepted" }
+    if isOpen { return "there are no grants, so every administrator's certificate is accepted" }
     guard !administrators.isEmpty else { return "nobody. Restore with --administrator NAME" }
     return administrators.map { $0.hasSuffix("/") ? "everybody under \($0)" : $0 }.joined(separator: ", ")
   }
@@ -60,7 +60,7 @@ extension RestoredAccess.BlockedIdentity {
 extension RestoredAccess.MetadataAuthor {
   fileprivate var text: String {
     "after the recovery point, \(name) has changed \(subjects.joined(separator: ", "))"
-      + (isIgnored ? ". That is ignored" : "")
+      + (isIgnored ? ". These changes are ignored" : "")
   }
 
   fileprivate var json: JSONValue {

@@ -21,7 +21,7 @@ extension Series {
 
   /// The cells under FROM, UNTIL and REVISIONS.
   private var spanCells: [String] {
-    guard isRestorable else { return ["-", "-", "not complete"] }
+    guard isRestorable else { return ["-", "-", "incomplete"] }
     var from = "the beginning"
     if let earliest { from = UTCText.time(earliest) }
     var until = "-"

@@ -26,7 +26,7 @@ struct CertificateIssuance {
   @discardableResult
   func root(of cluster: String) throws -> Issued {
     guard TLSName.isHost(cluster), cluster.utf8.count <= 128 else {
-      throw CommandFailure.usage("--cluster takes a name in lower case, such as encounters.example")
+      throw CommandFailure.usage("--cluster must be a lower-case DNS name, such as encounters.example")
     }
     try requireDomain(cluster)
     if let path = [folder.files.key, folder.files.certificate].first(where: LocalFiles.exists) {
@@ -47,7 +47,7 @@ struct CertificateIssuance {
   ) throws -> Issued {
     let label = TLSName.label(ofSupplier: supplier)
     guard TLSName.isHost(label), supplier.utf8.count <= 63 else {
-      throw CommandFailure.usage("SUPPLIER takes 1 to 63 letters and digits, with '-' and '.' between")
+      throw CommandFailure.usage("SUPPLIER must be 1 to 63 letters and digits, optionally separated by '-' or '.'")
     }
     let (issuer, cluster, _) = try root.issuer()
     let host = "\(label).\(cluster)"
@@ -89,7 +89,7 @@ struct CertificateIssuance {
     guard !allowsAnyName, let problem = TLSName.domainProblem(name, isWhole: isWhole) else { return }
     throw .usage(
       "'\(name)' is not a valid domain name, so Java could not use the certificate: \(problem). Choose another name, or add "
-        + "--any-name if your cluster has this one already")
+        + "--any-name if your cluster already uses this name")
   }
 
   private func previous(isSame: (Certificate) -> Bool) throws -> Certificate? {

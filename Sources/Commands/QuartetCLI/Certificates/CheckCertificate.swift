@@ -18,7 +18,7 @@ enum CheckCertificate {
 
   private static func run(_ invocation: Invocation) async throws -> ExitCode {
     guard let address = try? Address(parsing: invocation.required(0)) else {
-      throw CommandFailure.usage("ADDRESS takes an address such as 10.1.3.2:7400")
+      throw CommandFailure.usage("ADDRESS must be HOST:PORT, such as 10.1.3.2:7400")
     }
     let found = invocation.has("--cluster") ? try invocation.findCluster() : try? invocation.findCluster()
     guard let files = try invocation.tlsFiles(for: found) else {

@@ -52,7 +52,7 @@ enum IssueCommands {
       OptionSpec("--ip", "NETWORKS", "Limit the addresses that it may issue, as 10.1.0.0/16, comma-separated."),
       OptionSpec(
         "--administrators", nil,
-        "Its people may bootstrap, change membership and revoke. Never give it to a supplier. A renewal keeps this."),
+        "People it certifies may bootstrap, change membership and revoke. Never use for a supplier. Kept on renewal."),
       days(730), newKey, anyName,
     ],
     examples: [
@@ -142,9 +142,10 @@ enum IssueCommands {
     invocation.console.write(issued.certificate.text)
     invocation.console.line("  certificate  \(files.certificate)")
     if hasKey { invocation.console.line("  key          \(files.key) (\(issued.hasNewKey ? "new" : "kept"))") }
-    if !hasKey { invocation.console.line("  key          with its holder; --new-key replaces a lost one") }
+    if !hasKey { invocation.console.line("  key          not stored here; if its holder has lost it, use --new-key") }
     if issued.certificate.name?.kind == .person, !issued.isAdministrator {
-      invocation.console.line("This person cannot administer the cluster: the authority lacks --administrators.")
+      invocation.console.line(
+        "This person cannot administer the cluster: the authority was issued without --administrators.")
     }
     if let replaced = issued.replaced {
       invocation.console.line(

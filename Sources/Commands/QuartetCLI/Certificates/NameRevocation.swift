@@ -11,11 +11,13 @@ enum NameRevocation {
   static func run(_ name: Principal, _ invocation: Invocation) async throws -> ExitCode {
     guard name.kind != .token else { throw CommandFailure.usage("that is a token: run 'quartet token revoke \(name)'") }
     guard let caller = try invocation.credentials() else {
-      throw CommandFailure.usage("you need a person's certificate to revoke one; see 'quartet help tls'")
+      throw CommandFailure.usage(
+        "to revoke a certificate, you must authenticate with a person's certificate; see 'quartet help tls'")
     }
     let successor = try invocation.text("--accept").map { try Certificate.chain(in: try SmallFile($0))[0] }
     if let successor, successor.name?.principal != name {
-      throw CommandFailure.badData("--accept holds \(successor.title), which is not \(name)")
+      throw CommandFailure.badData(
+        "the --accept file contains \(successor.title), but must contain a certificate for \(name)")
     }
     return try await invocation.withClient { client, cluster in
       let editor = try await ControlEditor(client)
@@ -27,7 +29,7 @@ enum NameRevocation {
         if old == nil || (successor == nil && old?.accepted.isEmpty == false) {
           row = RevokedRow(
             name: name.description, by: caller.name.uri, at: UTCText.time(Clock.wall()),
-            reason: try invocation.reason("why it is revoked"))
+            reason: try invocation.reason("the reason for the revocation"))
         }
         if let key = successor?.keyHash, row?.accepted.contains(key) == false { row?.accepted.append(key) }
         let check = RevocationCheck(

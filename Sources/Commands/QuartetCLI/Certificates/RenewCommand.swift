@@ -87,7 +87,7 @@ enum RenewCommand {
           continue
         }
         throw CommandFailure.usage(
-          "'\(authority.directory)' is not an authority of the cluster that this command finds")
+          "'\(authority.directory)' is not an authority of the selected cluster: check --cluster")
       }
       return try await invocation.controlRows()
     } catch {

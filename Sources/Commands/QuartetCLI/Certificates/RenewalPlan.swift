@@ -62,7 +62,7 @@ struct RenewalPlan {
     }
     if daysLeft(own) < Self.lifetimes.upperBound {
       warnings.append(
-        "\(own.title) expires at \(UTCText.time(own.validity.until)), and no certificate outlasts it: "
+        "\(own.title) expires at \(UTCText.time(own.validity.until)), which limits the certificates it issues: "
           + "renew it with 'quartet cert authority'")
     }
 
@@ -86,7 +86,7 @@ struct RenewalPlan {
     guard daysLeft(item.certificate) < Self.dueDays else { return .keep }
     if item.name.kind == .person {
       let isNamed = people.contains { Self.isPerson(item.name, called: $0) }
-      guard isNamed else { return .skip("a person is renewed only by name: --person \(item.name.name)") }
+      guard isNamed else { return .skip("people are not renewed automatically: add --person \(item.name.name)") }
     } else if try Self.isTemporary(item) {
       return .skip(
         "it was issued for less than \(Self.lifetimes.lowerBound) days: 'quartet cert \(item.name.kind)' extends it")
@@ -95,12 +95,12 @@ struct RenewalPlan {
     // Refuse a certificate that the authority's current key did not sign. An attacker may have planted the file, or
     // stolen its key together with the authority's previous key.
     guard item.certificate.isSigned(by: authority) else {
-      return .fail("this authority's key did not sign it: 'quartet cert \(item.name.kind)' gives it a new key")
+      return .fail("not signed by the authority's current key: reissue it with 'quartet cert \(item.name.kind)'")
     }
     var validity = Validity(days: lifetime(for: item.name))
     if authority.validity.until.milliseconds < validity.until.milliseconds { validity.until = authority.validity.until }
     guard validity.until.milliseconds > max(now.milliseconds, item.certificate.validity.until.milliseconds) else {
-      return .fail("it cannot outlast its authority: renew that with 'quartet cert authority' first")
+      return .fail("the authority expires too soon: renew it with 'quartet cert authority' first")
     }
     return .renew(validity)
   }

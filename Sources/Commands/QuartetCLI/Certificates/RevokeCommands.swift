@@ -40,7 +40,7 @@ enum RevokeCommands {
 
   static let revoked = CommandSpec(
     "revoked", "List revoked keys",
-    discussion: "If a key is revoked, its name is accepted again with a new key. Revoked names are listed too.",
+    discussion: "The holder of a revoked key can connect again with a new key. Revoked names are listed too.",
     options: [CommandTree.timeoutOption, CommandTree.clusterOption],
     examples: [.init("quartet cert revoked", "With who revoked it, when and why.")],
     action: .asynchronous { try await list($0) })
@@ -62,9 +62,10 @@ enum RevokeCommands {
         return report(hash, "\(name) \(isChanged ? "is accepted again" : "was not revoked")", isChanged, [], invocation)
       }
     }
-    let reason = try invocation.reason("why it is revoked")
+    let reason = try invocation.reason("the reason for the revocation")
     guard let files = try invocation.tlsFiles(for: try invocation.findCluster()) else {
-      throw CommandFailure.usage("you need a person's certificate to revoke one; see 'quartet help tls'")
+      throw CommandFailure.usage(
+        "to revoke a certificate, you must authenticate with a person's certificate; see 'quartet help tls'")
     }
     let check = RevocationCheck(
       Revocations(keys: [hash]), kind: certificate?.name?.principal.kind, caller: try TLSCredentials(files))
@@ -151,7 +152,7 @@ enum RevokeCommands {
       if !back.isEmpty { invocation.console.line("  since then   a new key is accepted, in use at \(back)") }
     }
     if !found.isEmpty {
-      invocation.console.line("Where a key is revoked, its name is accepted again with a new key.")
+      invocation.console.line("Revoking a key does not revoke its holder, who can connect with a new key.")
     }
     return .ok
   }

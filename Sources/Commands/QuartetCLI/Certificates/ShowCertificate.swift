@@ -30,7 +30,7 @@ enum ShowCertificate {
     if invocation.has("--tls-key") || LocalFiles.exists(files.key) {
       do {
         if try !PrivateKey(path: files.key).belongs(to: chain[0]) {
-          problems.append("the key '\(files.key)' does not belong to it")
+          problems.append("the key '\(files.key)' does not belong to this certificate")
         }
       } catch {
         problems.append("\(error)")
@@ -55,7 +55,7 @@ enum ShowCertificate {
       for certificate in chain { invocation.console.write(certificate.text) }
       for warning in warnings { invocation.console.line("Warning: \(warning)") }
       for problem in problems { invocation.console.line("Problem: \(problem)") }
-      if problems.isEmpty { invocation.console.line("It is valid.") }
+      if problems.isEmpty { invocation.console.line("The certificate is valid.") }
     }
     return problems.isEmpty ? .ok : .no
   }

@@ -10,7 +10,8 @@ enum CallersCommand {
     "callers", "Show how much of its quota each caller uses",
     discussion: """
       Each keyspace's leader reports its callers, at most \(CallerUse.namesMax), closest to their quota first. Each \
-      cell shows the usage, and the quota after 'of'. WRITES is the mean of the last ten seconds. MET names the quotas \
+      cell shows the usage, and the quota after 'of'. WRITES is the mean of the last ten seconds. \
+      EXCEEDED names the quotas \
       exceeded in the last five minutes.
 
       Exit code 0 if every keyspace reported, 4 if one did not, 69 if no node answers. 'quartet role set' changes a \
@@ -38,7 +39,7 @@ enum CallersCommand {
       for line in lines(of: report) { invocation.console.line(line) }
     }
     for (keyspace, reason) in report.untold {
-      invocation.console.say("warning: the callers of '\(keyspace)' are missing: \(reason)")
+      invocation.console.say("warning: the callers of '\(keyspace)' could not be listed: \(reason)")
     }
     return report.untold.isEmpty ? .ok : .unavailable
   }
@@ -49,7 +50,7 @@ enum CallersCommand {
       return [report.untold.isEmpty ? nobody : "No leader has reported a caller."]
     }
     var table = TextTable([
-      "CALLER", "KEYSPACE", ">WRITES", ">SESSIONS", ">LEASES", ">WATCHERS", ">REMEMBERED", ">REFUSED", "MET",
+      "CALLER", "KEYSPACE", ">WRITES", ">SESSIONS", ">LEASES", ">WATCHERS", ">IDEMPOTENCY KEYS", ">REFUSED", "EXCEEDED",
     ])
     for use in report.uses {
       let cells = SharedResource.allCases.map { resource in
@@ -59,7 +60,7 @@ enum CallersCommand {
       let met = use.met.isEmpty ? "-" : use.met.map(\.word).joined(separator: " ")
       table.add([use.name, use.keyspace] + cells + ["\(use.refusals)", met])
     }
-    return table.lines + (report.lacksGrants ? ["There is no grant, so quotas are not enforced."] : [])
+    return table.lines + (report.lacksGrants ? ["There are no grants, so quotas are not enforced."] : [])
   }
 
   private static func json(_ use: CallerUse) -> JSONValue {

@@ -64,7 +64,7 @@ enum DrainCommand {
       json.setMember("pending", to: .array(pending.map(\.json)))
       console.json(json)
     } else if pending.isEmpty {
-      console.line("Done: \(drain.subject) is drained, and leads nothing.")
+      console.line("Done: \(drain.subject) is drained, and leads no keyspace.")
     } else {
       console.line(
         "Partly done: \(drain.subject) is drained, and will transfer leadership when another voter can lead.")
@@ -83,7 +83,9 @@ enum DrainCommand {
     }
     console.line(
       isChanged ? "Done: \(drain.subject) is no longer drained." : "Nothing to undo: \(drain.subject) is not drained.")
-    for other in remaining { console.line("\(other.name) has a drain of its own. '\(other.undoCommand)' ends it.") }
+    for other in remaining {
+      console.line("\(other.name) was drained separately. To undo that, run '\(other.undoCommand)'.")
+    }
   }
 }
 

@@ -13,7 +13,8 @@ enum StatusCommand {
       Begins with a verdict and the next step. A terminal gets one screen, and a pipe gets everything. Exit code 0 if \
       every keyspace accepts writes, 4 if one does not, 69 if no node answers.
 
-      All nodes are queried in parallel, with a one-second timeout. A node that may only be slow gets four more if its \
+      All nodes are queried in parallel, with a one-second timeout. A node that may only be slow \
+      gets four more seconds if its \
       answer matters, and an election gets three. A node that does not answer is shown as unreachable, with the time \
       since its last contact with a leader. The margin counts a replica only if its leader has heard from it recently, \
       and it is in service, caught up and has disk space.
@@ -75,7 +76,8 @@ enum StatusCommand {
     for (nation, read) in zip(Nation.allCases, reads) where await read.value { names.append("\(nation)") }
     guard !names.isEmpty else { return nil }
     return
-      "the encounters of \(names.joined(separator: ", ")) have the public development keys: \(IndexKeys.developmentAdvice)"
+      "the encounters of \(names.joined(separator: ", ")) use the public development keys: "
+      + "\(IndexKeys.developmentAdvice)"
   }
 }
 

@@ -27,7 +27,8 @@ extension VerifyReport {
     case .ok:
       guard !mended.isEmpty else { return "every node holds the same data in every keyspace" }
       let list = mended.map { "\($0.node) (\($0.keyspace))" }.joined(separator: ", ")
-      return "every node holds the same data now; rebuilt from other replicas since the node started: \(list); its log says why"
+      return "every node holds the same data now. These replicas were rebuilt since their node started: \(list). "
+        + "See the nodes' logs for the cause"
     case .partly:
       let missing = names { !$0.isVerified }
       return "the verified replicas match" + (missing.isEmpty ? "" : "; not verified: \(missing)")

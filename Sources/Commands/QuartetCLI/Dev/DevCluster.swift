@@ -230,12 +230,12 @@ final class DevCluster {
 
   private func answer(_ name: String, _ pid: Int32, _ isListening: Bool) {
     guard let position = position(of: name), !children[position].waiting.isEmpty else { return }
-    let reason = "node \(name) does not listen; see \(plan.layout.log(name))"
+    let reason = "node \(name) is not listening; see \(plan.layout.log(name))"
     for connection in children[position].waiting {
       DevSocket.answer(connection, isListening ? .done(pid: pid) : .failed(reason))
     }
     children[position].waiting = []
-    if isListening { console.say("node \(name) runs again, process \(pid)") }
+    if isListening { console.say("node \(name) restarted, process \(pid)") }
   }
 
   // MARK: Stopping
@@ -267,7 +267,7 @@ final class DevCluster {
 
   private func killLate(_ pids: [Int32]) {
     for child in children where child.node.pid != 0 && pids.contains(child.node.pid) {
-      console.say("node \(child.node.name) did not stop in \(Self.graceSeconds) s and is killed")
+      console.say("node \(child.node.name) did not stop in \(Self.graceSeconds) s and was killed")
       kill(child.node.pid, SIGKILL)
     }
   }

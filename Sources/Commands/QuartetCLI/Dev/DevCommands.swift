@@ -60,12 +60,12 @@ enum DevCommands {
       switch (invocation.argument(0), invocation.argument(1), invocation.has("--supplier")) {
       case (nil, nil, false): try run(invocation)
       case (let action?, nil, false) where ["kill", "restart"].contains(action):
-        throw CommandFailure.usage("which node? 'quartet dev \(action) NODE', or --supplier NAME")
+        throw CommandFailure.usage("'quartet dev \(action)' needs a NODE or --supplier NAME")
       case ("kill", _, _): try DevRemote(invocation).killNodes()
       case ("restart", _, _): try DevRemote(invocation).restart()
       case ("stop", nil, false): try DevRemote(invocation).stop()
       default:
-        throw CommandFailure.usage("'quartet dev' takes nothing, 'stop', or 'kill' or 'restart' with NODE or --supplier NAME")
+        throw CommandFailure.usage("the action must be 'stop', 'kill' or 'restart'. Only the last two take NODE or --supplier NAME")
       }
     })
 
@@ -115,7 +115,8 @@ enum DevCommands {
     if DevSocket.isAnswering(layout.socket) {
       throw CommandFailure(
         .notApplied, "alreadyRunning",
-        "a 'quartet dev' runs in '\(layout.directory)' already; stop it with 'quartet dev stop\(clusterWords(layout))'")
+        "'quartet dev' is already running in '\(layout.directory)'; "
+          + "stop it with 'quartet dev stop\(clusterWords(layout))'")
     }
     let previous = (try? LocalFiles.contents(of: layout.clusterFile)).flatMap { try? ClusterFile(parsing: $0) }
     for node in previous?.nodes ?? [] where ProcessTable.isNode(node.pid, configuration: layout.settings(node.name)) {
@@ -152,7 +153,8 @@ enum DevCommands {
     guard before != ClusterFile(plan.topology.cluster) else { return }
     let ports = previous.nodes.first?.client ?? ""
     throw .usage(
-      "'\(plan.layout.directory)' holds a cluster of other nodes or addresses (\(previous.nodes.count) nodes from "
+      "'\(plan.layout.directory)' holds a cluster with different nodes or addresses "
+        + "(\(previous.nodes.count) nodes from "
         + "\(ports)): start it with its original options, choose another --data, or remove it with --fresh")
   }
 
@@ -202,7 +204,7 @@ enum DevCommands {
     var lines = [""] + table.lines
     lines += [
       "", "Serving after \(Quantities.text(summary.took)), with \(summary.encounters)\(loading).",
-      "Data and logs are in \(layout.directory). Ctrl-C stops all.",
+      "Data and logs are in \(layout.directory). Ctrl-C stops the cluster.",
     ]
     let name = DevTour.quoted(program.split(separator: "/").last.map(String.init) ?? program)
     let tour = DevTour(cluster: file, encounters: summary.encounters, program: name)

@@ -57,7 +57,7 @@ struct DevRemote {
     if invocation.isJSON {
       invocation.console.json(["killed": .array(running.map { .string($0.name) })])
     } else {
-      for node in nodes { invocation.console.line("node \(node.name) \(running.contains(node) ? "is killed" : "does not run")") }
+      for node in nodes { invocation.console.line("node \(node.name) \(running.contains(node) ? "was killed" : "is not running")") }
     }
     return .ok
   }
@@ -107,7 +107,7 @@ struct DevRemote {
       log: layout.log(node.name), isDetached: true)
     guard NodeWait.untilListening(node, timeout: .seconds(30)) else {
       throw CommandFailure(
-        .unavailable, "notListening", "node \(node.name) does not listen; see \(layout.log(node.name))")
+        .unavailable, "notListening", "node \(node.name) is not listening; see \(layout.log(node.name))")
     }
     try publish { $0.name == node.name ? node.pid : nil }
     return node.pid
@@ -124,7 +124,7 @@ struct DevRemote {
       guard !running.isEmpty else {
         // One that was killed could not say so in the file.
         if LocalFiles.exists(layout.clusterFile) { try publish { LocalFiles.exists(layout.settings($0.name)) ? 0 : nil } }
-        throw CommandFailure(.unreachable, "notRunning", "nothing runs in '\(layout.directory)'")
+        throw CommandFailure(.unreachable, "notRunning", "no cluster is running in '\(layout.directory)'")
       }
       try end(running)
       try publish { node in running.contains { $0.name == node.name } ? 0 : nil }
@@ -142,7 +142,7 @@ struct DevRemote {
     let deadline = Clock.now() + Self.grace + .seconds(5)
     let hasEnded = Polling.block(until: deadline, every: .milliseconds(20)) { !DevSocket.isAnswering(layout.socket) }
     guard hasEnded else {
-      throw CommandFailure(.unavailable, "notStopped", "'quartet dev' was told to stop and still runs")
+      throw CommandFailure(.unavailable, "notStopped", "'quartet dev' was asked to stop, but is still running")
     }
   }
 
@@ -152,7 +152,7 @@ struct DevRemote {
     for node in running {
       let settings = layout.settings(node.name)
       if NodeWait.untilGone(node.pid, configuration: settings, timeout: Self.grace) { continue }
-      invocation.console.say("node \(node.name) did not stop in \(Self.grace.milliseconds / 1_000) s and is killed")
+      invocation.console.say("node \(node.name) did not stop in \(Self.grace.milliseconds / 1_000) s and was killed")
       kill(node.pid, SIGKILL)
       guard NodeWait.untilGone(node.pid, configuration: settings, timeout: .seconds(5)) else {
         throw CommandFailure(.unavailable, "notStopped", "node \(node.name), process \(node.pid), cannot be stopped")

@@ -25,7 +25,7 @@ struct DevServers {
     let address = "\(client.with(port: client.port + Self.portsAboveClient))"
     let isNodes = nodes.contains { [$0.client, $0.peer, $0.http].contains(address) }
     guard isNodes || TCPProbe.refusalToListen(address) != nil else { return address }
-    console.say("\(address) is in use, so \(node.name) gets no 'quartet serve'")
+    console.say("\(address) is in use, so 'quartet serve' is not started for \(node.name)")
     return nil
   }
 

@@ -70,17 +70,17 @@ struct DevStartup: Sendable {
         dead.contains(node.name) || TCPProbe.answers(node.client, within: .milliseconds(100))
       }
       console.progress(
-        "\(nodes.count - waiting.count) of \(nodes.count) nodes listen", isMilestone: waiting.isEmpty)
+        "\(nodes.count - waiting.count) of \(nodes.count) nodes listening", isMilestone: waiting.isEmpty)
       return waiting.isEmpty
     }
     guard waiting.isEmpty else {
       throw CommandFailure(
         .unavailable, "notListening",
-        "after \(Self.listenTimeout.milliseconds / 1_000) s these nodes do not listen: "
+        "after \(Self.listenTimeout.milliseconds / 1_000) s these nodes are not listening: "
           + waiting.map(\.name).joined(separator: ", ") + "; their logs are in \(plan.layout.directory)")
     }
     if nodes.allSatisfy({ dead.contains($0.name) }) {
-      throw CommandFailure(.unreachable, "noNode", "no node runs; their logs are in \(plan.layout.directory)")
+      throw CommandFailure(.unreachable, "noNode", "no node is running; the logs are in \(plan.layout.directory)")
     }
   }
 
@@ -151,7 +151,7 @@ struct DevStartup: Sendable {
     if there < wanted {
       try await loader.load(from: there, to: wanted)
     } else if there > 0 {
-      console.progress("\(there) encounters are there already", isMilestone: true)
+      console.progress("\(there) encounters are already loaded", isMilestone: true)
     }
     if !isTold.load(ordering: .relaxed) { enough(max(there, wanted)) }
   }

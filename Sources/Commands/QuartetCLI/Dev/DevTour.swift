@@ -18,7 +18,7 @@ struct DevTour {
     let service = "england/" + SyntheticEncounters.receivingService(of: .england)
     var lines: [String] = []
     if encounters >= Self.encountersNeeded {
-      lines += ["# See who waits for an ambulance.", "\(program) dispatch list \(service) --limit 5"]
+      lines += ["# See who is waiting for an ambulance.", "\(program) dispatch list \(service) --limit 5"]
     }
     lines += [
       "# Take a call, and ask for an ambulance.",
@@ -27,7 +27,7 @@ struct DevTour {
     ]
     let supplier = expendableSupplier.map(Self.quoted)
     if let supplier {
-      lines += ["# Lose a whole supplier. The call goes on.", "\(program) dev kill --supplier \(supplier)"]
+      lines += ["# Kill a whole supplier's nodes. The call continues.", "\(program) dev kill --supplier \(supplier)"]
     }
     lines += [
       "\(program) encounter allocate $task --unit A1", "\(program) encounter show $call", "\(program) cluster status",

@@ -12,7 +12,7 @@ extension PatientCommands {
       Without one, it needs the role auditor, and lists nation by nation in the order of storage. Give --since then, \
       because it reads everything after that time.
 
-      A read also stands for its repeats in the next ten minutes, so begin that much earlier. Queues, boards and full \
+      Repeats of a read within ten minutes share one entry, so begin that much earlier. Queues, boards and full \
       exports are logged under the patient 'everybody'. A program that holds the key file can read without a trace.
       """,
     arguments: [ArgumentSpec("PATIENT", "Its id, Patient/ID, or everybody.", .optional)],
@@ -65,7 +65,7 @@ extension EncounterDesk {
         throw failure
       }
     } else if invocation.has("--max-age") {
-      throw CommandFailure.usage("--max-age needs a PATIENT, because other searches need a quorum")
+      throw CommandFailure.usage("--max-age can be used only with a PATIENT: searching the whole log needs a quorum")
     }
     return query
   }
@@ -99,7 +99,9 @@ extension EncounterDesk {
       } else if !page.accesses.isEmpty {
         printTable(of: page.accesses, namingPatients: query.patient == nil)
       }
-      if let next, count < limit { console.progress("\(count) found up to \(next)", isMilestone: false) }
+      if let next, count < limit {
+        console.progress("\(count) entries found so far, at cursor \(next)", isMilestone: false)
+      }
     } while next != nil && count < limit
     if invocation.isJSON {
       print(
@@ -120,7 +122,8 @@ extension EncounterDesk {
       if let next { console.say("There may be more: add --all, or --after \(next)") }
       if count == 0 {
         console.say(
-          "No entry matches." + (query.reader == nil ? "" : " To list the names, replace --by with --group user."))
+          "No entry matches."
+            + (query.reader == nil ? "" : " To see which names are in the log, replace --by with --group user."))
       }
     }
     return report(silent: silent)
@@ -128,7 +131,7 @@ extension EncounterDesk {
 
   private func printTable(of accesses: [RecordedAccess], namingPatients: Bool) {
     var table = TextTable(
-      ["WHEN", "DID"] + (namingPatients ? ["PATIENT"] : []) + ["USER", "BY WAY OF", "WHAT", "WHY"])
+      ["WHEN", "ACTION"] + (namingPatients ? ["PATIENT"] : []) + ["USER", "CREDENTIAL", "SUBJECT", "PURPOSE"])
     for access in accesses {
       let what =
         access.subjects.prefix(1) + (access.subjects.count > 1 ? ["and \(access.subjects.count - 1) more"] : [])

@@ -67,7 +67,7 @@ extension EncounterDesk {
     let words = invocation.text("--display").map(\.trimmed).flatMap { $0.isEmpty ? nil : $0 }
     let file = try document("--file", as: R4.AllergyIntolerance.self)
     guard (file == nil) != (code == nil && words == nil) else {
-      throw .usage("say what the patient reacts to: give --substance or --display, or else --file")
+      throw .usage("specify the allergen either with --substance and/or --display, or with --file")
     }
     return file
       ?? R4.AllergyIntolerance(to: code.map { Coding(system: "http://snomed.info/sct", code: $0) }, text: words)

@@ -19,7 +19,7 @@ extension PatientCommands {
     examples: [.init("quartet patient amend ID --patient-file patient.json --expect-version 2", "A new address.")],
     make: { desk in
       guard let record = try desk.document("--patient-file", as: R4.Patient.self) else {
-        throw CommandFailure.usage("--patient-file is needed: the complete new Patient resource")
+        throw CommandFailure.usage("--patient-file is needed: specify the complete new Patient resource")
       }
       let id = try await desk.subject(R4.Patient.type, "PATIENT")
       // Refuse a file whose id differs from the named patient's, since it is easy to pass the wrong patient's file.
@@ -58,7 +58,8 @@ extension PatientCommands {
       } catch {
         throw CommandFailure(
           .partly, "notReleased",
-          "the record is corrected; free the wrong number with 'quartet patient release': \(CommandFailure(error).message)",
+          "the record was corrected, but the wrong number was not released. Run 'quartet patient release'. "
+            + "Cause: \(CommandFailure(error).message)",
           outcome: .applied)
       }
       return .ok

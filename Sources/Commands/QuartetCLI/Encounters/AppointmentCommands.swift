@@ -57,7 +57,7 @@ enum AppointmentCommands {
     arguments: [ArgumentSpec("SLOT", "Its id, or Slot/ID.")], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet appointment withdraw SLOT --reason 'clinic closed'", "Nobody can book it.")],
     make: { desk in
-      let reason = try desk.need("--reason", "why it is withdrawn")
+      let reason = try desk.need("--reason", "why the slot is being withdrawn")
       return WithdrawSlot(try await desk.subject(R4.Slot.type, "SLOT"), reason: reason)
     },
     answer: { _, slot in DeskAnswer("slot", slot, "withdrawn") })
@@ -77,7 +77,7 @@ enum AppointmentCommands {
       .init("quartet appointment search 2000001 --nation wales --at 2026-01-10T09:00:00Z --within 4h", "This morning's."),
     ],
     work: { desk in
-      let nation = try desk.neededNation("where the service is")
+      let nation = try desk.neededNation("the service's nation")
       let status = try desk.invocation.choice("--status", of: ["free", "busy", "all"], default: "free")
       try await desk.listSlots(desk.invocation.required(0), in: nation, status: SlotStatus(rawValue: status))
       return .ok
@@ -180,7 +180,7 @@ extension EncounterDesk {
 
   func cancelAppointment() async throws -> ExitCode {
     let appointment = try await subject(R4.Appointment.type, "APPOINTMENT")
-    let done = try await perform(CancelAppointment(appointment, reason: try need("--reason", "why it is cancelled")))
+    let done = try await perform(CancelAppointment(appointment, reason: try need("--reason", "the reason for the cancellation")))
     report(done, DeskAnswer("appointment", done.result, "cancelled; the slot is free"))
     return .ok
   }
@@ -188,7 +188,7 @@ extension EncounterDesk {
   fileprivate func publishing() async throws -> PublishSlots {
     let nation = try neededNation("the nation that stores the slots")
     guard let from = try moment("--from") else {
-      throw CommandFailure.usage("--from is needed: when the first slot begins, as 2026-01-10T09:00:00Z")
+      throw CommandFailure.usage("--from is needed: specify when the first slot begins, such as 2026-01-10T09:00:00Z")
     }
     let count = try invocation.integer("--slots", in: 1...Int64(PublishSlots.slotsMax)) ?? 1
     let each = try seconds("--each") ?? 900
@@ -197,19 +197,19 @@ extension EncounterDesk {
     }
     switch (invocation.text("--dos-service"), invocation.text("--schedule")) {
     case (let service?, nil):
-      let name = try need("--name", "what the service is called")
+      let name = try need("--name", "the service's name")
       return PublishSlots(at: nation, of: .new(R4.Schedule(dosService: service, name)), times)
     case (nil, _?):
       guard let schedule = try await resource(R4.Schedule.type, option: "--schedule") else { break }
       return PublishSlots(at: nation, of: .existing(schedule), times)
     default: break
     }
-    throw CommandFailure.usage("give --dos-service with --name, or --schedule: what the slots belong to")
+    throw CommandFailure.usage("use --dos-service and --name to create a schedule, or --schedule to add slots to an existing one")
   }
 
   fileprivate func rebook() async throws -> ExitCode {
-    let reason = try need("--reason", "why it is moved")
-    _ = try need("--to-slot", "the slot that it moves to")
+    let reason = try need("--reason", "why the appointment is being moved")
+    _ = try need("--to-slot", "the new slot")
     let appointment = try await subject(R4.Appointment.type, "APPOINTMENT")
     guard let slot = try await resource(R4.Slot.type, option: "--to-slot") else { return .usage }
     let rebooking = RebookAppointment(appointment, to: slot, reason: reason)

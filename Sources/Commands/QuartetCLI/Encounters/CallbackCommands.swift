@@ -99,7 +99,7 @@ enum CallbackCommands {
     make: { desk in
       let lease = try desk.neededLease()
       guard let due = try desk.moment("--due") else {
-        throw CommandFailure.usage("--due is needed: when to retry, such as 2026-01-10T09:30:00Z")
+        throw CommandFailure.usage("--due is needed: specify when to retry, such as 2026-01-10T09:30:00Z")
       }
       let reason = try desk.need("--reason", "why the callback is requeued")
       return PutBackCallback(
@@ -111,19 +111,19 @@ enum CallbackCommands {
     "move", "Move a waiting callback to another service of the same nation",
     arguments: [callback],
     options: [OptionSpec("--to-service", "NATION/ODS", "New service.", .service), DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet callback move ID --to-service england/X26 --reason mistyped", "It stays due as it was.")],
+    examples: [.init("quartet callback move ID --to-service england/X26 --reason mistyped", "The due time is unchanged.")],
     make: { desk in
-      let (service, reason) = (try desk.neededService("--to-service", "who takes over"), try desk.need("--reason", "why it moves"))
+      let (service, reason) = (try desk.neededService("--to-service", "the service that takes over"), try desk.need("--reason", "why the callback is being moved"))
       return MoveCallback(try await desk.subject(R4.Task.type, "CALLBACK"), to: service, reason: reason)
     },
-    answer: { operation, callback in DeskAnswer("callback", callback, "waits with \(operation.provider)") })
+    answer: { operation, callback in DeskAnswer("callback", callback, "moved to the queue of \(operation.provider)") })
 
   private static let cancel = DeskCommand.operation(
     "cancel", "Cancel a callback",
     arguments: [callback], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet callback cancel ID --reason 'patient came in'", "Nobody calls.")],
     make: { desk in
-      let reason = try desk.need("--reason", "why nobody needs to call")
+      let reason = try desk.need("--reason", "why the callback is no longer needed")
       return CancelCallback(try await desk.subject(R4.Task.type, "CALLBACK"), reason: reason)
     },
     answer: { _, callback in DeskAnswer("callback", callback, "cancelled") })

@@ -92,8 +92,8 @@ enum DispatchCommands {
     "unit", "Update a unit's status",
     discussion: """
       The leading unit's status is the task's. On-scene puts an encounter of the same nation in progress. \
-      Each unit clears for itself: \
-      the lead passes on, and the last unit ends the task. A status cannot go backwards.
+      Each unit is cleared separately: \
+      another unit then takes the lead, and clearing the last one ends the task. A status cannot go backwards.
       """,
     arguments: [DeskWords.task],
     options: [
@@ -119,7 +119,7 @@ enum DispatchCommands {
 
   private static let find = DeskCommand(
     "where", "Find the task that a unit is on",
-    discussion: "Exit code 1 when it is on none.",
+    discussion: "Exit code 1: the unit is not assigned to a task.",
     arguments: [
       ArgumentSpec("NATION/ODS", "The unit's service.", .one, .service), ArgumentSpec("CALLSIGN", "The unit.", .one, .callsign),
     ],
@@ -214,7 +214,7 @@ extension EncounterDesk {
   func seconds(_ option: String) throws(CommandFailure) -> Int64? {
     guard let time = try invocation.interval(option) else { return nil }
     guard time.milliseconds > 0, time.milliseconds % 1_000 == 0 else {
-      throw .usage("\(option) takes a time in whole seconds, as 90s or 2m")
+      throw .usage("\(option) must be a duration in whole seconds, such as 90s or 2m")
     }
     return time.milliseconds / 1_000
   }
@@ -226,13 +226,13 @@ extension EncounterDesk {
 
   func neededLease() throws(CommandFailure) -> UInt64 {
     guard let lease = try invocation.integer("--lease", in: 1...UInt64.max) else {
-      throw .usage("--lease is needed: the claim number that the 'claim' command printed")
+      throw .usage("--lease is needed: specify the claim number that the 'claim' command printed")
     }
     return lease
   }
 
   fileprivate func reprioritising() async throws(CommandFailure) -> (ResourceID, Priority, String) {
-    let reason = try need("--reason", "why its priority changes")
+    let reason = try need("--reason", "why the priority is being changed")
     guard invocation.text("--priority") != nil else {
       throw .usage("--priority is needed, such as C2 in England or red in Wales")
     }
@@ -250,14 +250,14 @@ extension EncounterDesk {
     } else if let task {
       console.line(task.text)
     } else {
-      console.say("\(unit.callsign) is on no task")
+      console.say("\(unit.callsign) is not assigned to a task")
     }
     return task == nil ? .no : .ok
   }
 
   fileprivate func mutualAid() async throws -> ExitCode {
-    let service = try neededService("--to-service", "who takes over")
-    let reason = try need("--reason", "why it is handed over")
+    let service = try neededService("--to-service", "the service that takes over")
+    let reason = try need("--reason", "the reason for the handover")
     let aid = MutualAid(try await subject(R4.Task.type, "TASK"), to: service, reason: reason)
     let done = try await perform { (request) async throws(EncounterError) in
       try await store.mutualAid(aid, as: request)

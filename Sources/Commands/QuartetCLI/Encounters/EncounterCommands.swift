@@ -48,7 +48,7 @@ enum EncounterCommands {
       }
       return MoveEncounter(try await desk.subject(R4.Encounter.type, "ENCOUNTER"), step)
     },
-    answer: { _, encounter in DeskAnswer("encounter", encounter, "moved on") })
+    answer: { _, encounter in DeskAnswer("encounter", encounter, "status updated") })
 
   private static let transfer = DeskCommand.operation(
     "transfer", "Hand an encounter over to another service",
@@ -62,8 +62,8 @@ enum EncounterCommands {
       .init("quartet encounter transfer ID --to-service england/W97003 --reason 'own practice is open'", "To a practice.")
     ],
     make: { desk in
-      let service = try desk.neededService("--to-service", "who takes over")
-      let reason = try desk.need("--reason", "why it is handed over")
+      let service = try desk.neededService("--to-service", "the service that takes over")
+      let reason = try desk.need("--reason", "the reason for the handover")
       return TransferCare(try await desk.subject(R4.Encounter.type, "ENCOUNTER"), to: service, reason: reason)
     },
     answer: { operation, result in

@@ -77,7 +77,7 @@ extension EncounterDesk {
     if indexKeys.path == nil { console.say(IndexKeyFile.notice) }
     for fault in report.faults { console.line("\(fault)") }
     if report.faultCount + report.noteCount > report.faults.count {
-      console.line("and more, which are counted but not listed")
+      console.line("further findings are counted but not listed")
     }
     let places = report.revisions.map { "\($0.nation) \($0.revision)" }.joined(separator: ", ")
     console.line(

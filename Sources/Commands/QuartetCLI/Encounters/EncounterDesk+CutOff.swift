@@ -62,7 +62,7 @@ extension EncounterDesk {
   func report(silent: [Nation]) -> ExitCode {
     guard !silent.isEmpty else { return .ok }
     let names = silent.map(\.description).joined(separator: " and ")
-    let hint = invocation.has("--max-age") ? "" : "; --max-age TIME shows what one node last knew"
+    let hint = invocation.has("--max-age") ? "" : "; --max-age TIME allows a stale read from one node"
     console.say("This answer is incomplete: \(names) did not answer\(hint)")
     return .partly
   }
@@ -78,11 +78,11 @@ extension CommandFailure {
     guard [.unavailable, .unknown, .unreachable].contains(exit), code != "noCluster" else { return self }
     var failure = self
     if command.options.contains(where: { $0.name == "--request-id" }) {
-      failure.message += ". If this lasts, use paper, and enter it later with --at"
+      failure.message += ". If the outage continues, use paper records, and enter them later with --at"
     } else if command.options.contains(where: { $0.name == "--max-age" }), exit == .unavailable {
       failure.message +=
         invocation.has("--max-age")
-        ? "; try a greater --max-age" : "; without a majority, --max-age TIME shows what one node last knew"
+        ? "; try a greater --max-age" : "; without a majority, --max-age TIME allows a stale read from one node"
     }
     return failure
   }

@@ -12,7 +12,7 @@ extension EncounterDesk {
   /// - Parameter service: the ambulance service whose tasks' locations are shown. Nil for callbacks, which have none.
   func follow(_ feed: QueueFeed<AnyKeyspace>, placesOf service: Service? = nil) async throws {
     for option in ["--at", "--breaching-in", "--max-age"] where invocation.has(option) {
-      throw CommandFailure.usage("--follow shows the whole queue as it is now: leave \(option) out")
+      throw CommandFailure.usage("--follow cannot be combined with \(option), because it shows the whole live queue")
     }
     let limit = try limit()
     try noteList()

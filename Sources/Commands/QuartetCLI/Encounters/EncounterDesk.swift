@@ -138,7 +138,7 @@ struct EncounterDesk: Sendable {
   /// The resource that a word names, as ``ResourceWord`` has it, with its home.
   func resource(_ type: String, _ word: String, called name: String) async throws(CommandFailure) -> ResourceID {
     guard let called = ResourceWord(word, type: type) else {
-      throw .usage("\(name) takes the id of one \(type): 1 to 64 characters from A-Z, a-z, 0-9, '-' and '.', or SOURCE/ID")
+      throw .usage("\(name) must be a valid \(type) id: 1 to 64 characters from A-Z, a-z, 0-9, '-' and '.', or SOURCE/ID")
     }
     let timeout = try invocation.timeout()
     return try await reading { () async throws(EncounterError) in try await called.find(type, in: store, timeout: timeout) }
@@ -169,12 +169,12 @@ struct EncounterDesk: Sendable {
   }
 
   func neededService(_ option: String, _ meaning: String) throws(CommandFailure) -> Service {
-    guard let service = try service(option) else { throw .usage("\(option) is needed: \(meaning), as NATION/ODS") }
+    guard let service = try service(option) else { throw .usage("\(option) is needed: specify \(meaning), as NATION/ODS") }
     return service
   }
 
   func neededNation(_ meaning: String) throws(CommandFailure) -> Nation {
-    guard let nation = try FHIRCommands.nation(invocation) else { throw .usage("--nation is needed: \(meaning)") }
+    guard let nation = try FHIRCommands.nation(invocation) else { throw .usage("--nation is needed: specify \(meaning)") }
     return nation
   }
 
@@ -185,7 +185,7 @@ struct EncounterDesk: Sendable {
   }
 
   func need(_ option: String, _ meaning: String) throws(CommandFailure) -> String {
-    guard let text = invocation.text(option), !text.isEmpty else { throw .usage("\(option) is needed: \(meaning)") }
+    guard let text = invocation.text(option), !text.isEmpty else { throw .usage("\(option) is needed: specify \(meaning)") }
     return text
   }
 
@@ -268,7 +268,7 @@ struct EncounterDesk: Sendable {
     }
     var warning = warning
     let group = invocation.command.path.first == "callback" ? "callback" : "dispatch"
-    let purpose = warning.code == .notHandedOver ? "To try that service again" : "To move it"
+    let purpose = warning.code == .notHandedOver ? "To try that service again" : "To move the task"
     warning.message += ". \(purpose): quartet \(group) move \(task) --to-service \(service) --reason TEXT"
     return warning
   }
@@ -278,7 +278,8 @@ struct EncounterDesk: Sendable {
     for warning in warnings {
       console.say("warning: \(warning)")
       guard let substance = warning.substance else { continue }
-      console.line("\(warning.code == .possibleAllergy ? "possibly allergic, by another record" : "allergic"): \(substance)")
+      console.line("\(warning.code == .possibleAllergy ? "possibly allergic, according to another record" : "allergic"): "
+        + "\(substance)")
     }
   }
 
@@ -333,7 +334,7 @@ extension Invocation {
       user: text("--user") ?? user, role: text("--role") ?? "",
       organisation: text("--organisation") ?? "", software: "quartet \(Versions.program)")
     for text in [agent.user, agent.role, agent.organisation] where text.utf8.count > 255 {
-      throw .usage("--user, --role and --organisation take at most 255 bytes each")
+      throw .usage("--user, --role and --organisation must be at most 255 bytes each")
     }
     return agent
   }

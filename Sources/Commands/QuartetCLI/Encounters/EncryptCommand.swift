@@ -34,7 +34,8 @@ enum EncryptCommand {
 
   private static func run(_ desk: EncounterDesk) async throws -> ExitCode {
     guard desk.indexKeys.path != nil, let keyID = desk.indexKeys.keys.data.newestKeyID else {
-      throw CommandFailure.usage("--index-keys FILE is needed, with a key in its 'data'; see 'quartet help index-keys'")
+      throw CommandFailure.usage(
+        "--index-keys FILE is needed, and the file's 'data' field must list a key; see 'quartet help index-keys'")
     }
     do { try requireLevel(try await desk.featureLevel?()) } catch {
       var failure = CommandFailure(error)
@@ -85,7 +86,7 @@ enum EncryptCommand {
     guard left == 0 else {
       return [
         "New values are encrypted under \(key), but \(left) rows cannot be decrypted with this key file, and were skipped.",
-        "Add the key that they need, or repair them. Then run the command again.",
+        "Add the missing data key to the key file, or repair those rows. Then run the command again.",
       ]
     }
     var lines = ["Every live row of the encounters is encrypted under \(key)."]

@@ -29,16 +29,16 @@ extension EncounterDesk {
     if invocation.isJSON { return console.json(["queue": json(items, at: now, places: places)]) }
     var table = TextTable(
       ["TASK", "PRIORITY", ">RANK", "SINCE", ">LEFT", "STATUS", "CLAIMED BY", "REFERENCE"]
-        + (places == nil ? [] : ["PLACE"]))
+        + (places == nil ? [] : ["LOCATION"]))
     for item in items {
       let deadline = item.isDueAgain ? item.originalDeadline : item.deadline
-      let retry = item.originalDeadline == nil ? "" : item.isDueAgain ? ", due again" : ", put back"
+      let retry = item.originalDeadline == nil ? "" : item.isDueAgain ? ", due again" : ", requeued"
       let left = (deadline?.seconds(since: now)).map { Quantities.text(seconds: $0) } ?? "-"
       table.add(
         [
           item.task.text, item.priorityCode, item.isRankKnown ? "\(item.rank)" : Self.unknown,
           item.isStartKnown ? item.clockStart.shown : Self.unknown, left,
-          (item.isDamaged ? "damaged" : item.status.rawValue) + (item.movedTo == nil ? "" : ", moved")
+          (item.isDamaged ? "corrupt" : item.status.rawValue) + (item.movedTo == nil ? "" : ", moved")
             + (item.isBeingHandedOver ? ", being handed over" : "") + retry,
           item.isFree(at: now) ? "-" : item.lease?.holder ?? "-", item.task.radioReference,
         ] + (places.map { [$0[item.task] ?? Self.unknown] } ?? []))

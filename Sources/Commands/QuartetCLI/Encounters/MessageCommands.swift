@@ -84,7 +84,7 @@ enum MessageCommands {
     make: { desk in
       let lease = try desk.neededLease()
       guard let due = try desk.moment("--due") else {
-        throw CommandFailure.usage("--due is needed: when to retry")
+        throw CommandFailure.usage("--due is needed: specify when to retry")
       }
       return PutBackMessage(try await desk.subject(R4.Communication.type, "MESSAGE"), lease: lease, due: due)
     },
@@ -95,8 +95,8 @@ enum MessageCommands {
     arguments: [message], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet outbox give-up ID --reason 'told by telephone'", "It is not sent.")],
     make: { desk in
-      let reason = try desk.need("--reason", "why it is not sent")
+      let reason = try desk.need("--reason", "why the message will not be sent")
       return GiveUpMessage(try await desk.subject(R4.Communication.type, "MESSAGE"), reason: reason)
     },
-    answer: { _, message in DeskAnswer("message", message, "given up") })
+    answer: { _, message in DeskAnswer("message", message, "removed from the outbox without being sent") })
 }

@@ -50,7 +50,7 @@ extension ListedOrder {
 
   var allergyText: String {
     let isIncomplete: Bool = allergyStatus != nil && warnings.contains { $0.code == .unchecked }
-    let texts: [String] = allergies.map(\.line) + (isIncomplete ? ["not all could be read"] : [])
+    let texts: [String] = allergies.map(\.line) + (isIncomplete ? ["some allergy records could not be read"] : [])
     return texts.joined(separator: "; ").unlessBlank ?? (allergyStatus == nil ? "not listed" : "nothing recorded here")
   }
 }
@@ -84,7 +84,7 @@ extension EncounterDesk {
   }
 
   func listAppointments() async throws -> ExitCode {
-    let (nation, timeout) = (try neededNation("where the service is"), try invocation.timeout())
+    let (nation, timeout) = (try neededNation("the service's nation"), try invocation.timeout())
     let now = try await clusterTime(nation)
     let within = try invocation.interval("--within") ?? .seconds(86_400)
     let from = invocation.has("--at") ? now : now.adding(seconds: -6 * 3_600)

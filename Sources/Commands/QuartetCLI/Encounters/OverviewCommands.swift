@@ -45,7 +45,8 @@ extension DispatchCommands {
 
   static let units = DeskCommand(
     "units", "List the units that are on a task",
-    arguments: [ArgumentSpec("NATION/ODS", "Whose units, as england/RX6.", .one, .service)], options: DeskWords.asking,
+    arguments: [ArgumentSpec("NATION/ODS", "The ambulance service, such as england/RX6.", .one, .service)],
+    options: DeskWords.asking,
     examples: [.init("quartet dispatch units england/RX6", "Busy units and their status.")],
     work: { desk in
       let service = try desk.service(desk.invocation.required(0), called: "NATION/ODS")
@@ -64,7 +65,7 @@ extension DispatchCommands {
         }
         desk.console.json(["units": .array(rows)])
       } else {
-        var table = TextTable(["UNIT", "TASK", "PART", "STATUS", "PRIORITY", "REFERENCE", "PLACE"])
+        var table = TextTable(["UNIT", "TASK", "ROLE", "STATUS", "PRIORITY", "REFERENCE", "LOCATION"])
         for unit in units {
           table.add([
             unit.callsign, unit.task.text, unit.part.rawValue, unit.status?.rawValue ?? "sent",

@@ -75,10 +75,10 @@ enum PatientCommands {
     options: [OptionSpec("--encounter", "ID", "Which encounter."), DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet patient link ID --encounter ENCOUNTER", "Identify the caller.")],
     make: { desk in
-      _ = try desk.need("--encounter", "which encounter it is about")
+      _ = try desk.need("--encounter", "the encounter to link")
       let patient = try await desk.subject(R4.Patient.type, "PATIENT")
       guard let encounter = try await desk.resource(R4.Encounter.type, option: "--encounter") else {
-        throw CommandFailure.usage("--encounter is needed: which encounter it is about")
+        throw CommandFailure.usage("--encounter is needed: specify the encounter to link")
       }
       return LinkPatient(encounter: encounter, patient: patient, reason: desk.invocation.text("--reason"))
     },
@@ -151,7 +151,7 @@ extension EncounterDesk {
     } else if found.patients.isEmpty {
       console.say("no matching patient was found")
     } else {
-      var table = TextTable(["PATIENT", "KEYSPACE", "VERIFIED", ">AGREE", "ALERTS", "BORN", "NAME"])
+      var table = TextTable(["PATIENT", "KEYSPACE", "VERIFIED", ">MATCHES", "ALERTS", "BORN", "NAME"])
       for match in found.patients {
         table.add([
           match.patient.text, match.patient.home?.description ?? "-", match.isVerified ? "yes" : "no",
@@ -161,17 +161,18 @@ extension EncounterDesk {
       }
       console.write(table.text)
       for match in found.patients where !match.differences.isEmpty {
-        console.say("warning: \(match.patient) may be somebody else: it differs in \(match.differences.joined(separator: ", "))")
+        console.say("warning: \(match.patient) may be somebody else: "
+          + "the record differs in \(match.differences.joined(separator: ", "))")
       }
       for nation in found.silent {
         let isShown = found.patients.contains { $0.patient.home == nation }
         console.say(
           "'\(nation)' did not answer: other matching patients may be recorded there"
-            + (isShown ? ". Its records here are from an old copy, and may lack new alerts" : ""))
+            + (isShown ? ". The records shown for that nation are from an old copy, and may lack new alerts" : ""))
       }
     }
     if !invocation.isJSON {
-      for id in found.formerHolders { console.say("it is an old number of \(id), and does not identify that patient") }
+      for id in found.formerHolders { console.say("this is an old number of \(id), and does not identify that patient") }
     }
     return found.patients.isEmpty ? .no : .ok
   }

@@ -60,7 +60,7 @@ extension EncounterDesk {
     }
     show(warnings)
     for name in found.value.doubtful where !warnings.contains(where: { $0.about.first == name }) {
-      console.say("warning: \(name) may be this patient's too")
+      console.say("warning: \(name) may also belong to this patient")
     }
     return report(silent: found.silent)
   }

@@ -63,7 +63,7 @@ enum PrescriptionCommands {
         [
           JSONMember("item", written.resources.first?.json ?? .null),
           JSONMember("dispense", written.resources.dropFirst().first?.json ?? .null),
-        ], operation.isWhole ? "given out" : "given out in part")
+        ], operation.isWhole ? "dispensed" : "partly dispensed")
     })
 
   private static let void = DeskCommand.operation(
@@ -100,11 +100,11 @@ enum PrescriptionCommands {
     arguments: [ArgumentSpec("ITEM", "Its id, or MedicationRequest/ID.")], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet prescription cancel-item ITEM --reason allergy", "No more of it is dispensed.")],
     make: { desk in
-      let reason = try desk.need("--reason", "why it is stopped")
+      let reason = try desk.need("--reason", "why the item is being stopped")
       return CancelItem(try await desk.subject(R4.MedicationRequest.type, "ITEM"), reason: reason)
     },
     answer: { _, written in
-      DeskAnswer([JSONMember("item", written.resources.first?.json ?? .null)], "no more of the item is given out")
+      DeskAnswer([JSONMember("item", written.resources.first?.json ?? .null)], "the item can no longer be dispensed")
     })
 }
 
@@ -160,7 +160,7 @@ extension EncounterDesk {
     var dispenses: [ResourceID: [R4.MedicationDispense]] = [:]
     for item in items {
       do { dispenses[item.id] = try await store.dispenses(of: item.id, timeout: timeout) } catch {
-        warnings.append(EncounterWarning(.unchecked, "its dispenses could not be read", about: ["MedicationRequest/\(item.id)"]))
+        warnings.append(EncounterWarning(.unchecked, "the item's dispenses could not be read", about: ["MedicationRequest/\(item.id)"]))
       }
     }
     // Some were imported that break the rule. A slip has none, and must not look like a number that nobody used.
@@ -169,7 +169,8 @@ extension EncounterDesk {
         _ = try PrescriptionNumber(number)
       } catch {
         throw CommandFailure.usage(
-          "NUMBER takes an electronic prescription's number, as 24F5DA-A83008-7EFE6Z; this one \(error). For a paper form, add "
+          "NUMBER takes an electronic prescription's number, such as 24F5DA-A83008-7EFE6Z; this one \(error). "
+            + "For a paper form, add "
             + "--form paper")
       }
     }

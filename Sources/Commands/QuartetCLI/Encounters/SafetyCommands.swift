@@ -6,8 +6,9 @@ import QuartetJSON
 enum SafetyCommands {
   private static let discussion: String = """
     Shows what is recorded in all four nations: allergies, alerts, and the medicines and calls of the last 90 days. It \
-    judges nothing, and an empty part does not mean that the patient has none. A part that could not be read is named. \
-    Exit code 75 if that part is the allergies.
+    makes no clinical judgement, and an empty section means only that nothing is recorded. \
+    Unreadable sections are marked. \
+    Exit code 75: the allergies could not be read.
     """
 
   static let ofEncounter: DeskCommand = DeskCommand(
@@ -50,12 +51,12 @@ extension SafetySummary {
     let status: [String] = [.active, .possible, .unread].contains(allergyStatus) ? [] : [allergyStatus.text]
     let scene: [String] = danger.map { ["UNSAFE SCENE (\($0))"] } ?? []
     var lines: [String] = ["Patient \(patient?.text ?? EncounterDesk.unknown)"]
-    lines += possibleRecords.map { "Possibly also Patient/\($0), of which only active allergies are shown" }
+    lines += possibleRecords.map { "Patient/\($0) may be the same person. Only its active allergies are shown" }
     lines += section("Allergies", .allergies, status + allergies.map(\.line))
     lines += section("Alerts", .alerts, scene + alerts.map(\.name) + flags.map(\.text))
     lines += section(
-      "Medicines, open or of the last \(Self.recentDays) days", .medicines, medicines.map { $0.line(time: \.shown) })
-    lines += section("Other calls of the last \(Self.recentDays) days", .calls, calls.map { $0.line(time: \.shown) })
+      "Medicines, open or from the last \(Self.recentDays) days", .medicines, medicines.map { $0.line(time: \.shown) })
+    lines += section("Other calls in the last \(Self.recentDays) days", .calls, calls.map { $0.line(time: \.shown) })
     return lines
   }
 

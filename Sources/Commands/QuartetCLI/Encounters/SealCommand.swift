@@ -43,7 +43,7 @@ enum SealCommand {
     if !sealed.isEmpty, data.acceptsClear {
       let cause = data.newestKeyID == nil ? "has no key in 'data'" : "lists \"clear\" in 'data'"
       let message =
-        "the key file \(cause), so every node's supplier can read what is stored. Encrypt the cluster before its first "
+        "the key file \(cause), so every node's supplier can read what is stored. Enable encryption before storing any "
         + "patient: see 'quartet encounters encrypt --help'"
       if desk.invocation.isJSON {
         desk.console.say(json: ["warning": "not-encrypted", "message": .string(message)])

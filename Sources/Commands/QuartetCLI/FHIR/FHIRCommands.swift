@@ -207,7 +207,7 @@ private final class ProgressMeter {
     last = now
     let rate = Int64(report.stored) * 1_000 / max((now - begun).milliseconds, 1)
     let refused = report.refused > 0 ? ", \(report.refused) refused" : ""
-    let text = report.stored == 0 ? "\(report.read) lines and entries read" : "\(report.stored) resources imported, \(rate) a second"
+    let text = report.stored == 0 ? "\(report.read) lines and entries read" : "\(report.stored) resources imported, \(rate) per second"
     console.progress(text + refused, isMilestone: false)
     isShown = true
   }

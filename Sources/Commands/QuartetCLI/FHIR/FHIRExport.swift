@@ -62,7 +62,7 @@ struct FHIRExport {
     } catch {
       var failure = CommandFailure(error)
       if maxAge == nil, failure.exit == .unavailable {
-        failure.message += "; without a majority, --max-age exports what one node has"
+        failure.message += "; without a majority, --max-age exports one node's copy, which may be stale"
       }
       throw failure
     }
@@ -196,7 +196,7 @@ struct FHIRExport {
     _ type: String, _ option: String, in store: EncounterStore<Store>
   ) async throws(CommandFailure) -> ResourceID? {
     guard let word = invocation.text(option) else { return nil }
-    guard var called = ResourceWord(word, type: type) else { throw .usage("\(option) takes the id of one \(type)") }
+    guard var called = ResourceWord(word, type: type) else { throw .usage("\(option) must be a valid \(type) id") }
     called.nation = called.nation ?? nation
     do throws(EncounterError) {
       return try await called.find(type, in: store, timeout: timeout)
@@ -216,7 +216,8 @@ struct FHIRExport {
     guard invocation.isJSON else {
       for one in gaps.doubtful {
         invocation.console.say(
-          "warning: \(one) is left out: it may be this patient's, but is on no record that was merged with this one")
+          "warning: \(one) was not exported. It may be this patient's, "
+            + "but is not linked to their record or a merged one")
       }
       for warning in gaps.archived { invocation.console.say("warning: \(warning)") }
       for one in unchecked {

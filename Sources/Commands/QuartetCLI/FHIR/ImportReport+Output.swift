@@ -21,7 +21,7 @@ extension ImportReport {
   func text(took: Interval) -> String {
     let milliseconds = max(took.milliseconds, 1)
     let rate = Int64(stored) * 1_000 / milliseconds
-    var lines = ["\(stored) resources imported in \(Quantities.text(took)) (\(rate) a second)"]
+    var lines = ["\(stored) resources imported in \(Quantities.text(took)) (\(rate) per second)"]
     if storedBefore > 0 { lines[0] += "; \(storedBefore) were imported by an earlier run" }
     let nations = Nation.allCases.compactMap { nation in byNation[nation].map { "\(nation) \($0)" } }
     if !nations.isEmpty { lines.append("  " + nations.joined(separator: ", ")) }
@@ -34,7 +34,8 @@ extension ImportReport {
     if warnings > 0 { lines.append("\(warnings) warnings: review them, as some may need a decision") }
     if refused + refusedBefore > 0 {
       let before = refusedBefore > 0 ? " and \(refusedBefore) by an earlier run" : ""
-      lines.append("\(refused) were refused\(before): fix them or leave them out. A repeat skips what is stored")
+      lines.append(
+        "\(refused) were refused\(before): fix them or leave them out. Rerunning the import skips stored resources")
     }
     return lines.page
   }

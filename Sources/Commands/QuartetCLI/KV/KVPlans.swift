@@ -17,7 +17,8 @@ struct KVPlans {
     guard count <= Limits.rangeDeleteKeysMax else {
       throw CommandFailure(
         .notApplied, QuartetError.Code.tooLarge.name,
-        "the range has \(count) keys, and one delete takes at most \(Limits.rangeDeleteKeysMax): narrow the range")
+        "the range has \(count) keys, but one request can delete at most \(Limits.rangeDeleteKeysMax): "
+          + "narrow the range")
     }
     let output = RowOutput(form: .automatic)
     let rows: [KeyValue] = reply.value.items
@@ -49,7 +50,7 @@ struct KVPlans {
     console.line(
       "would discard \(counts.overwritten) overwritten and \(counts.deleted) deleted values in "
         + "\(reply.origin.keyspace), through revision \(revision)")
-    console.say("They could then no longer be read or reverted. Nothing was changed.")
+    console.say("These values could then no longer be read or reverted. Nothing was changed.")
     return .ok
   }
 

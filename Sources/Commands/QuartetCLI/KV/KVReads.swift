@@ -67,7 +67,7 @@ struct KVReads {
   }
 
   private static var mismatch: CommandFailure {
-    .internal("a node answered with another kind of result than was asked for")
+    .internal("a node's response type does not match the request")
   }
 
   private func revision() throws(CommandFailure) -> Revision {
@@ -250,7 +250,7 @@ struct KVReads {
     case .applied(let revision, let succeeded, _, _):
       "applied in \(keyspace) at revision \(revision)" + (succeeded ? "" : ", its compares did not hold")
     case .notApplied(.undone, let revision, _):
-      "applied in \(keyspace) at revision \(revision), and undone by a restore: it does not run again"
+      "applied in \(keyspace) at revision \(revision), and undone by a restore: a retry will not run it again"
     case .notApplied(let reason, let revision, _):
       "refused in \(keyspace) at revision \(revision) (\(reason)): it changed nothing"
     case .notRemembered:

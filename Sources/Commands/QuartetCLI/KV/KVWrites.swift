@@ -19,7 +19,7 @@ struct KVWrites {
     } ?? .random()
     options.isNew = !invocation.has("--request-id")
     options.keepFor = keepFor ?? .seconds(3_600)
-    guard options.keepFor <= Limits.keepForMax else { throw .usage("--keep-for is at most 7d") }
+    guard options.keepFor <= Limits.keepForMax else { throw .usage("--keep-for must be at most 7d") }
     return options
   }
 
@@ -75,7 +75,7 @@ struct KVWrites {
     case ("-", nil): return try LocalFiles.standardInput(limit: limit)
     case (let word?, nil): return Array(word.utf8)
     case (nil, nil): throw CommandFailure.usage("give the value as an argument, with --file PATH, or '-' for standard input")
-    case (.some, .some): throw CommandFailure.usage("give the value once: as an argument or with --file")
+    case (.some, .some): throw CommandFailure.usage("give the value either as an argument or with --file, not both")
     }
   }
 
@@ -112,7 +112,7 @@ struct KVWrites {
       confirm("deleted \(reply.value.count) key\(reply.value.count == 1 ? "" : "s")", reply.origin)
       if isRange {
         let extent = invocation.has("--prefix") ? "with that prefix" : "from the first argument up to, but not including, the second"
-        console.say("That was every key \(extent).")
+        console.say("The deletion covered every key \(extent).")
       }
       if let revert { console.say("To undo it before the history is compacted: \(revert)") }
     }
@@ -143,7 +143,7 @@ struct KVWrites {
         ]))
     } else {
       for response in result.responses { show(response, output) }
-      let branch = result.succeeded ? "compares held, success ran" : "compares did not hold, failure ran"
+      let branch = result.succeeded ? "compares held, so the success branch ran" : "compares did not hold, so the failure branch ran"
       confirm("\(branch): \(result.responses.count) operations", reply.origin)
     }
     return result.succeeded ? .ok : .no
@@ -152,7 +152,7 @@ struct KVWrites {
   private func show(_ response: OperationResult, _ output: RowOutput) {
     switch response {
     case .put(let previous):
-      console.line(previous == nil ? "put" : "put, in the place of:")
+      console.line(previous == nil ? "put" : "put, replacing:")
       if let previous { console.line(output.line(previous)) }
     case .delete(let count, let previous):
       console.line("deleted \(count)")
@@ -167,7 +167,7 @@ struct KVWrites {
     let word = invocation.required(0)
     if let digits = try? ValueKind.wholeNumber.reading(word), let number = UInt64(digits), number > 0 { return number }
     guard word.trimmed.lowercased() == "newest" else {
-      throw CommandFailure.usage("REVISION is a whole number above 0, or 'newest'")
+      throw CommandFailure.usage("REVISION must be a whole number above 0, or 'newest'")
     }
     return try await invocation.withKeyspace {
       try await $0.range(RangeQuery(range: .all, countOnly: true)).revision.rawValue
@@ -193,7 +193,7 @@ struct KVWrites {
 extension Invocation {
   func requestID(_ text: String) throws(CommandFailure) -> Identifier {
     guard let id = Identifier(text), !id.isZero else {
-      throw .usage("a request id is 32 hexadecimal digits, not all 0, hyphens allowed")
+      throw .usage("a request id must be 32 hexadecimal digits, not all 0, hyphens allowed")
     }
     return id
   }

@@ -105,7 +105,7 @@ struct RowOutput {
 
 extension Invocation {
   func rowOutput() throws(CommandFailure) -> RowOutput {
-    if has("--hex"), has("--base64") { throw .usage("--hex and --base64 exclude each other") }
+    if has("--hex"), has("--base64") { throw .usage("--hex and --base64 cannot be used together") }
     return RowOutput(form: has("--hex") ? .hex : has("--base64") ? .base64 : .automatic, cipher: try cipher(of: keyspaceName))
   }
 
@@ -121,7 +121,7 @@ extension Invocation {
   /// A key of the command line.
   func key(_ word: String) throws(CommandFailure) -> Key {
     guard has("--hex-keys") else { return Key(word) }
-    guard let bytes = ByteText.bytes(hex: word) else { throw .usage("with --hex-keys, keys are pairs of hex digits") }
+    guard let bytes = ByteText.bytes(hex: word) else { throw .usage("with --hex-keys, keys must be pairs of hex digits") }
     return Key(bytes)
   }
 }

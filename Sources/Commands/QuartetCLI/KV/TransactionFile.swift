@@ -47,7 +47,7 @@ enum TransactionFile {
     try check(value, place, ["key", "is"] + targets)
     let given = targets.filter { value[$0] != nil }
     guard given.count == 1, let name = given.first, let operand = value[name] else {
-      throw .badData("\(place) names \(given.count) of \(targets.joined(separator: ", ")); it takes one")
+      throw .badData("\(place) must have exactly one of \(targets.joined(separator: ", ")), but has \(given.count)")
     }
     let relation = try relation(value["is"], place)
     let target: Compare.Target
@@ -83,13 +83,13 @@ enum TransactionFile {
   private static func operation(_ value: JSONValue, _ place: String) throws(CommandFailure) -> Operation {
     let verbs = ["put", "get", "range", "delete"].filter { value[$0] != nil }
     guard verbs.count == 1, let verb = verbs.first else {
-      throw .badData("\(place) has \(verbs.count) of put, get, range, delete; it takes one")
+      throw .badData("\(place) must have exactly one of put, get, range, delete, but has \(verbs.count)")
     }
     let subject = try key(value[verb], "\(place).\(verb)", mayBeEmpty: verb == "range")
     switch verb {
     case "put":
       try check(value, place, ["put", "value", "previous"])
-      guard let bytes = value["value"] else { throw .badData("\(place) puts no \"value\"") }
+      guard let bytes = value["value"] else { throw .badData("\(place) is a put, and must have a \"value\"") }
       return .put(
         key: subject, value: Value(try self.bytes(bytes, "\(place).value")),
         wantsPrevious: try flag(value, "previous", place))
@@ -147,6 +147,6 @@ enum TransactionFile {
       if let bytes = value["base64"]?.base64Bytes { return bytes }
       if let bytes = value["hex"]?.string.flatMap(ByteText.bytes(hex:)) { return bytes }
     }
-    throw .badData("\(place) must be a text, {\"base64\": \"…\"} or {\"hex\": \"…\"}")
+    throw .badData("\(place) must be a string, {\"base64\": \"…\"} or {\"hex\": \"…\"}")
   }
 }

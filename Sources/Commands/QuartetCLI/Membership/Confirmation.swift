@@ -18,7 +18,7 @@ struct Confirmation {
     risks =
       (removed.isEmpty
         ? [] : ["This removes \(WriteProblem.list(removed)). A removed node can rejoin only with an empty disk."])
-      + lowered.map { "This gives up the goal '\($0.word)'." } + placement
+      + lowered.map { "This drops the survival goal '\($0.word)'." } + placement
   }
 
   /// Asks the user, and throws unless the answer is yes. Does not ask if there are no risks or there is no terminal.

@@ -29,16 +29,16 @@ extension MembershipChange {
     if !invocation.isJSON {
       let plan =
         steps.isEmpty
-        ? ["Nothing new: these nodes are already members, with their current data directories."]
+        ? ["Nothing to change: these nodes are already members, with their current data directories."]
         : steps.map { "Plan: \($0)" }
-      for line in plan + verdict.lines + price.map({ "Price: \($0)" }) { invocation.console.line(line) }
+      for line in plan + verdict.lines + price.map({ "Trade-off: \($0)" }) { invocation.console.line(line) }
     }
     let losses = try verdict.accepted(invocation.text("--accept-loss-of") ?? "")
     var state = "planned"
     if !invocation.has("--plan") {
       if asksFirst {
         let placement =
-          (price.isEmpty ? [] : ["This gives a nation a local quorum, at the price that the plan states."])
+          (price.isEmpty ? [] : ["This gives a nation a local quorum, with the trade-offs listed above."])
           + nationsGivenUp.map { "Afterwards \($0) cannot write when it is cut off." }
         try Confirmation(removed: removed, goalsBefore: record.rows.goals, goalsAfter: goals, placement: placement)
           .obtain(invocation.console)
@@ -73,7 +73,7 @@ extension MembershipChange {
     let working = roster.voters.map(\.node.id.name).filter { !lost.contains($0) }
     var done = "Done: \(WriteProblem.list(working)) \(working.count == 1 ? "votes" : "vote") in every keyspace"
     let ruled = roster.placements.filter(\.isMet)
-    done += ruled.isEmpty ? "." : " without a local quorum."
+    done += ruled.isEmpty ? "." : " except those with a local quorum."
     for placement in ruled {
       done += " In \(placement.keyspace), \(WriteProblem.list(placement.voters.map(\.id.name))) vote."
     }

@@ -56,7 +56,7 @@ enum MembershipCommands {
 
   private static let remove = CommandSpec(
     "remove", "Remove a node from the cluster",
-    discussion: "A leader transfers leadership first. It can rejoin only with an empty disk.\n\n\(common)",
+    discussion: "The node first transfers any leadership. It can rejoin only with an empty disk.\n\n\(common)",
     arguments: [ArgumentSpec("NODE", "The node to remove. It may be up or down.")], options: options,
     examples: [.init("quartet cluster remove wales-2 --accept-loss-of 'supplier A'", "Quorum then needs A.")],
     action: .asynchronous { invocation in

@@ -94,7 +94,7 @@ enum SupplierCommands {
         credentials: credentials)
       defer { client.close() }
       let isolation = try await SupplierIsolation(name, client, file, caller: credentials?.name.principal)
-      let goals = isolation.brokenGoals.map { "The goal '\($0.word)' is not met afterwards." }
+      let goals = isolation.brokenGoals.map { "The survival goal '\($0.word)' will no longer be met." }
       var json = show(
         isolation.steps, ["Afterwards, writes survive the loss of: \(isolation.margin)"] + goals, invocation)
       json.setMember("margin", to: .string(isolation.margin))
@@ -102,8 +102,9 @@ enum SupplierCommands {
       json.setMember("nodes_lacking_entries", to: .array(lacking.map { .string($0) }))
       if !lacking.isEmpty {
         console.say(
-          "warning: \(lacking.joined(separator: ", ")) may have lost acknowledged writes. The isolation gives up every "
-            + "write that only supplier \(isolation.supplier) or a node that is down has: see 'Isolate the supplier' in RECOVERY.md"
+          "warning: \(lacking.joined(separator: ", ")) may have lost acknowledged writes. The isolation discards every "
+            + "write held only by supplier \(isolation.supplier) or by a node that is down: "
+            + "see 'Isolate the supplier' in RECOVERY.md"
         )
       }
       if let warning = isolation.backupWarning { console.say("warning: afterwards, \(warning)") }
@@ -111,8 +112,9 @@ enum SupplierCommands {
       if !cutOff.isEmpty {
         json.setMember("keyspaces_cut_off", to: .array(cutOff.map { .string($0) }))
         console.say(
-          "warning: \(WriteProblem.list(cutOff)) is unreachable and has a local quorum. There the supplier keeps its "
-            + "votes and access until the partition ends, unless somebody stops its machines. That also stops the "
+          "warning: \(WriteProblem.list(cutOff)) is unreachable and has a local quorum. In that nation, "
+            + "the supplier keeps its "
+            + "votes and access until the partition ends, unless somebody stops its machines. Doing so also stops the "
             + "nation's writes if they need its votes. First ask staff there whether the other suppliers' voters are "
             + "running: if too many are permanently lost, only a restore can recover the keyspace after the isolation")
       }
@@ -167,13 +169,13 @@ enum SupplierCommands {
   private static func stepsAfterIsolating(_ supplier: String) -> [String] {
     let by = "--by \(Principal.label(ofSupplier: supplier)) --since 7d"
     return [
-      "Remove its addresses from the services' settings, and block them in firewalls.",
-      "Replace every token that it held, or that passed through its nodes or servers: quartet token list",
-      "List the patients whose records it read: quartet patient accesses \(by) --group patient",
-      "Put back the restrictions that it lifted: quartet patient accesses \(by) --break-glass",
-      "Audit its writes, and revert the attacker's: quartet audit \(by)",
-      "Rotate the data key, unless it never had the key file: quartet encounters encrypt --help",
-      "Issue new keys, and readmit it: quartet cluster readmit --help",
+      "Remove the supplier's addresses from the services' settings, and block them in firewalls.",
+      "Replace every token that the supplier held, or that passed through its nodes or servers: quartet token list",
+      "List the patients whose records the supplier read: quartet patient accesses \(by) --group patient",
+      "Reinstate any patient restrictions that the supplier lifted: quartet patient accesses \(by) --break-glass",
+      "Audit the supplier's writes, and revert malicious ones: quartet audit \(by)",
+      "Rotate the data key, if the supplier ever had the key file: quartet encounters encrypt --help",
+      "Issue new keys, and readmit the supplier: quartet cluster readmit --help",
     ]
   }
 
@@ -205,7 +207,7 @@ enum SupplierCommands {
 
   private static func runDrill(_ invocation: Invocation) async throws -> ExitCode {
     let length = try invocation.interval("--for") ?? .seconds(5)
-    guard length <= .seconds(20) else { throw CommandFailure.usage("--for takes 20s at most") }
+    guard length <= .seconds(20) else { throw CommandFailure.usage("--for must be at most 20s") }
     let name = invocation.required(1).trimmed
     let isOfNation = invocation.required(0).trimmed.lowercased() == "nation"
     let nation = isOfNation ? HomeRule(word: name)?.nation : nil
@@ -223,13 +225,15 @@ enum SupplierCommands {
       var json = show([step], [], invocation)
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
       if !invocation.has("--yes") {
-        try Confirmation("Writes pause for about a second where \(drill.subject) leads.").obtain(invocation.console)
+        try Confirmation("Writes will pause for about a second in the keyspaces that \(drill.subject) leads.").obtain(
+          invocation.console)
       }
       let pause = try await drill.run(for: length) { invocation.console.say($0) }
       json.setMember("pause_ms", to: .integer(pause.milliseconds))
       if isOfNation { json.setMember("ruled_at_home", to: .bool(drill.isRuledAtHome)) }
       var proof =
-        drill.isRuledAtHome ? "keeps writing during a partition, and so do the other nations." : "may be lost."
+        drill.isRuledAtHome
+        ? "keeps writing during a partition, and so do the other nations." : "can fail without stopping writes."
       if isOfNation, !drill.isRuledAtHome {
         proof += " It has no local quorum, so it could not write during a partition."
       }

@@ -155,7 +155,7 @@ enum ServeCommand {
 
   private static func settings(_ invocation: Invocation, hasTLS: Bool) throws(CommandFailure) -> FHIRServer.Settings {
     guard let address = try? Address(parsing: invocation.text("--listen") ?? "127.0.0.1:7403") else {
-      throw .usage("--listen takes HOST:PORT, as 127.0.0.1:8080")
+      throw .usage("--listen takes HOST:PORT, such as 127.0.0.1:8080")
     }
     var settings = FHIRServer.Settings(address: address)
     let (keys, hasHTTPS) = (try IndexKeyFile(invocation), invocation.has("--http-certificate"))
@@ -180,7 +180,7 @@ enum ServeCommand {
       }
       guard other.isLoopback || hasTLS && other.isEncrypted else {
         throw .usage(
-          "boards send tokens to --other-server, so one on another machine needs https:// and a cluster with TLS")
+          "a remote --other-server needs https:// and a cluster with TLS, because dispatch boards send tokens to it")
       }
       settings.otherServers.append(other)
     }
@@ -188,7 +188,8 @@ enum ServeCommand {
     // to other machines.
     guard hasTLS || address.isLoopback && !hasHTTPS && settings.url == nil else {
       throw .usage(
-        "the cluster has no TLS, so only this machine is served, without --url or HTTPS: see 'quartet help tls'")
+        "the cluster has no TLS, so --listen must be loopback, and --url and HTTPS cannot be used: "
+          + "see 'quartet help tls'")
     }
     guard address.isLoopback || hasHTTPS else {
       throw .usage("a --listen address other than loopback needs --http-certificate and --http-key")

@@ -63,8 +63,8 @@ struct ServerFileReloader: Sendable {
       let digest = Digest(of: bytes)
       guard digest != keysInUse else { return [] }
       let isComplete = try server.addKeys(of: try IndexKeyFile.read(bytes, keyPath))
-      let rest = isComplete ? "" : ", but removes or reorders entries of 'data' only at a restart"
-      if keysInUse != nil { log.write(LogLine(.info, "uses the changed key file '\(keyPath)'\(rest)")) }
+      let rest = isComplete ? "" : ", but removing or reordering entries of 'data' needs a restart"
+      if keysInUse != nil { log.write(LogLine(.info, "reloaded the key file '\(keyPath)'\(rest)")) }
       keysInUse = digest
       return []
     } catch let misfit as KeyFileError {

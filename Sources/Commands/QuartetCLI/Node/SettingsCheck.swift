@@ -17,7 +17,7 @@ enum SettingsCheck {
     }
     if let directory = configuration.backup?.directory, !LocalFiles.exists(directory) {
       if let refusal = ArchiveError.objectStorage(directory) { throw CommandFailure.badData(refusal.description) }
-      warnings.append("the backup directory '\(directory)' is missing: mount its storage, or make it")
+      warnings.append("the backup directory '\(directory)' is missing: mount its storage, or create it")
     }
     if let history = configuration.history, history < .seconds(86_400) {
       warnings.append("[retention] keeps only \(Quantities.text(history)) of history. The unit m means minutes")

@@ -19,7 +19,8 @@ enum ArchiveCommands {
     "run", "Archive the calls that ended long ago",
     discussion: """
       It writes calls to both directories, reads both files back, and then replaces each call with a short Encounter \
-      that names its file. Patients, allergies and alerts stay. A call waits until the history that has it is compacted. \
+      that names its file. Patients, allergies and alerts stay. A call is archived only after its \
+      history is compacted. \
       You can interrupt it at any time, and the next run resumes. The first run asks for confirmation.
       """,
     arguments: RetentionOptions.directories(.one),
@@ -60,7 +61,7 @@ enum ArchiveCommands {
 extension EncounterDesk {
   fileprivate func runArchive() async throws -> ExitCode {
     guard let age = try invocation.interval("--after"), age >= ArchiveOptions.ageMin else {
-      throw CommandFailure.usage("--after needs a time of 7d or more, such as 35d or 6mo. Clinicians must choose it")
+      throw CommandFailure.usage("--after must be 7d or more, such as 35d or 6mo. Clinicians must choose this period")
     }
     var options: ArchiveOptions = ArchiveOptions(age: age)
     options.callsPerSecond = try invocation.integer("--rate", in: 1...10_000) ?? options.callsPerSecond
@@ -69,7 +70,7 @@ extension EncounterDesk {
     let cluster: RetentionCluster<AnyKeyspace> = try retention()
     if !options.isPlan, try await !cluster.hasArchive() {
       try confirm(
-        "This starts archiving. Programs up to 0.4.0 silently omit archived tasks, medicines and accesses. "
+        "This starts archiving. Quartet 0.4.0 and earlier silently omit archived tasks, medicines and accesses. "
           + "If the key is lost, so are the archived calls.")
     }
     let show: (@autoclosure () -> String) -> Void = progressLine()

@@ -11,7 +11,7 @@ extension Array where Element: CustomStringConvertible {
 
 extension ArchiveReport {
   var counts: String {
-    "\(counted(calls, "call")), \(counted(slots, "free slot")) and \(counted(listReads, "read")) of lists"
+    "\(counted(calls, "call")), \(counted(slots, "free slot")) and \(counted(listReads, "logged list read"))"
   }
 
   private var sortedKept: [(key: NotArchivedReason, value: NotArchivedCalls)] {
@@ -22,7 +22,8 @@ extension ArchiveReport {
     restoredCopies.map { "'\($0)' was missing, and was copied from the other directory" }
       + Nation.allCases.compactMap { nation in
         longHistories[nation].map {
-          "\(nation) has history since \($0.shown); later calls are archived after compaction: see [retention] history"
+          "\(nation) has uncompacted history since \($0.shown). "
+            + "Later calls cannot be archived until it is compacted: see [retention] history"
         }
       }
   }

@@ -40,7 +40,9 @@ extension EncounterDesk {
   func archiveStorage(_ directories: [String]) throws -> ArchiveStorage {
     CoreDumps.forbid()
     let keys: [PrivateKey] = try RestoreCommand.keys(invocation)
-    guard directories.isEmpty || !keys.isEmpty else { throw CommandFailure.usage("--key is needed: the archive's key") }
+    guard directories.isEmpty || !keys.isEmpty else {
+      throw CommandFailure.usage("--key is needed: specify the archive's key")
+    }
     let storage: ArchiveStorage = try ArchiveStorage(
       directories, keys: keys, secrets: indexKeys.keys, files: PosixFiles())
     let identities: [[UInt]] = directories.map { path in
@@ -81,7 +83,7 @@ extension EncounterDesk {
       var failure: CommandFailure = CommandFailure(interruption.cause)
       failure.exit = .partly
       failure.outcome = .unknown
-      failure.message += "; it may be partly done: run the command again to finish it"
+      failure.message += "; the operation may be partly done: run the command again to finish it"
       throw failure
     } catch {
       throw CommandFailure(error)

@@ -6,7 +6,7 @@ import QuartetRetention
 extension PatientCommands {
   /// `quartet patient erase`
   static let erase: DeskCommand = DeskCommand(
-    "erase", "Erase one person from the cluster and the archive, for good",
+    "erase", "Permanently erase one person from the cluster and the archive",
     discussion: """
       It erases the record and those merged into it, with their calls, allergies and access log. It only lists similar \
       records. It needs an administrator, and refuses under a legal hold, while work is open, or while a nation is \
@@ -49,7 +49,7 @@ extension EncounterDesk {
     if let refusal = plan.refusal { throw refusal }
     guard !isPlan else { return .ok }
 
-    try confirm("This erases \(plan.patient) for good.")
+    try confirm("This permanently erases \(plan.patient).")
     let show: (@autoclosure () -> String) -> Void = progressLine()
     let report: ErasureReport = try await resumable {
       try await cluster.erase(plan, reason: reason, from: storage, holds: holds) { show($0) }
@@ -61,7 +61,8 @@ extension EncounterDesk {
     _ = invocation.report(
       .object(done + plan.members + remains.members),
       [
-        "Erased \(plan.patient), and rewrote \(counted(report.files, "file")). The access log has it as \(report.request)."
+        "Erased \(plan.patient), and rewrote \(counted(report.files, "file")). "
+          + "The erasure is in the access log as request \(report.request)."
       ]
         + report.problems)
     return report.problems.isEmpty ? .ok : .partly
@@ -110,13 +111,14 @@ private struct ErasedDataExpiry {
   var lines: [String] {
     guard let days else {
       return [
-        "A nation's history was never compacted. Erased data stays in it until it is, and in backups 65 days longer."
+        "A nation's history was never compacted. Erased data remains until compaction, and in backups for 65 more days."
       ]
     }
     return [
       "The history holds erased data until about \(days.history), "
         + "assuming that it is kept for 35 days, or for its current length if that is longer.",
-      "Backups hold it until about \(days.backups) if they are pruned with --keep 35d, and longer under an object lock.",
+      "Backups hold erased data until about \(days.backups) if they are pruned with --keep 35d, "
+        + "and longer under an object lock.",
     ]
   }
 }
@@ -145,7 +147,7 @@ extension ErasurePlan {
 
   fileprivate var lines: [String] {
     guard let person = details?.demographics else {
-      return ["\(patient) was erased before. This erases whatever is left."]
+      return ["\(patient) was already erased. This erases any remaining data."]
     }
     let name: String = [person.given, person.family].compactMap(\.self).joined(separator: " ").shortened(
       to: TextLimit.name)

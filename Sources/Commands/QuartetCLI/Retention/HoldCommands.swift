@@ -43,7 +43,7 @@ extension EncounterDesk {
 
   func reference(_ meaning: String) throws(CommandFailure) -> String {
     let reason: String = try need("--reason", meaning).trimmed
-    guard (1...255).contains(reason.utf8.count) else { throw .usage("--reason takes 1 to 255 bytes") }
+    guard (1...255).contains(reason.utf8.count) else { throw .usage("--reason must be 1 to 255 bytes long") }
     return reason
   }
 
@@ -73,12 +73,12 @@ extension EncounterDesk {
   }
 
   private func print(_ holds: [LegalHold]) -> ExitCode {
-    var table: TextTable = TextTable(["HELD", "SINCE", "BY", "REASON"])
+    var table: TextTable = TextTable(["PATIENT", "SINCE", "BY", "REASON"])
     for hold in holds { table.add(["\(hold.patient)", hold.time.shown, hold.user, hold.reason]) }
     return invocation.report(
       ["holds": .array(holds.map(\.json))],
       holds.isEmpty
-        ? [invocation.command.arguments.isEmpty ? "There is no legal hold." : "No legal hold covers this patient."]
+        ? [invocation.command.arguments.isEmpty ? "There are no legal holds." : "No legal hold covers this patient."]
         : table.lines)
   }
 }

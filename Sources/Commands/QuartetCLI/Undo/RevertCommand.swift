@@ -56,7 +56,7 @@ enum RevertCommand {
     return try await invocation.withClient { client, _ in
       var reverts = try await plan(selection, in: keyspaces, client, invocation.console)
       if let name = operations.unseen.min() {
-        throw CommandFailure.usage("no operation \(name) is among the chosen transactions")
+        throw CommandFailure.usage("operation \(name) was not found in the selected transactions")
       }
 
       var report = RevertReport(invocation: invocation)
@@ -112,7 +112,7 @@ enum RevertCommand {
     let console = invocation.console
     let planned = reverts.reduce(0) { $0 + $1.plan.keyCount }
     let needsConfirmation = planned > 0 && !invocation.has("--yes")
-    if needsConfirmation { try Confirmation("This writes \(planned) keys.").obtain(console) }
+    if needsConfirmation { try Confirmation("This reverts \(planned) keys.").obtain(console) }
 
     do {
       for place in reverts.indices {
@@ -132,7 +132,7 @@ enum RevertCommand {
       let message = "\(written) of \(planned) keys were reverted before this error: \(failure.message)"
       failure = CommandFailure(.partly, failure.code, message)
     }
-    failure.message += "\nRepeat the command with the revisions of its plan."
+    failure.message += "\nTo resume, repeat the command with the --after and --through revisions that it printed."
     return failure
   }
 
@@ -146,7 +146,7 @@ enum RevertCommand {
 
     let isContradictory = invocation.has("--operations") && invocation.has("--without-request-record")
     if isContradictory {
-      throw .usage("--operations and --without-request-record contradict each other")
+      throw .usage("--operations and --without-request-record cannot be used together")
     }
 
     let selectsByStamps = AuditCommand.selectingOptions.contains { invocation.has($0.name) }
@@ -162,19 +162,19 @@ enum RevertCommand {
   ) throws(CommandFailure) {
     let hasStart = selection.after != nil || invocation.has("--since")
     guard hasStart else {
-      throw .usage("say where to begin: --since TIME, or --keyspace NAME --after REVISION")
+      throw .usage("specify the start of the changes to revert: --since TIME, or --keyspace NAME --after REVISION")
     }
 
     // Require an end or a writer. Otherwise, repeating the command would also revert the repairs made since.
     let hasEnd = invocation.has("--through") || invocation.has("--until")
     guard hasEnd || invocation.has("--by") else {
       throw .usage(
-        "say where to end, or whose changes you mean: --through REVISION, --until TIME or --by WHO")
+        "specify the end of the changes to revert, or their writer: --through REVISION, --until TIME or --by WHO")
     }
 
     let namesRevision = selection.after != nil || selection.through != nil
     if namesRevision, !invocation.has("--keyspace") {
-      throw .usage("revisions need --keyspace, because each keyspace has its own")
+      throw .usage("--after and --through need --keyspace, because each keyspace has its own revisions")
     }
   }
 
@@ -191,7 +191,7 @@ enum RevertCommand {
     guard name != "system" else {
       throw CommandFailure(
         .notApplied, "systemKeyspace",
-        "'system' is never reverted: change members, grants and revocations with their own commands")
+        "the keyspace 'system' cannot be reverted: change members, grants and revocations with their own commands")
     }
     return [name]
   }

@@ -37,7 +37,7 @@ struct RevertReport {
     let deletions = plan.steps.reduce(0) { $0 + $1.keys.count { !$0.existed } }
     let puts = plan.keyCount - deletions
     var lines = [
-      "Plan for \(revert.keyspace): put \(puts) earlier values back, and delete \(deletions) new keys"
+      "Plan for \(revert.keyspace): restore \(puts) earlier values, and delete \(deletions) new keys"
     ]
     lines += writerLines(plan.undone)
     lines.append(
@@ -47,10 +47,10 @@ struct RevertReport {
     lines += tallyLines(revert)
     if let span = revert.span {
       let options = "--keyspace \(revert.keyspace) --after \(span.after) --through \(span.through)"
-      lines.append("  to repeat it, keep your other options, and use these instead of --since and --until: \(options)")
+      lines.append("  to repeat this revert, replace --since and --until with: \(options)")
     }
     let putBack = plan.undone.filter { account(of: $0, in: revert) != nil }
-    return lines + operationLines(putBack, of: revert, heading: "Put back")
+    return lines + operationLines(putBack, of: revert, heading: "Revert")
   }
 
   /// Counts the operations that are not reverted, grouped by kind, so that a flood of one kind stands out.
@@ -61,7 +61,7 @@ struct RevertReport {
     }
     if counts.isEmpty { return [] }
     let mostFirst = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
-    return ["  those operations: " + mostFirst.map { "\($0.value) \($0.key)" }.joined(separator: ", ")]
+    return ["  skipped operations by type: " + mostFirst.map { "\($0.value) \($0.key)" }.joined(separator: ", ")]
   }
 
   /// Returns one line per writer, with the number of its transactions and their range of revisions.
@@ -109,7 +109,7 @@ struct RevertReport {
     let isAnythingLeft = reverts.contains { !$0.plan.conflicts.isEmpty || !$0.plan.operations.isEmpty }
     let hasWarnings = reverts.contains { !$0.warnings.isEmpty }
     if isAnythingLeft || hasWarnings { return "No key is reverted. See the skipped transactions and warnings above." }
-    return "There is nothing to put back."
+    return "There is nothing to revert."
   }
 
   /// Lists the transactions that are not reverted: skipped operations, and those that conflict with later writes.
@@ -127,10 +127,10 @@ struct RevertReport {
   private func remainingEffectLines(_ conflict: RevertLedger.Conflict, of revert: Revert) -> [String] {
     guard let account = account(of: conflict.unit, in: revert) else {
       let kept = conflict.unit.keys.filter { !conflict.keys.contains($0) }
-      return kept.isEmpty ? [] : ["  These keys are not put back either: \(text(of: kept))"]
+      return kept.isEmpty ? [] : ["  The transaction's other keys are not reverted either: \(text(of: kept))"]
     }
     let remedies = account.effects.compactMap(\.remedy).map { "  \($0)" }
-    return ["  This stays in force: \(account.line(changedKeys: conflict.keys))"] + remedies
+    return ["  This operation remains in effect: \(account.line(changedKeys: conflict.keys))"] + remedies
   }
 
   /// Returns a line for each operation, with what it did.
@@ -212,12 +212,12 @@ extension Revert {
     var warnings: [String] = []
     if let revision = gaps.compacted {
       warnings.append(
-        "\(keyspace) is compacted through revision \(revision): nothing up to there can be put back")
+        "\(keyspace) is compacted through revision \(revision): changes up to that revision cannot be reverted")
     }
     if let revision = gaps.unstamped {
       warnings.append(
         "\(keyspace) has no record of writers through revision \(revision): "
-          + "choose those by --after and --through")
+          + "select those revisions with --after and --through")
     }
     return warnings
   }

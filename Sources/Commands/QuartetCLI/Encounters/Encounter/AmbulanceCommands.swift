@@ -78,7 +78,7 @@ extension EncounterDesk {
   private static func merged(_ asked: Performed<Arranged>) -> String {
     let news = asked.warnings.contains { $0.code == .notPassedOn } ? "NOT notified" : "notified"
     let place =
-      asked.result.made["location"].map { "; the dispatcher is \(news) of the new location, \($0.reference)" } ?? ""
+      asked.result.made["location"].map { "; the dispatcher was \(news) of the new location, \($0.reference)" } ?? ""
     return "merged into the open request for the same need" + place
   }
 
@@ -101,7 +101,7 @@ extension EncounterDesk {
     }
     if invocation.has("--support") {
       let done = try await perform(AllocateUnit(unit, to: task, as: .support, lease: nil))
-      report(done, [JSONMember("task", done.result.json)], ["\(unit.callsign) supports"])
+      report(done, [JSONMember("task", done.result.json)], ["\(unit.callsign) is allocated as a supporting unit"])
       return .ok
     }
     let lease: UInt64
@@ -115,7 +115,7 @@ extension EncounterDesk {
     }
     report(
       done, [JSONMember("task", done.result.json), JSONMember("lease", .integer(lease))],
-      ["\(unit.callsign) is on it"])
+      ["\(unit.callsign) is allocated"])
     return .ok
   }
 
@@ -140,7 +140,7 @@ extension EncounterDesk {
 
   /// Returns the unit that `--unit` names. Its service is `--service`, or by default the service that owns the task.
   func unit(of task: ResourceID) async throws -> Unit {
-    let callsign = try need("--unit", "its callsign")
+    let callsign = try need("--unit", "the unit's callsign")
     var service = try service("--service")
     if service == nil, let nation = task.home {
       let timeout = try invocation.timeout()

@@ -30,7 +30,7 @@ extension EncounterDesk {
     let encounter = try await resource(R4.Encounter.type, option: "--encounter")
     let patient = try await resource(R4.Patient.type, option: "--patient")
     guard encounter != nil || patient != nil else {
-      throw CommandFailure.usage("give --encounter, --patient or both: whom the slot is for")
+      throw CommandFailure.usage("a booking needs a patient: specify --encounter, --patient or both")
     }
     var booking = BookAppointment(slot, for: encounter, patient: patient)
     if invocation.has("--despite-death") { booking.despiteDeath = true }

@@ -13,7 +13,7 @@ extension EncounterCommands {
   static let take: DeskCommand = .operation(
     "take", "Open an encounter from what the caller says",
     discussion: """
-      It is never refused for the patient's details, and all are optional. It uses the record that is certainly the \
+      Patient details are optional, and invalid ones do not block the call. It uses the record that is certainly the \
       patient's. Otherwise it makes a new one, and warnings name the records that may be the patient's: \
       'quartet patient link' then corrects the call.
       """,
@@ -63,7 +63,7 @@ extension EncounterCommands {
       """,
     options: [OptionSpec("--encounter", "ID", "Only this call. Default: search all requests for links.")]
       + DeskWords.making,
-    examples: [.init("quartet encounters finish-links", "After an upgrade, or a note of rule 18.")],
+    examples: [.init("quartet encounters finish-links", "After an upgrade, or if 'check' reports rule 18.")],
     work: { try await $0.finishLinks() })
 }
 
@@ -73,7 +73,9 @@ extension EncounterDesk {
     if let text = invocation.text("--to"), !text.isEmpty {
       return R4.Location(text, postcode: invocation.text("--postcode"))
     }
-    guard !invocation.has("--postcode") else { throw .usage("--to is needed with --postcode: the whole address") }
+    guard !invocation.has("--postcode") else {
+      throw .usage("--to is needed with --postcode: specify the full address")
+    }
     return nil
   }
 
@@ -108,7 +110,7 @@ extension EncounterDesk {
     let (location, texts) = (try location(), ["--complaint", "--to", "--telephone", "--note", "--danger"])
     guard invocation.has("--safe") || texts.contains(where: { said($0) != nil }) else {
       throw CommandFailure.usage(
-        "say what has changed: \(texts.joined(separator: ", ")) or --safe. A blank value erases nothing")
+        "specify at least one of \(texts.joined(separator: ", ")) or --safe. Blank values are ignored")
     }
     return AmendEncounter(
       try await subject(R4.Encounter.type, "ENCOUNTER"), complaint: said("--complaint"), location: location,

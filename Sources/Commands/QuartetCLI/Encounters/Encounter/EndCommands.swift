@@ -15,7 +15,8 @@ extension EncounterCommands {
     options: [
       OptionSpec("--outcome", "CODE", "How it ended."),
       OptionSpec("--outcome-system", "URI", "Its code system. Default SNOMED CT."),
-      OptionSpec("--tell", "ODS[,ODS…]", "Who gets the post event message, the first for action.", .organisations),
+      OptionSpec(
+        "--tell", "ODS[,ODS…]", "Recipients of the post event message. The first is asked to act.", .organisations),
       OptionSpec("--tell-nobody", "REASON", "Why nobody is notified."),
       OptionSpec("--cancel", nil, "Cancel the encounter; with --reason."),
       OptionSpec("--duplicate-of", "ID", "With --cancel: the encounter that is kept."), standDown,
@@ -31,7 +32,8 @@ extension EncounterCommands {
     "cancel", "Cancel an abandoned or duplicate encounter",
     discussion: """
       For a duplicate, --duplicate-of names the encounter to keep, which gets this one's priority, danger and \
-      details. Orders stand, and a warning names them. It is refused while work is outstanding, unless --stand-down \
+      details. Orders stay active, and a warning names them. It is refused while work is \
+      outstanding, unless --stand-down \
       ends that. The same as 'quartet encounter close --cancel'.
       """,
     arguments: [DeskWords.encounter],
@@ -92,12 +94,12 @@ extension EncounterDesk {
     switch (invocation.text("--tell"), invocation.text("--tell-nobody")) {
     case (let text?, nil): return .send(to: text.split(separator: ",").map(String.init))
     case (nil, let reason?): return .suppressed(reason: reason)
-    default: throw .usage("say who is notified: --tell ODS for the patient's practice, or --tell-nobody REASON")
+    default: throw .usage("specify either --tell ODS to notify the patient's practice, or --tell-nobody REASON")
     }
   }
 
   fileprivate func cancel() async throws -> ExitCode {
-    let reason = try need("--reason", "why it is cancelled")
+    let reason = try need("--reason", "the reason for the cancellation")
     let encounter = try await subject(R4.Encounter.type, "ENCOUNTER")
     let duplicate = try await resource(R4.Encounter.type, option: "--duplicate-of")
     var cancelling = CancelEncounter(encounter, reason: reason, duplicateOf: duplicate)
@@ -108,7 +110,7 @@ extension EncounterDesk {
   }
 
   fileprivate func enterInError() async throws -> ExitCode {
-    let reason = try need("--reason", "why it should never have been recorded")
+    let reason = try need("--reason", "why the encounter should never have been recorded")
     let marking = MarkEnteredInError(try await subject(R4.Encounter.type, "ENCOUNTER"), reason: reason)
     let done = try await perform { (request) async throws(EncounterError) in
       do throws(EncounterError) {
@@ -125,7 +127,7 @@ extension EncounterDesk {
         throw refusal
       }
     }
-    report(done, DeskAnswer("encounter", done.result, "entered in error: kept, and hidden"))
+    report(done, DeskAnswer("encounter", done.result, "marked as entered in error; the encounter is kept but hidden"))
     return done.exit
   }
 }

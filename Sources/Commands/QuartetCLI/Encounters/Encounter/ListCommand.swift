@@ -41,7 +41,7 @@ extension EncounterDesk {
       listEncounters(try limited(open), silent: silent)
       for nation in silent {
         console.say(
-          "warning: '\(nation)' does not answer or may not be read, "
+          "warning: '\(nation)' did not answer or you lack permission to read it, "
             + "so calls transferred from there may be missing or out of date")
       }
     case "--patient":
@@ -52,11 +52,11 @@ extension EncounterDesk {
       listEncounters(try limited(found.value), silent: found.silent)
       return report(silent: found.silent)
     case "--slots":
-      let nation = try neededNation("where the service is")
+      let nation = try neededNation("the service's nation")
       try await listSlots(
         try need("--slots", "the service's id in the directory of services"), in: nation, status: .free)
     case "--pharmacy":
-      return try await listPrescriptions(try need("--pharmacy", "its ODS code"))
+      return try await listPrescriptions(try need("--pharmacy", "the pharmacy's ODS code"))
     case "--dispatch": try await listDispatch(try neededService("--dispatch", "the queue's service"))
     default:
       if invocation.text("--breaching-in") != nil {

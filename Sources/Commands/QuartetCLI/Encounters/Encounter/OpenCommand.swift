@@ -85,7 +85,7 @@ extension EncounterDesk {
       "\(opened.encounter.id)", "patient \(opened.patient)", "repeat caller: \(caller.answer.text)\(earlier)")
     if !unheard.isEmpty {
       answer.lines.append(
-        "not all earlier calls are known, ask the caller about calls in: \(unheard.joined(separator: ", "))")
+        "the call history may be incomplete. Ask the caller about calls in: \(unheard.joined(separator: ", "))")
     }
     return answer
   }
@@ -103,7 +103,7 @@ extension EncounterDesk {
   /// same operation, even if the first attempt has created the record.
   private func subject(at nation: Nation) async throws -> OpenEncounter.Subject {
     let ways = ["--patient", "--number", "--patient-file"].filter { invocation.text($0) != nil }
-    guard ways.count <= 1 else { throw CommandFailure.usage("give one of \(ways.joined(separator: " and "))") }
+    guard ways.count <= 1 else { throw CommandFailure.usage("give only one of \(ways.joined(separator: " and "))") }
     if let patient = try await resource(R4.Patient.type, option: "--patient") { return .patient(patient) }
     if let patient = try document("--patient-file", as: R4.Patient.self) { return .new(patient) }
     guard let text = invocation.text("--number") else { return .new(R4.Patient(unknown: nil)) }
@@ -126,7 +126,7 @@ extension EncounterDesk {
     case 1: return .patient(active[0])
     case 0:
       if let inactive = found.patients.first { throw CommandFailure(EncounterError.inactive(inactive.patient)) }
-      let former = found.formerHolders.map { "; it is an old number of \($0), who can be named with --patient" }
+      let former = found.formerHolders.map { "; it is an old number of \($0), whom you can select with --patient" }
       throw CommandFailure(
         .notApplied, "not-found",
         "no patient has this number on record: add --new to make a record with it" + former.joined())

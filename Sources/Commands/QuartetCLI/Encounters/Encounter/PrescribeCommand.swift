@@ -66,7 +66,7 @@ extension EncounterDesk {
       }
       return items
     }
-    let code = try need("--medicine", "its dm+d code; or --items FILE")
+    let code = try need("--medicine", "the medicine's dm+d code, or use --items FILE")
     do throws(IdentifierFault) {
       _ = try SNOMEDCode(code)
     } catch {
@@ -84,7 +84,7 @@ extension EncounterDesk {
     let digits = String(text.prefix { $0.isNumber || $0 == "." || $0 == "," })
     let unit = String(text.dropFirst(digits.count)).trimmed
     guard let number = JSONNumber(digits), Double(digits) ?? 0 > 0, !unit.contains(where: \.isNumber) else {
-      throw .usage("--quantity takes one number above zero and its unit, as '21 capsules' or '2.5 ml'")
+      throw .usage("--quantity must be a positive number with an optional unit, such as '21 capsules' or '2.5 ml'")
     }
     return (number, unit.unlessBlank)
   }
@@ -92,7 +92,7 @@ extension EncounterDesk {
   /// Derives a prescription number from the request id, so that a retry gets the same number.
   private func newNumber() throws -> String {
     let organisation = try need(
-      "--organisation", "a new prescription number includes the code of the prescriber's organisation; or give --number"
+      "--organisation", "the prescribing organisation's code to generate a prescription number, or use --number"
     )
     let digest = Digest(of: requestID.bytes + Array("prescription number".utf8))
     do throws(IdentifierFault) {

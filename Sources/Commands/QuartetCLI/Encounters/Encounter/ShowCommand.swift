@@ -54,7 +54,8 @@ extension EncounterDesk {
       if !invocation.isJSON { show(found.resource.archiveWarnings) }
       if !withheld.isEmpty {
         console.say(
-          "warning: the encounter also has resources that your roles may not read: \(withheld.joined(separator: ", "))")
+          "warning: the encounter also has resources that you lack permission to read: "
+            + "\(withheld.joined(separator: ", "))")
       }
       return report(silent: parts.silent)
     } catch let failure as CommandFailure where failure.code == EncounterError.Code.notFound.name {

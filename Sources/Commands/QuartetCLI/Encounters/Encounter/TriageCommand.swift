@@ -38,7 +38,7 @@ extension EncounterDesk {
     var setting: SetDisposition?
     if let disposition {
       guard let nation = encounter.home, let priority = try priority(nation) else {
-        throw CommandFailure.usage("--priority is needed with --disposition: how urgent it is")
+        throw CommandFailure.usage("--priority is needed with --disposition")
       }
       setting = SetDisposition(
         encounter, disposition, priority: priority,
@@ -68,8 +68,11 @@ extension EncounterDesk {
         JSONMember("raised", .bool(result.wasRaised)),
         JSONMember("raised_tasks", .array(result.raisedTasks.map(\.json))),
       ] + responseMembers,
-      ["rank \(result.rank)" + (result.wasRaised ? ", raised to a clinician's callback: a repeat caller" : "")]
-        + result.raisedTasks.map { "\(kind) \($0.id) is raised too" })
+      [
+        "rank \(result.rank)"
+          + (result.wasRaised ? ", raised to a clinician's callback because the patient is a repeat caller" : "")
+      ]
+        + result.raisedTasks.map { "\(kind) \($0.id) also had its priority raised" })
     return .ok
   }
 
