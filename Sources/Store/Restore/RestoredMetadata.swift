@@ -215,11 +215,9 @@ struct RestoredMetadata {
       guard kept.shutsOut(name) else { continue }
       refusal = ArchiveError(
         .refused,
-        "\(name) is revoked or isolated, so it could not administer the new cluster. "
-          + "If an attacker caused this, choose "
-          + "a recovery point before the attack and add --distrust with the name that the attacker used. "
-          + "To find that name, run with --plan and without --administrator. "
-          + "Otherwise name another person")
+        "\(name) is revoked or isolated, so it could not administer the new cluster. If an attacker caused this, "
+          + "choose a recovery point before the attack and add --distrust with the name that the attacker used. "
+          + "To find that name, run with --plan and without --administrator. Otherwise name another administrator")
     }
   }
 

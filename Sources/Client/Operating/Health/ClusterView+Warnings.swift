@@ -32,8 +32,7 @@ extension ClusterView {
     guard hasUpgradedNode, keyspaces.contains(where: { $0.leader?.era == 0 }) else { return [] }
     return [
       "the upgrade is not finished, so do not start a node from an old copy of its disk. "
-        + "Once every node is upgraded, run "
-        + "'quartet cluster upgrade --finish'"
+        + "Once every node is upgraded, run 'quartet cluster upgrade --finish'"
     ]
   }
 

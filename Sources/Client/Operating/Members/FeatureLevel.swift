@@ -36,7 +36,7 @@ package enum FeatureLevel {
     if isDone { return }
     throw OperatingError(
       .partly, "unfinished",
-      "the feature level is raised, but nodes started from old disk copies may not be rejected yet (\(waits.joined(separator: "; "))). "
-        + "Fix that, and repeat this command", outcome: .applied)
+      "the feature level is raised, but nodes started from old disk copies may not be rejected yet "
+        + "(\(waits.joined(separator: "; "))). Fix that, and repeat this command", outcome: .applied)
   }
 }

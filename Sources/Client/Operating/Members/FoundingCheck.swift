@@ -55,8 +55,7 @@ package enum FoundingCheck {
       let lacking = founders.filter(\.facts.restored.isEmpty).map(\.node)
       throw refuse(
         "\(holders.count) of \(founders.count) nodes have the restored data, but a majority is required. "
-          + "Copy the files "
-          + "restored-*.db into the data directories of \(WriteProblem.list(lacking)), and start them again")
+          + "Copy restored-*.db into the data directories of \(WriteProblem.list(lacking)), and restart them")
     }
     if let older = founders.first(where: { $0.detail?.featureLevel ?? 1 < 2 }) {
       throw refuse("\(older.node) runs a version that is too old for a restored cluster: upgrade it")

@@ -147,8 +147,7 @@ package struct MembershipChange {
       guard record.view.revoked[node.id.name] == nil else {
         throw OperatingError.refused(
           "the node at \(node.clientAddress) is still the revoked \(node.id): "
-            + "start an empty replacement on another machine, "
-            + "and give its address")
+            + "start an empty replacement on another machine, and give its address")
       }
       throw OperatingError.refused(
         "\(node.id) still runs with its old data: stop it, and start the new node with an empty data directory")
