@@ -275,7 +275,7 @@ struct EtcdCalls: Sendable {
 extension GatewayError {
   fileprivate static let compactedTooOften = GatewayError(
     .deadlineExceeded, reason: "deadlineExceeded",
-    "the keyspace was compacted again and again while the range was read; ask for narrower ranges")
+    "the keyspace was compacted repeatedly while the range was being read; request a smaller range")
 
   /// A store that answers another question than the one asked.
   static func mismatch(_ outcome: Outcome) -> GatewayError {

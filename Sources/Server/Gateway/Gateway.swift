@@ -297,7 +297,7 @@ public final class Gateway: Sendable {
     of name: String, _ reader: inout MessageReader, _ headers: CallHeaders, isEncrypted: Bool
   ) async throws(GatewayError) -> JSONValue {
     guard try !reader.bool("linearizable") else {
-      throw .unimplemented("field 'linearizable' is not supported: leave it out to get the members that one node knows")
+      throw .unimplemented("field 'linearizable' is not supported: omit it to get a single node's view of the members")
     }
     try reader.finish()
     let map = try await clusterMap(headers)
@@ -312,7 +312,7 @@ public final class Gateway: Sendable {
     }
     guard let group = answer.status.groups.first(where: { $0.keyspace == keyspace }) else {
       throw GatewayError(
-        .notFound, reason: "unknownKeyspace", "this node has no replica of a keyspace of this name")
+        .notFound, reason: "unknownKeyspace", "this node has no replica of that keyspace")
     }
     return EtcdAnswer.status(answer.status, group)
   }
@@ -335,7 +335,7 @@ public final class Gateway: Sendable {
       return exchange.respond(error)
     }
     guard let place = syncs.enter(bytes: 0) else {
-      return exchange.respond(Readiness.response(to: ["too many checks are under way"]))
+      return exchange.respond(Readiness.response(to: ["too many readiness checks are in progress"]))
     }
     let check = SyncCheck(probe: probe, stores: stores, node: node, limits: limits)
     Task {
@@ -364,7 +364,7 @@ public final class Gateway: Sendable {
     let tokens = (tls?().rules.lastSecrets ?? []).map { Validity(issued: $0.issued, expires: $0.expires, at: now) }
     if let first = tokens.first(where: { !$0.isShortAndYoung(at: now) }) {
       text.single(
-        "token_expiry_timestamp_seconds", .gauge, "When the first token expires.", first.until.milliseconds / 1_000)
+        "token_expiry_timestamp_seconds", .gauge, "The earliest expiry time of any token.", first.until.milliseconds / 1_000)
     }
     let load = admission.load
     text.single("http_requests_under_way", .gauge, "HTTP requests in flight.", load.requests)

@@ -62,15 +62,15 @@ struct GatewayError: Error, Hashable, Sendable {
   static func noKeyspace() -> GatewayError {
     GatewayError(
       .notFound, reason: "unknownPath",
-      "each keyspace has an API of its own: ask at /keyspaces/{keyspace}/v3 in place of /v3, as /keyspaces/england/v3; GET "
-        + "/keyspaces names them. For a client that cannot change its path, set etcd-keyspace under [service] in every "
+      "each keyspace has its own API: use /keyspaces/{keyspace}/v3 instead of /v3, such as /keyspaces/england/v3; GET "
+        + "/keyspaces lists the keyspaces. For a client that cannot change its path, set etcd-keyspace under [service] in every "
         + "node's settings, or run 'quartet dev --etcd-keyspace NATION'")
   }
 
   static func plaintext() -> GatewayError {
     GatewayError(
       .permissionDenied, reason: "plaintext", error: EtcdText.permissionDenied,
-      "without TLS only /livez, /readyz and /metrics are served on this address: ask on the node's own machine, at "
+      "without TLS only /livez, /readyz and /metrics are served on this address: connect from the node's own machine, at "
         + "127.0.0.1 or [::1]")
   }
 
@@ -98,7 +98,7 @@ struct GatewayError: Error, Hashable, Sendable {
 
   static func wrongMethod(allow: String) -> GatewayError {
     GatewayError(
-      .unimplemented, reason: "wrongMethod", "this path takes \(allow)", status: .methodNotAllowed,
+      .unimplemented, reason: "wrongMethod", "this path supports only \(allow)", status: .methodNotAllowed,
       allow: allow)
   }
 

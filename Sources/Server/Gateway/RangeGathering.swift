@@ -110,7 +110,7 @@ extension GatewayError {
     GatewayError(
       .invalidArgument, reason: "tooLarge",
       "the answer to this range would have more than \(limits.rangeBytesMax) bytes; read it in pages: set "
-        + "'limit', and while an answer says 'more' ask again with the same 'range_end', the first answer's revision, "
-        + "and as 'key' the last key followed by a zero byte")
+        + "'limit', and repeat the request while the response has 'more'. Use the same 'range_end' and the first response's revision, "
+        + "and set 'key' to the last key received, followed by a zero byte")
   }
 }

@@ -133,7 +133,7 @@ struct RouteMatch: Hashable, Sendable {
   }
 
   static let index = """
-    Quartet. Keys and values in etcd's v3 JSON shape. Each keyspace has an API of its own: an etcd client is told the path
+    Quartet. Keys and values in etcd's v3 JSON shape. Each keyspace has its own API: configure etcd clients with the path
     /keyspaces/{keyspace}/v3 in place of /v3. With the setting etcd-keyspace, /v3 itself serves that keyspace.
       POST /keyspaces/{keyspace}/v3/kv/put
       POST /keyspaces/{keyspace}/v3/kv/range

@@ -27,10 +27,11 @@ final class ListenStates: Sendable {
       var warning: String?
       switch result {
       case .failure(let problem):
-        warning = "it does not listen at its \(port.rawValue) address \(address) yet, and keeps trying: \(problem)"
+        warning =
+          "the node cannot listen on its \(port.rawValue) address \(address), and will keep retrying: \(problem)"
       case .success(let bound):
         if address.isName {
-          log.info("listens at \(bound.map(\.description).joined(separator: ", ")) for \(address)")
+          log.info("listening at \(bound.map(\.description).joined(separator: ", ")) for \(address)")
           // Debian's installer maps the host name to 127.0.1.1 in /etc/hosts, where no other machine can reach the
           // node.
           if hasTLS, bound.map(\.host) == ["127.0.1.1"] {

@@ -19,10 +19,10 @@ extension NodeLog {
         "\(name(group)) is unavailable: replicas differ, and too few have reported a digest to decide which is right. Start the nodes that "
           + "are down; if that does not help, see 'Replicas that differ' in RECOVERY.md")
     case .rebuilding(let group, let peer):
-      warning("\(name(group)) is rebuilt on \(peer.map { "\($0)" } ?? "a node that is gone") from the state of this node")
-    case .rebuilt(let group, let index): warning("\(name(group)) was rebuilt at \(index) and is back in service")
-    case .snapshotSent(let group, let node, let index): info("\(name(group)) sent its snapshot at \(index) to \(node)")
-    case .snapshotInstalled(let group, let index): info("\(name(group)) installed a snapshot at \(index)")
+      warning("\(name(group)) is being rebuilt on \(peer.map { "\($0)" } ?? "a node that is gone") from the state of this node")
+    case .rebuilt(let group, let index): warning("\(name(group)) was rebuilt at index \(index) and is back in service")
+    case .snapshotSent(let group, let node, let index): info("\(name(group)) sent its snapshot at index \(index) to \(node)")
+    case .snapshotInstalled(let group, let index): info("\(name(group)) installed a snapshot at index \(index)")
     case .snapshotNotNeeded(let group): info("\(name(group)) has caught up from the log, and discards the incoming snapshot")
     // Of interest where it is counted.
     case .leaseRanOut, .fateTold: break
@@ -30,19 +30,19 @@ extension NodeLog {
     case .membershipRefused(let group, let refusal): warning("\(name(group)): membership is not changed: \(refusal)")
     case .membersProposed(let group, let next):
       let members = next.members.map { "\($0.node) (\($0.role), replica \($0.replica))" }
-      info("\(name(group)) changes its members to \(members.joined(separator: ", "))")
-    case .readmitted(let group, let replica): info("\(name(group)) is a member again, as replica \(replica)")
+      info("\(name(group)) is changing its members to \(members.joined(separator: ", "))")
+    case .readmitted(let group, let replica): info("this node is a member of \(name(group)) again, as replica \(replica)")
     // The node logs it where it counts it.
     case .callerRefused: break
     case .supplierCut(let cut):
       switch cut.purpose {
-      case .isolation: warning("disconnects from \(cut.subject), which is being isolated")
-      case .drill: warning("does not talk to the nodes of \(cut.subject): a drill begins")
-      case .endOfDrill: info("talks to the nodes of \(cut.subject) again: the drill is over")
+      case .isolation: warning("disconnecting from \(cut.subject), which is being isolated")
+      case .drill: warning("disconnecting from the nodes of \(cut.subject) for a drill")
+      case .endOfDrill: info("reconnecting to the nodes of \(cut.subject): the drill is over")
       }
     case .cutEnded(let cut, let keyspace):
       let reason = keyspace.map { "'\($0)' has no majority without it" } ?? "the deliberate partition has reached its time limit"
-      warning("talks to \(cut.subject) again: \(reason)")
+      warning("reconnecting to \(cut.subject): \(reason)")
     case .putBack:
       warning(
         "less time has passed here than at other nodes: this machine was paused, or rolled back to a memory snapshot; "
@@ -63,15 +63,15 @@ extension NodeLog {
     case .configurationChanged(let index): info("\(group) has a new configuration, entry \(index)")
     case .transferEnded(let succeeded): debug("\(group) \(succeeded ? "handed" : "could not hand") its leadership over")
     case .leftJoint(let index): info("\(group) has left the joint configuration of entry \(index)")
-    case .lostQuorum: warning("stops leading \(group): no majority answers")
+    case .lostQuorum: warning("stepping down as leader of \(group): no response from a majority")
     case .abdicated(let replica): warning("\(group) transfers leadership to \(name(replica)): this node's disk is not responding")
     case .steppingDown(let replica, .drained): info("\(group) transfers leadership to \(name(replica)): this node is drained")
     case .steppingDown(let replica, _):
       warning("\(group) transfers leadership to \(name(replica)): this node fails its health probes")
-    case .resigned: warning("stops leading \(group): a quorum answers, but its entries do not arrive in time")
+    case .resigned: warning("stepping down as leader of \(group): a quorum responds, but log entries are not replicated in time")
     // Under overload as often as there are turns: clients are told, and a log that grows with the load would fill the disk.
     case .tailFull, .skippedBack: break
-    case .resumedVoting: info("\(group) has been caught up and votes again")
+    case .resumedVoting: info("this node's replica of \(group) has caught up and votes again")
     }
   }
 }

@@ -117,7 +117,7 @@ extension NodeLoop {
     for connection in clients.all(but: waitingForGenesis.map(\.connection)) { reactor.close(connection, afterFlush: true) }
     for token in waitingForGenesis { answer(token, .done) }
     waitingForGenesis = []
-    context.log.info("belongs to cluster \(record.genesis?.cluster ?? .zero) from now on")
+    context.log.info("joined cluster \(record.genesis?.cluster ?? .zero)")
   }
 
   func status(at now: Moment) -> NodeStatus {
@@ -169,7 +169,7 @@ extension NodeLoop {
     for warning in healthWarnings { context.log.warning(warning) }
     if replicas.isLowOnSpace {
       let free = Quantities.bytes(status(at: now).diskFree)
-      context.log.warning("its disk is low on space, with \(free) free: see 'Full disks' in RECOVERY.md", fact: "low space")
+      context.log.warning("the node's disk is low on space, with \(free) free: see 'Full disks' in RECOVERY.md", fact: "low space")
     }
   }
 
@@ -182,13 +182,13 @@ extension NodeLoop {
     warnings += monitoring.silentPeers.map { "\($0) is connected but not responding, so it may be frozen: restart it" }
     let drain = "'quartet cluster drain \(context.configuration.node.id)' moves leadership away"
     if relays.hasRelayedClients(at: reactor.now), !hasNetworkFault {
-      warnings.append("some clients reach it only through relays, which older clients cannot use. Check their network; \(drain)")
+      warnings.append("some clients reach this node only through relays, which older clients cannot use. Check their network; \(drain)")
     }
-    if context.gauge.isSlow { warnings.append("its disk is slow: fsyncs keep taking over \(DiskGauge.slowWrite). Check it; \(drain)") }
+    if context.gauge.isSlow { warnings.append("the node's disk is slow: fsyncs keep taking over \(DiskGauge.slowWrite). Check it; \(drain)") }
     if context.gauge.lacksReserve { warnings.append(NodeWarnings.reserve(context.configuration.storage.reserveBytes)) }
     warnings += replicas.snapshotShortages.map(NodeWarnings.snapshot)
     if let warning = backups?.lossWarning { warnings.append(warning) }
-    if !retentionProblem.isEmpty { warnings.append("[retention] compacts nothing: \(retentionProblem)") }
+    if !retentionProblem.isEmpty { warnings.append("[retention] cannot compact old revisions: \(retentionProblem)") }
     if let lack = replicas.clockLack { warnings.append(NodeWarnings.clock(lack)) }
     for (group, detail) in zip(groups, details) {
       if let warning = NodeWarnings.memory(of: group.keyspace, remembered: detail.remembered) { warnings.append(warning) }

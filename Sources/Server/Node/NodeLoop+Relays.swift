@@ -65,7 +65,7 @@ extension NodeLoop {
     reactor.send(tunnel, ConnectionPreamble(role: .tunnel).encoded)
     reactor.splice(connection, tunnel)
     context.log.info(
-      "relays \(clients.caller(connection)?.principal.description ?? "a client"), which cannot reach \(leader)")
+      "relaying for \(clients.caller(connection)?.principal.description ?? "a client"), which cannot reach \(leader)")
   }
 
   func acceptTunnel(_ connection: ConnectionID) {
@@ -80,7 +80,9 @@ extension NodeLoop {
   private func admitRelay(_ connection: ConnectionID) -> Bool {
     let holder = reactor.identity(of: connection)?.name.principal
     let isAdmitted = relays.admit(connection, of: holder, maxConnections: context.configuration.service.maxConnections)
-    if !isAdmitted { context.log.warning("refuses a relayed connection: max-connections allows no more of them") }
+    if !isAdmitted {
+      context.log.warning("refused a relayed connection: the relay limit, a fraction of max-connections, is reached")
+    }
     return isAdmitted
   }
 }

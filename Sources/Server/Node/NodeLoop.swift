@@ -121,7 +121,7 @@ final class NodeLoop: ReactorHandler {
     guard clients.count(of: caller.principal) > allowed, replicas.controlView.access.share(of: caller).isBounded else {
       return false
     }
-    context.log.warning("\(caller.principal) is turned away: it has \(allowed) connections, half of max-connections")
+    context.log.warning("refused a connection from \(caller.principal): it already has \(allowed) connections, half of max-connections")
     return true
   }
 
@@ -129,7 +129,7 @@ final class NodeLoop: ReactorHandler {
     guard reactor.now - lastCut >= .seconds(60) else { return }
     lastCut = reactor.now
     context.log.warning(
-      "clients are turned away: \(clients.count) are connected, as many as max-connections and the system's limit of open "
+      "refusing new clients: \(clients.count) are connected, as many as max-connections and the system's limit of open "
         + "files allow")
   }
 
@@ -363,7 +363,7 @@ final class NodeLoop: ReactorHandler {
       case .foundingFailed(let error): fail("the cluster's genesis record could not be stored: \(error)")
       case .status(let question): question.answer(status(at: now), revocationWait == nil && replicas.servesReads(at: now))
       case .hangUp:
-        context.log.info("ignores SIGHUP: renewed TLS files are loaded automatically, and changed settings need a restart")
+        context.log.info("ignoring SIGHUP: renewed TLS files are loaded automatically, and changed settings need a restart")
       case .stop:
         stopBy = now + Self.stopPatience
         replicas.handle(.stopping, at: now, into: &effects)

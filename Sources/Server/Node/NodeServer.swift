@@ -73,12 +73,12 @@ public final class NodeServer: Sendable {
     clock: @escaping @Sendable () -> WallTime = { Clock.wall() }
   ) throws -> NodeServer {
     let log = NodeLog(node: configuration.node.id.name, level: configuration.logLevel, isJSON: configuration.logsJSON)
-    log.info("starts with the data directory '\(configuration.dataDirectory)'")
+    log.info("starting with the data directory '\(configuration.dataDirectory)'")
     let tls = try configuration.tls.map { try NodeTLS($0, of: configuration.node, log: log) }
     var random = SystemRandomNumberGenerator()
     let (record, stores) = try storage.open(configuration) { log.warning($0) }
-    if !record.damage.isEmpty { log.error("neither votes nor campaigns until caught up: \(record.damage)") }
-    if !record.restored.isEmpty { log.info("has restored data, and waits for 'quartet cluster init --restored'") }
+    if !record.damage.isEmpty { log.error("this node will not vote or stand for election until it has caught up: \(record.damage)") }
+    if !record.restored.isEmpty { log.info("this node has restored data, and is waiting for 'quartet cluster init --restored'") }
     var configuration = configuration
     let clientsMax = OpenFiles.clientsMax()
     if clientsMax < configuration.service.maxConnections {

@@ -8,8 +8,8 @@ import QuartetWire
 /// node keeps running.
 enum NodeWarnings {
   static func lostBackups(noticed: WallTime) -> String {
-    "its backup repository was wiped or replaced, or has lost files, as it noticed at \(UTCText.time(noticed)). "
-      + "Earlier moments may not be restorable from it: see 'The storage was replaced' in BACKUP.md"
+    "the backup repository was wiped or replaced, or has lost files (detected at \(UTCText.time(noticed))). "
+      + "Restoring to an earlier time from it may fail: see 'The storage was replaced' in BACKUP.md"
   }
 
   /// Warns of a plaintext HTTP listener that other machines can reach. Returns nil for a loopback address.
@@ -24,7 +24,8 @@ enum NodeWarnings {
     let addresses = configuration.listedNodes.flatMap { [$0.clientAddress, $0.peerAddress] }
     guard let remote = addresses.compactMap(HostAndPort.init).first(where: { !$0.isLoopback && !$0.isName })
     else { return nil }
-    return "the settings have no [tls] table, and list \(remote.host): without TLS a node uses only loopback"
+    return "the settings have no [tls] table, but list the remote host \(remote.host): "
+      + "without TLS a node uses only loopback"
   }
 
   static func undialled(_ node: NodeID, _ problem: AddressProblem) -> String {
@@ -46,7 +47,7 @@ enum NodeWarnings {
       // by a name that it does not know.
       certified.contains(where: { http.isName || !HostAndPort.isName($0) })
     else { return nil }
-    return "its certificate is for \(certified.joined(separator: ", ")), so HTTP clients refuse it at \(host): "
+    return "the node's certificate is for \(certified.joined(separator: ", ")), so HTTP clients refuse it at \(host): "
       + "renew it with 'quartet cert node --address \(host)'"
   }
 
@@ -62,15 +63,15 @@ enum NodeWarnings {
     if let waiting = shortage.waiting {
       return "\(waiting) cannot catch up: \(shortage.node) has \(free) free, and no room for \(snapshot). \(advice)"
     }
-    let room = shortage.free < shortage.needed ? "no room" : "barely room"
-    return "its disk has \(free) free, and \(room) for \(snapshot), which a new or lagging node needs. \(advice)"
+    let room = shortage.free < shortage.needed ? "no room" : "barely enough room"
+    return "the node's disk has \(free) free, and \(room) for \(snapshot), which a new or lagging node needs. \(advice)"
   }
 
   /// - Parameter lack: how far the node's clock is behind the others'.
   static func clock(_ lack: Interval) -> String {
     let seconds = (abs(lack.nanoseconds) + 500_000_000) / 1_000_000_000
-    return "its clock is \(seconds) s \(lack < .zero ? "fast" : "slow") against the other nodes': it uses their time "
-      + "and hands leadership over; correct the clock, and check NTP"
+    return "the node's clock is \(seconds) s \(lack < .zero ? "fast" : "slow") compared with its peers: the node "
+      + "uses their time and hands leadership over; correct the clock, and check NTP"
   }
 
   static func banned(in keyspaces: [String]) -> [String] {
@@ -103,8 +104,8 @@ enum NodeWarnings {
   static func sessions(of keyspace: String, count: UInt64) -> String? {
     guard count >= Limits.sessionsMax / 2 else { return nil }
     return
-      "'\(keyspace)' has half or more of its \(Limits.sessionsMax) sessions and leases, so new leases may be refused, "
-      + "and in the end new clients too: 'quartet cluster callers' shows who holds them"
+      "'\(keyspace)' is using at least half of its limit of \(Limits.sessionsMax) sessions and leases. "
+      + "New leases may be refused, and eventually new clients: 'quartet cluster callers' shows who holds them"
   }
 
   /// Returns warnings for the divergent histories that the node has set aside after a split brain.
@@ -113,7 +114,7 @@ enum NodeWarnings {
   /// because there is then no room to set aside another.
   static func setAside(_ histories: [SetAside]) -> [String] {
     histories.filter { history in history.keys != 0 || histories.count { $0.group == history.group } > 1 }.map {
-      "keeps \($0) that no other node has: 'quartet aside' lists, exports and discards them"
+      "the node keeps \($0) that no other node has: 'quartet aside' lists, exports and discards them"
     }
   }
 

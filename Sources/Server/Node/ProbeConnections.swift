@@ -48,7 +48,7 @@ struct ProbeConnections {
     let replaced = target.hasEchoed ? [] : close(reactor) { $0.node == probe.node && $0.hasEchoed }
     targets[connection]?.pending = nil
     targets[connection]?.hasEchoed = true
-    let failure = bytes.take(bytes.count) == message ? nil : "another program answers there"
+    let failure = bytes.take(bytes.count) == message ? nil : "another program is listening at that address"
     return (replaced + [probe]).map { .probed($0, failure: failure) }
   }
 

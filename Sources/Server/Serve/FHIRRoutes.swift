@@ -32,7 +32,7 @@ extension RequestContext {
     case .base:
       guard request.method == .post else {
         throw Problem.notAllowed(
-          "the base URL takes only a POST of a transaction or a batch; see 'metadata'", allow: "POST")
+          "the base URL accepts only a POST of a transaction or a batch; see 'metadata'", allow: "POST")
       }
       try requireNoQuery()
       return try await answer(bundle: try body("Bundle"))
@@ -101,7 +101,7 @@ extension RequestContext {
   }
 
   private func needsOperation(_ type: String, allow methods: String) -> Problem {
-    .notAllowed("this path takes only \(methods)\(Self.advice(onChanging: type))", allow: methods)
+    .notAllowed("this path accepts only \(methods)\(Self.advice(onChanging: type))", allow: methods)
   }
 
   private static func advice(onChanging type: String) -> String {
@@ -125,7 +125,7 @@ extension RequestContext {
 
   private func searchByForm(_ type: String) async throws -> HTTPResponse {
     guard request.method == .post || isGet else {
-      throw Problem.notAllowed("'_search' takes GET, or a POST of a form", allow: "GET, POST")
+      throw Problem.notAllowed("'_search' accepts only GET, or a POST of a form", allow: "GET, POST")
     }
     let text = request.body.isEmpty ? [] : try text(ofTypes: ["application/x-www-form-urlencoded"])
     var form = request
@@ -138,10 +138,10 @@ extension RequestContext {
 
   private func everything(of type: String, _ id: ResourceID) async throws -> HTTPResponse {
     guard isGet || request.method == .post else {
-      throw Problem.notAllowed("$everything takes only GET or POST", allow: "GET, POST")
+      throw Problem.notAllowed("$everything accepts only GET or POST", allow: "GET, POST")
     }
     if !request.body.isEmpty, try body("Parameters")["parameter"] != nil {
-      throw Problem.notServed("$everything takes only '_count' and '_partial', in the query")
+      throw Problem.notServed("$everything accepts only '_count' and '_partial', in the query")
     }
     let page = try page(at: "\(type)/\(id)/$everything")
     let id = try await storedID(type, id)
@@ -153,7 +153,7 @@ extension RequestContext {
 
   private func safetySummary(of type: String, _ id: ResourceID) async throws -> HTTPResponse {
     guard isGet || request.method == .post else {
-      throw Problem.notAllowed("$\(SafetySummaryEndpoint.name) takes only GET or POST", allow: "GET, POST")
+      throw Problem.notAllowed("$\(SafetySummaryEndpoint.name) accepts only GET or POST", allow: "GET, POST")
     }
     try requireNoQuery()
     if !request.body.isEmpty, try body("Parameters")["parameter"] != nil {
@@ -164,7 +164,7 @@ extension RequestContext {
 
   private func match() async throws -> HTTPResponse {
     guard request.method == .post else {
-      throw Problem.notAllowed("$match takes only POST, with the patient in the body", allow: "POST")
+      throw Problem.notAllowed("$match accepts only POST, with the patient in the body", allow: "POST")
     }
     let page = try page(at: "Patient/$match")
     let question = try MatchParameters(try body("Parameters"))
@@ -179,7 +179,7 @@ extension RequestContext {
         .notFound, "not-served", "the operation \(Problem.naming(name)) is not supported at this path\(others)")
     }
     guard request.method == .post else {
-      throw Problem.notAllowed("\(name) changes data, so it takes only POST", allow: "POST")
+      throw Problem.notAllowed("\(name) changes data, so it accepts only POST", allow: "POST")
     }
     try requireNoQuery()
     return try await writing(needsID: true) { try await operation.run(on: id, by: $0) }

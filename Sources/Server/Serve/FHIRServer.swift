@@ -193,13 +193,13 @@ package final class FHIRServer: Sendable {
       let report = await reconciler.run(timeout: settings.timeout)
       guard !Task.isCancelled else { return }
       if report.repaired > 0 {
-        log(LogLine(.info, "\(nation): handed-over tasks brought up to date: \(report.repaired)"))
+        log(LogLine(.info, "\(nation): tasks synchronised after a hand-over between nations: \(report.repaired)"))
       }
       if !wasFailing, let failure = report.failures.first {
-        log(LogLine(.warning, "\(nation): handed-over tasks cannot be kept up to date now (\(failure.code))"))
+        log(LogLine(.warning, "\(nation): cannot synchronise tasks handed over between nations (\(failure.code))"))
       }
       if wasFailing, report.failures.isEmpty {
-        log(LogLine(.info, "\(nation): handed-over tasks are kept up to date again"))
+        log(LogLine(.info, "\(nation): resumed synchronising tasks handed over between nations"))
       }
       wasFailing = !report.failures.isEmpty
     }
@@ -302,7 +302,7 @@ package final class FHIRServer: Sendable {
     case .fhir: return try await answer(fhir: Array(path.dropFirst(2)), request, base: base, from: hit, call)
     case .liveness, .readiness, .metrics, .unknown: break
     }
-    throw Problem.notFound("FHIR is at /fhir/R4, the board at /board, and the cluster page at /cluster")
+    throw Problem.notFound("unknown path: FHIR is at /fhir/R4, the board at /board, and the cluster page at /cluster")
   }
 
   private func answer(
@@ -391,7 +391,7 @@ package final class FHIRServer: Sendable {
       "serve_accesses_dropped_total", .counter, "Dropped access log records.", oversight.log.droppedCount)
     text.single("serve_break_glass_total", .counter, "Restricted records that were opened.", oversight.breakGlassCount)
     if let time = lastArchiveRun.withLock({ $0 }) {
-      text.single("archive_last_run_timestamp_seconds", .gauge, "When archiving last ran to its end.", time)
+      text.single("archive_last_run_timestamp_seconds", .gauge, "When archiving last completed.", time)
     }
     if let expiry = settings.certificates.map(\.validity.until.milliseconds).min() {
       text.single(

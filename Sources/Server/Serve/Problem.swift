@@ -33,7 +33,7 @@ struct Problem: Error, Sendable {
   static func overloaded(_ message: String) -> Problem { Problem(.tooManyRequests, "overloaded", message) }
 
   static func noVersion(of id: ResourceID?) -> Problem {
-    let advice = "name the version that you read, in 'If-Match' or meta.versionId"
+    let advice = "an update must give the version that you last read, in 'If-Match' or meta.versionId"
     let clash = ". An imported resource has this id: if you mean one of your own, give your ids a prefix"
     return Problem(.preconditionRequired, "no-version", advice + (id?.isMadeHere == false ? clash : ""))
   }

@@ -50,7 +50,8 @@ struct RequestContext: Sendable {
       }
       var problem = Problem(error)
       if problem.status == .notFound, let nation = silent.first {
-        throw Problem.unavailable("'\(nation)' does not answer, and it was not found elsewhere: ask again")
+        throw Problem.unavailable(
+          "'\(nation)' does not answer, and the resource was not found in the other nations: retry later")
       }
       if problem.status == .serviceUnavailable, !page.seeksSilent {
         problem.message += ". If other nations answer, search again with '_partial=true' to skip the unreachable one"
@@ -94,7 +95,9 @@ struct RequestContext: Sendable {
         throw problem
       }
     }
-    guard let maxAge = UInt32(header) else { throw Problem.badRequest("'X-Max-Age-Ms' takes a number of milliseconds") }
+    guard let maxAge = UInt32(header) else {
+      throw Problem.badRequest("'X-Max-Age-Ms' must be a number of milliseconds")
+    }
     do { return try await fresh(within: Self.patience) } catch {
       guard Problem(error).status == .serviceUnavailable else { throw error }
     }
@@ -103,7 +106,7 @@ struct RequestContext: Sendable {
       return FHIRReader.Answer(json: answer.json.masking(withheld), headers: answer.headers)
     }
     let age = "\(known.isAgeLeast ? "at least" : "at most") \(known.age.milliseconds) ms"
-    known.staleValue.json.tag("stale", "No majority answered. This is what one node knew last. It is \(age) old.")
+    known.staleValue.json.tag("stale", "No quorum answered, so this is one node's last known data, \(age) old.")
     var response = known.staleValue.response
     response.headers.set("x-stale-age-ms", "\(known.age.milliseconds)")
     response.headers.set("x-stale-age-is-least", "\(known.isAgeLeast)")
@@ -117,7 +120,8 @@ struct RequestContext: Sendable {
   func writing(needsID: Bool, _ write: (FHIRWriter) async throws -> HTTPResponse) async throws -> HTTPResponse {
     let given = try requestID()
     guard given != nil || !needsID else {
-      throw Problem.badRequest("'X-Request-ID' takes a new UUID. Send the same one again to repeat a request safely")
+      throw Problem.badRequest(
+        "'X-Request-ID' is required: send a new UUID for each request, and the same one when you retry it")
     }
     let id = given ?? .random()
     guard let now = Instant(milliseconds: Clock.wall().milliseconds) else {
@@ -150,7 +154,7 @@ struct RequestContext: Sendable {
   func agent() throws(Problem) -> Agent {
     let named = ["x-actor", "x-actor-role", "x-organisation"].map { request.headers[$0] }
     guard named.allSatisfy({ $0?.utf8.count ?? 0 <= 255 }) else {
-      throw .badRequest("'X-Actor', 'X-Actor-Role' and 'X-Organisation' take 255 bytes each at most")
+      throw .badRequest("'X-Actor', 'X-Actor-Role' and 'X-Organisation' must each be at most 255 bytes")
     }
     let principal = pass?.caller.principal
     let proven = principal?.description ?? Sender.unauthenticated

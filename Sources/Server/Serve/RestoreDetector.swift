@@ -21,7 +21,9 @@ final class RestoreDetector: Sendable {
     while !Task.isCancelled {
       do throws(QuartetError) {
         _ = try await client.cluster(timeout: .seconds(1))
-        if hasChanged.exchange(false, ordering: .relaxed) { log(LogLine(.info, "the earlier cluster answers again")) }
+        if hasChanged.exchange(false, ordering: .relaxed) {
+          log(LogLine(.info, "the original cluster is reachable again, so no restart is needed"))
+        }
       } catch {
         if error.isOfOtherCluster, !hasChanged.exchange(true, ordering: .relaxed) { log(LogLine(.error, Self.message)) }
       }

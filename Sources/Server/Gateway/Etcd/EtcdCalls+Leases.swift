@@ -22,7 +22,7 @@ extension EtcdCalls {
     let allowed = LeaseState.timesToLive
     guard seconds <= allowed.upperBound.milliseconds / 1_000 else {
       throw GatewayError(
-        .outOfRange, reason: "invalidArgument", error: EtcdText.leaseTooLong, "a lease lives for 7 days at most")
+        .outOfRange, reason: "invalidArgument", error: EtcdText.leaseTooLong, "a lease's TTL must not exceed 7 days")
     }
     // As in etcd, a TTL below the minimum is raised to it, and the response reports the granted TTL.
     let step = LeaseStep.grant(timeToLive: max(.seconds(max(seconds, 0)), allowed.lowerBound))

@@ -69,7 +69,7 @@ extension Compare {
       (.lease, lease != nil),
     ]
     for (other, isGiven) in given where isGiven && other != target {
-      throw .invalid("field '\(reader.name(of: other.field))' does not go with target \(target.name)")
+      throw .invalid("field '\(reader.name(of: other.field))' cannot be used with target \(target.name)")
     }
     guard rangeEnd.isEmpty else {
       throw .unimplemented("field '\(reader.name(of: "range_end"))' is not supported: a compare applies to a single key")

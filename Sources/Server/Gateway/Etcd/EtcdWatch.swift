@@ -51,7 +51,7 @@ struct EtcdWatch: Sendable {
       if watch.id == 0 {
         while taken.contains(watch.id) { watch.id += 1 }
       }
-      guard !taken.contains(watch.id) else { throw .invalid("two watches have the 'watch_id' \(watch.id)") }
+      guard !taken.contains(watch.id) else { throw .invalid("two watches have the same 'watch_id': \(watch.id)") }
       taken.insert(watch.id)
       watches.append(watch)
     }

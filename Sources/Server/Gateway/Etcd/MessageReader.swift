@@ -148,7 +148,7 @@ struct MessageReader {
     let unknown = members[first].name
     // A member's name comes from outside. One that does not look like a field's may be somebody's data.
     guard Self.isFieldName(unknown) else {
-      throw .invalid("\(place) has a field that is not known")
+      throw .invalid("\(place) has an unknown field")
     }
     throw .invalid("field '\(name(of: unknown))' is not known")
   }

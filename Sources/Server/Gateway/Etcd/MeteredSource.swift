@@ -34,7 +34,8 @@ final class MeteredSource: ChangeSource {
     guard ticket.charge(bytes) || bytes == 0 else {
       throw QuartetError(
         code: .tooLarge, outcome: .notApplied,
-        message: "the watches of this node hold too many rows: watch again from the header's revision plus one")
+        message: "the watches on this node are buffering too many rows: "
+          + "restart the watch from the revision in this response's header plus one")
     }
     return reply
   }

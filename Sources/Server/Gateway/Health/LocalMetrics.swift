@@ -73,13 +73,13 @@ package final class LocalMetrics: Sendable {
 
   private func write(_ gauges: Gauges, to text: inout PrometheusText) {
     text.single(
-      "client_ports_blocked", .gauge, "1 while most nodes fail their peers' probes of the client port.",
+      "client_ports_blocked", .gauge, "1 while most nodes' client ports fail the health probes from their peers.",
       gauges.hasNetworkFault ? 1 : 0)
     text.single("client_connections", .gauge, "Open connections to the client port.", gauges.connections)
     text.single("client_connections_total", .counter, "Connections that clients have made.", gauges.acceptedConnections)
     text.begin("leader_changes_total", .counter, "Changes of leader that this node has seen.")
     for (keyspace, count) in gauges.leaderChanges { text.sample(["keyspace": keyspace], count) }
-    text.begin("peer_responding", .gauge, "Whether the peer is connected and has been heard lately.")
+    text.begin("peer_responding", .gauge, "Whether the peer is connected and has sent a message recently.")
     for peer in gauges.peers {
       text.sample(["peer": peer.name, "peer_supplier": peer.supplier], peer.isResponding ? 1 : 0)
     }

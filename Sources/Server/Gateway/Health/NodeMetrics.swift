@@ -13,8 +13,8 @@ extension PrometheusText {
         "sqlite": status.sqliteVersion,
       ], 1)
     single("node_ready", .gauge, "Whether the node is ready: it answers reads of every keyspace.", isReady ? 1 : 0)
-    single("node_serving", .gauge, "Whether the node serves; when not, /readyz says why.", serves ? 1 : 0)
-    single("node_boots_total", .counter, "Node starts on this data directory.", status.bootCount)
+    single("node_serving", .gauge, "Whether the node is serving; if not, /readyz says why.", serves ? 1 : 0)
+    single("node_boots_total", .counter, "Times that a node has started on this data directory.", status.bootCount)
     single("node_uptime_seconds", .gauge, "Time since the process started.", status.uptime.seconds)
     single("node_memory_bytes", .gauge, "Resident memory.", status.memory)
     single("disk_free_bytes", .gauge, "Free space on the data volume.", status.diskFree)
@@ -97,7 +97,7 @@ extension PrometheusText {
       $0.lastIndex >= $0.firstIndex ? $0.lastIndex - $0.firstIndex + 1 : 0
     }
     write(groups, "group_revision", "Newest revision applied.") { $0.applied + $0.base }
-    write(groups, "group_compacted_revision", "Revisions below it cannot be read.") { $0.compacted }
+    write(groups, "group_compacted_revision", "Compacted revision; earlier ones cannot be read.") { $0.compacted }
     write(groups, "group_keys", "Live keys.") { $0.liveKeys }
     write(groups, "group_sessions", "Open sessions.") { $0.sessions }
     write(groups, "group_voters", "Nodes that vote.") { UInt64($0.voters.count) }

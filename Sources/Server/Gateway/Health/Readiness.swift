@@ -62,7 +62,7 @@ enum Readiness {
       let number = Int64(digits)
     else { throw .invalid("'timeout' must be a number of seconds, or a number followed by s or ms") }
     let interval = isMilliseconds ? Interval.milliseconds(number) : .seconds(number)
-    guard interval > .zero, interval <= .seconds(60) else { throw .invalid("'timeout' must be above 0, at most 60 s") }
+    guard interval > .zero, interval <= .seconds(60) else { throw .invalid("'timeout' must be above 0 and at most 60 s") }
     return interval
   }
 

@@ -37,9 +37,9 @@ extension NodeLoop {
 
     if problem != backups?.problem {
       if problem.isEmpty {
-        context.log.info("writes backups again")
+        context.log.info("backups have resumed")
       } else {
-        context.log.warning("no backup is written: \(problem)")
+        context.log.warning("cannot write backups: \(problem)")
       }
       backups?.problem = problem
     }
@@ -74,7 +74,7 @@ extension NodeLoop {
 
   /// Proposes a compaction for the retention policy. A refusal is ignored, because the policy runs periodically.
   func compactByRule(_ keyspace: String, through revision: Revision) {
-    context.log.info("compacts '\(keyspace)' through revision \(revision), to apply the setting [retention] history")
+    context.log.info("compacting '\(keyspace)' through revision \(revision), to apply the setting [retention] history")
     let command = Command(envelope: Envelope(), body: .compact(revision))
     events.append(.client(Self.retentionToken, .propose(keyspace: keyspace, command: command.bytes), nil))
   }

@@ -42,7 +42,8 @@ extension NodeLoop {
     guard pause >= Self.reviewInterval else { return }
     monitoring.lastReview = now
     if pause >= Self.reviewInterval + .seconds(2) {
-      context.log.warning("did not run for \(Quantities.text(pause)): its process or machine was frozen or overloaded")
+      context.log.warning(
+        "this node did not run for \(Quantities.text(pause)): its process or machine was frozen or overloaded")
       // This process was paused, so do not count the pause as time in which the peers sent nothing.
       monitoring.lastHeard = monitoring.lastHeard.mapValues { min($0 + pause, now) }
     }
@@ -73,7 +74,7 @@ extension NodeLoop {
     if !peer.isConnected {
       condition.problem = peer.refusal.isEmpty ? monitoring.closeReasons[peer.node] ?? "no connection" : peer.refusal
     } else if let heard = monitoring.lastHeard[peer.node], now - heard >= Self.silenceLimit {
-      condition.problem = "it is connected but not responding, so it may be frozen"
+      condition.problem = "the peer is connected but not responding, so it may be frozen"
       condition.silentSince = heard
     }
     return condition

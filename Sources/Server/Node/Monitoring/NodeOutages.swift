@@ -31,33 +31,33 @@ struct NodeOutages {
       let title: String = "\(peer.name) (supplier \(peer.supplier))"
       tracker.observe(
         .peer(peer.name),
-        problem: peer.problem.map { "lost its peer \(title): \($0). See 'A node is down' in RECOVERY.md" },
-        recovery: "reaches its peer \(title) again", since: peer.silentSince, at: now)
+        problem: peer.problem.map { "lost contact with peer \(title): \($0). See 'A node is down' in RECOVERY.md" },
+        recovery: "regained contact with peer \(title)", since: peer.silentSince, at: now)
     }
     reviewSuppliers(of: peers.filter { $0.supplier != status.supplier }, at: now)
     reviewQuorum(status, lostPeers: peers.filter { $0.problem != nil }, at: now)
     for group in status.groups {
       tracker.observe(
         .leader(keyspace: group.keyspace),
-        problem: group.leader.isEmpty ? "knows no leader of keyspace \(group.keyspace)" : nil,
-        recovery: "knows a leader of keyspace \(group.keyspace) again", at: now)
+        problem: group.leader.isEmpty ? "no known leader for keyspace \(group.keyspace)" : nil,
+        recovery: "keyspace \(group.keyspace) has a leader again", at: now)
     }
     reviewWrites(status, at: now)
     tracker.observe(
       .service, problem: status.notServing.isEmpty ? nil : "does not serve: \(status.notServing)",
-      recovery: "serves again", at: now)
+      recovery: "resumed serving", at: now)
     tracker.observe(
-      .readiness, problem: isReady ? nil : "is not ready: get /readyz at its HTTP address for the reason",
+      .readiness, problem: isReady ? nil : "this node is not ready: see its /readyz endpoint for the reason",
       recovery: "is ready again", at: now)
     return tracker.takeLines()
   }
 
   private mutating func reviewSuppliers(of peers: [Peer], at now: Moment) {
     for (supplier, nodes) in Dictionary(grouping: peers, by: \.supplier) where nodes.count > 1 {
-      let problem: String = "lost all nodes of supplier \(supplier): 'quartet cluster status' says if writes continue"
+      let problem: String = "lost all nodes of supplier \(supplier): 'quartet cluster status' shows whether writes continue"
       tracker.observe(
         .supplier(supplier), problem: nodes.allSatisfy { $0.problem != nil } ? problem : nil,
-        recovery: "reaches supplier \(supplier) again", since: nodes.map { $0.silentSince ?? now }.max(), at: now)
+        recovery: "regained contact with supplier \(supplier)", since: nodes.map { $0.silentSince ?? now }.max(), at: now)
     }
   }
 
@@ -67,7 +67,8 @@ struct NodeOutages {
       [group.voters, group.outgoing].contains { !$0.isEmpty && $0.count(where: lost.contains) * 2 >= $0.count }
     }
     let problem: String =
-      "lacks a quorum in \(Self.names(affected, of: status)), because it has lost \(lost.joined(separator: ", ")): "
+      "this node lacks a quorum in \(Self.names(affected, of: "
+      + "status)), because it has lost \(lost.joined(separator: ", ")): "
       + "see 'Quorum loss' in RECOVERY.md"
     // An unresponsive peer is detected seconds late, so backdate the outage to the last message from these peers.
     let start: Moment? = lostPeers.map { $0.silentSince ?? now }.max()

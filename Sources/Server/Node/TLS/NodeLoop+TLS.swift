@@ -34,9 +34,9 @@ extension NodeLoop {
       let objection =
         name.name == hello.node.name
         ? PeerCertificates.objection(to: name, member: replicas.placement(of: hello.node))
-        : "the certificate is of \(name), but the peer claims to be \(hello.node)"
+        : "the certificate belongs to \(name), but the peer claims to be \(hello.node)"
       guard let objection else { return true }
-      context.log.warning("a peer connection is closed: \(objection)")
+      context.log.warning("closed a peer connection: \(objection)")
       if let connection = peers.connection(link) { reactor.close(connection) }
       return false
     case .admission(_, let copy):
@@ -121,7 +121,8 @@ extension NodeLoop {
     if certificatesAsOf != replicas.controlRevision { expectCertificates() }
     if let revision = revocationWait?.revision, replicas.followsControl(through: revision) { endRevocationWait() }
     if revocationWait?.isOverdue(at: now) == true {
-      context.log.warning("cannot read the newest revocations from 'system'; it uses those that it already has")
+      context.log.warning(
+        "cannot read the newest revocations from 'system'; continuing with the last known revocations")
       endRevocationWait()
     }
     if let question = revocationWait?.question(at: now) { events.append(.client(RevocationWait.token, question)) }

@@ -66,7 +66,7 @@ final class NodeTLS: Sendable {
         let chain = try Self.chain(of: credentials.context)
         state.withLock { $0.chain = chain }
         noteOwnCertificate()
-        log.info("uses renewed TLS files, valid until \(UTCText.time(gatewayState.expires))")
+        log.info("loaded renewed TLS files, valid until \(UTCText.time(gatewayState.expires))")
       }
       state.withLock { $0.fault = nil }
     } catch {
@@ -107,7 +107,7 @@ final class NodeTLS: Sendable {
 
   func noteRefusal(_ reason: String) {
     state.withLock { $0.refusals += 1 }
-    log.warning("a request is refused: \(reason)")
+    log.warning("refused a request: \(reason)")
   }
 
   var gatewayState: Gateway.TLSState {

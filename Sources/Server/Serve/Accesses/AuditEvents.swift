@@ -25,9 +25,10 @@ struct AuditEvents {
     var search = Search(
       type, optional("patient", "reference", "Patient/ID or SYSTEM|NUMBER"),
       optional("agent", "special", "USER, PRINCIPAL or SUPPLIER"),
-      optional("date", "date", "DATE, optionally after ge, gt, le or lt", most: 2), optional("purpose", "token", "BTG"),
+      optional("date", "date", "DATE, optionally prefixed with ge, gt, le or lt", most: 2),
+      optional("purpose", "token", "BTG"),
       optional("action", "token", "R or E"), optional("outcome", "token", "0 or 4"),
-      optional("_cursor", "special", "what the link 'next' gives")
+      optional("_cursor", "special", "the value from the 'next' link")
     ) { _ in [] }
     search.make = { try await AuditEvents(reader: $0.reader).answer($0, $1) }
     return search

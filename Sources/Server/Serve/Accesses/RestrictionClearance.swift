@@ -37,7 +37,7 @@ struct RestrictionClearance: Sendable {
     guard call.isGuarded, call.breakGlass == nil else { return nil }
     return switch restriction {
     case .unrestricted: nil
-    case .unchecked: .unavailable("it could not be checked whether the record is restricted: retry, or \(Self.advice)")
+    case .unchecked: .unavailable("could not check whether the record is restricted: retry, or \(Self.advice)")
     case .restricted:
       Problem(
         .forbidden, "restricted", "the patient's record, or one that may be theirs, is restricted: \(Self.advice)")

@@ -60,7 +60,7 @@ final class Board: Sendable {
 
   static func details(_ call: RequestContext) async throws -> JSONValue {
     guard let task = try call.query().first(where: { $0.name == "task" }).flatMap({ ResourceID($0.value) }) else {
-      throw Problem.badRequest("'task' takes the id of a task")
+      throw Problem.badRequest("'task' must be the id of a task")
     }
     let nation = try call.query().first { $0.name == "nation" }.flatMap { Nation($0.value) }
     do { return try await CallDetails(call).json(of: task, near: nation) } catch {
@@ -131,7 +131,7 @@ final class Board: Sendable {
       let service = try call.query().first(where: { $0.name == "service" }).flatMap({
         ReferenceSyntax.service($0.value)
       })
-    else { throw Problem.badRequest("'service' takes NATION/ODS, such as england/RX6") }
+    else { throw Problem.badRequest("'service' must be NATION/ODS, such as england/RX6") }
     let access = try call.access(to: .everybody(service.nation), shown: "the board of \(service)")
     return try stream(of: service, for: call.pass?.caller.principal) { [self] views, stream in
       do {

@@ -33,7 +33,7 @@ struct CallDetails: Sendable {
     let restriction = clearance.restriction(of: subjects)
     let mask = clearance.refusal(restriction).map { _ in restriction.isRestricted ? Self.restricted : Self.unchecked }
     do {
-      guard let id = task.encounter else { throw Problem.notFound("the task names no encounter") }
+      guard let id = task.encounter else { throw Problem.notFound("the task does not refer to an encounter") }
       let encounter = try await read { try await stored(R4.Encounter.type, id, near: home, in: $0) }
       let store = ReadTracker(call.pass, pins: nil).guarding(call.cluster)
       async let reading = store.overview(of: encounter.name.id, task: current.name.id, timeout: Self.patience)

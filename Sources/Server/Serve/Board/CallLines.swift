@@ -9,7 +9,7 @@ extension CallOverview {
     let kinds = [R4.MedicationRequest.type: "a prescription", R4.Appointment.type: "an appointment"]
     let gaps =
       unreadTypes.subtracting([R4.MedicationDispense.type]).sorted().map {
-        "It has \(kinds[$0] ?? "a \($0)") that you cannot read here."
+        "This call has \(kinds[$0] ?? "a \($0)") that you cannot read here."
       }
       + silent.map { "The parts of this call that are stored in '\($0)' could not be read." }
     return [

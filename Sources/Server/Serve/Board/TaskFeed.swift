@@ -31,7 +31,9 @@ struct TaskFeed: Sendable {
     guard criteria.count == 1, let kind = Self.kinds[criteria[0].name],
       let service = ReferenceSyntax.service(criteria[0].value)
     else {
-      throw Problem.badRequest("$feed takes 'dispatch-queue=NATION/ODS' or 'callback-queue=NATION/ODS', and '_include'")
+      throw Problem.badRequest(
+        "$feed requires 'dispatch-queue=NATION/ODS' or 'callback-queue=NATION/ODS'; "
+          + "the only other supported parameter is '_include'")
     }
     self.kind = kind
     self.service = service
@@ -95,7 +97,8 @@ struct TaskFeed: Sendable {
 
   private mutating func behind(_ cause: String? = nil) -> [UInt8] {
     isBehind = true
-    let problem = Problem.unavailable("changes may be missing: \(cause ?? "'\(service.nation)' does not answer here")")
+    let problem = Problem.unavailable(
+      "changes may be missing: \(cause ?? "'\(service.nation)' is unreachable from this server")")
     return Self.event("behind", problem.response.body)
   }
 

@@ -140,7 +140,7 @@ final class Authenticator: Sendable {
       if let reason = identity.revocation(among: known.revocations) { throw refusal(reason) }
       guard now < identity.expires.milliseconds else {
         let expiry = UTCText.time(identity.expires)
-        var problem = refusal("the certificate has expired, at \(expiry): connect with a renewed one")
+        var problem = refusal("the certificate expired at \(expiry): connect with a renewed one")
         // Close the connection, because a caller can present a renewed certificate only in a new handshake.
         problem.headers.set("connection", "close")
         throw problem

@@ -128,7 +128,7 @@ struct GuardedKeyspace: ChangeSource {
     }
     throw QuartetError(
       code: .unavailable, outcome: .notApplied,
-      message: "'\(name)' does not answer")
+      message: "keyspace '\(name)' does not answer")
   }
 
   func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)

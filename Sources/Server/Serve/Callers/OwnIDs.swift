@@ -26,8 +26,8 @@ extension SenderLookup {
     let names: String = matches.map { "\(type)/\($0.record)" }.joined(separator: ", ")
     let advice: String =
       matches.contains(where: \.isByStoreID)
-      ? "an imported resource has this id too: name yours by its stored id"
-      : "several resources have this id or identifier: name one by its stored id, or withdraw or merge duplicates"
+      ? "an imported resource has this id too: refer to your own resource by its stored id"
+      : "several resources have this id or identifier: refer to one by its stored id, or withdraw or merge duplicates"
     throw Problem(.preconditionFailed, "duplicate", "\(advice) [\(names)]")
   }
 

@@ -52,7 +52,8 @@ enum Capabilities {
           "interaction": [
             [
               "code": "transaction",
-              "documentation": "POSTs and PUTs that write in one nation. Live work needs its operations.",
+              "documentation":
+                "POSTs and PUTs within one nation. Use operations for open tasks, prescriptions and bookings.",
             ],
             ["code": "batch"],
           ],
@@ -70,14 +71,17 @@ enum Capabilities {
       search.parameters.map { parameter -> JSONValue in
         [
           "name": .string(parameter.name), "type": .string(parameter.kind),
-          "documentation": .string("Only as: \(search.text)"),
+          "documentation": .string("Supported only in this search: \(search.text)"),
         ]
       }
     }
     let filters = SearchRefinement.Filter.all(of: type).filter { filter in
       !parameters.contains { $0["name"]?.string == filter.name }
     }.map { filter -> JSONValue in
-      ["name": .string(filter.name), "type": .string(filter.kind.rawValue), "documentation": "It narrows a search."]
+      [
+        "name": .string(filter.name), "type": .string(filter.kind.rawValue),
+        "documentation": "Filters the results of a search by another parameter.",
+      ]
     }
     let reads = [R4.Patient.type: ["everything", "match"], R4.Encounter.type: ["everything"]][type] ?? []
     let own: [String] =

@@ -9,7 +9,7 @@ extension OpenAPI {
 
     ## Surviving an outage
     Configure several servers: `servers` names only the one that sent this document. Any server can repeat or \
-    continue any request. Send `X-Request-ID` with every write, and keep it, the path and the body for each retry.
+    continue any request. Send `X-Request-ID` with every write, and retry with the same id, path and body.
 
     | failure | action |
     |---|---|
@@ -21,7 +21,7 @@ extension OpenAPI {
     If you give up, the write may still have been applied. Resend it later with the same id. A batch returns 200 even \
     if entries fail: check each `response.status`, and resend the whole batch unchanged.
 
-    During an outage, `X-Max-Age-Ms` allows stale reads, and `_partial` searches without an unreachable nation. Show \
+    During an outage, `X-Max-Age-Ms` allows stale reads, and `_partial` lets a search skip unreachable nations. Show \
     the user each `warning` parameter, `X-Warning-Text` header and `outcome` entry.
     """
 
@@ -29,7 +29,7 @@ extension OpenAPI {
   /// the sources.
   static let errors: [(code: String, statuses: [Int], meaning: String)] = [
     ("bad-request", [400], "The request is malformed."),
-    ("bad-http", [], "The HTTP layer rejected it, as with 408 after a stall."),
+    ("bad-http", [], "The HTTP layer rejected the request, for example with 408 if it stalled."),
     ("not-served", [400, 404, 405, 406, 415], "The parameter, operation, method or format is unsupported."),
     ("unauthenticated", [401], "A valid certificate or token is required."),
     ("unauthorised", [403], "You lack a permission."),
@@ -37,20 +37,22 @@ extension OpenAPI {
     ("foreign-origin", [403], "The calling page's origin is not allowed."),
     ("not-found", [404, 422], "The resource, or the target of a reference (422), does not exist."),
     ("conflict", [409, 412], "A competing request came first, or the expected version differs (412). Read again."),
-    ("duplicate", [409, 412], "It already exists, or an identifier is ambiguous (412)."),
+    ("duplicate", [409, 412], "The resource already exists, or an identifier is ambiguous (412)."),
     ("anothers-record", [409], "The stored record belongs to another person."),
     ("archived", [409], "The call is archived. An administrator can have it recalled."),
-    ("not-owner", [409], "A PUT may replace only what you sent, and nobody else has changed."),
+    ("not-owner", [409], "A PUT may replace a resource only if you sent it and nobody else has changed it."),
     ("deceased", [409], "The patient is recorded as dead. If that is wrong, set `despiteDeath`."),
     ("invalid-transition", [409], "The resource's status forbids the operation."),
-    ("invariant", [409], "The invariant in the coding `rule` would be violated."),
+    ("invariant", [409], "The write would violate an invariant. The `rule` coding gives its number."),
     ("lease-lost", [409], "Your claim expired or was superseded. Claim again, with a new request id."),
-    ("request-reused", [409], "A write with this request id and other arguments was applied."),
-    ("undone", [409], "A restore undid this request. A unit that it sent may still be on its way."),
+    ("request-reused", [409], "This request id was already used for a write with different arguments."),
+    (
+      "undone", [409], "A restore undid this request. An ambulance that the request dispatched may still be on its way."
+    ),
     ("entered-in-error", [410], "Only the resource's history remains readable."),
     ("compacted", [410], "The page has expired. Restart the search."),
     ("foreign-host", [421], "`Host` does not name this server."),
-    ("invalid", [422], "The value at `expression` is wrong."),
+    ("invalid", [422], "A value is invalid. The issue's `expression` names the field."),
     ("ahead-of-time", [422], "A paper form's time is over ten minutes ahead of cluster time."),
     ("too-much", [413, 422], "The request exceeds a size limit."),
     ("no-version", [428], "The request must give the expected version."),
@@ -74,7 +76,12 @@ extension OpenAPI {
         "`unavailable` or `deadline`: a write may have been applied. Retry at the next server with the same id.",
         [.retryAfter])
     ),
-    ("default", "Failure", failure("It is refused, or its outcome is unknown. The codings say which.", [])),
+    (
+      "default", "Failure",
+      failure(
+        "The request failed. `issue.details.coding` gives the error code, "
+          + "and an outcome code that says whether the write was applied, was not applied, or may have been.", [])
+    ),
   ]
 
   private static func failure(_ description: String, _ headers: [Header]) -> JSONValue {

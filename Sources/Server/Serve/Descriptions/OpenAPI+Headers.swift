@@ -66,13 +66,13 @@ extension OpenAPI.Header {
   static let requestID: Self = Self(
     "X-Request-ID",
     """
-    The idempotency key, which never expires. A retry with the same one is applied once, at any server. Use a UUID \
+    The idempotency key, which never expires. A write is applied only once per key, across all servers. Use a UUID \
     for each write: a random one, or a UUIDv5 of your case and step. Never use a counter that can restart.
     """)
   static let maxAge: Self = Self(
     "X-Max-Age-Ms", type: "integer", "Accepts a stale read up to this age, if no quorum answers within a second.")
   static let audit: [Self] = [
-    Self("X-Actor", "Your user, for the audit trail. At most 255 bytes."),
+    Self("X-Actor", "The user on whose behalf the request is made, for the audit trail. At most 255 bytes."),
     Self("X-Actor-Role", "The user's role. At most 255 bytes."),
     Self("X-Organisation", "The user's organisation. At most 255 bytes."),
     Self("X-Purpose", "Why the data is read, for the access log. It may be percent-encoded."),
@@ -84,19 +84,21 @@ extension OpenAPI.Header {
 
   static let retryAfter: Self = Self("Retry-After", type: "integer", "Seconds to wait before asking this server again.")
   static let entityTag: Self = Self(
-    "ETag", "A resource's version, as W/\"3\". That of a queue search is weak and opaque. Both hold at any server.")
+    "ETag", "The resource's version, such as W/\"3\", or an opaque weak tag for a queue search. Valid at any server.")
   static let location: Self = Self("Location", "The URL of the stored version.")
   static let withheld: Self = Self("X-Withheld", "The types that are omitted because you may not read them.")
   static let staleness: [Self] = [
     Self("X-Stale-Age-Ms", type: "integer", "The age of a stale read. Tell the user that the data may be out of date."),
-    Self("X-Stale-Age-Is-Least", type: "boolean", "True if that age is a lower bound."),
+    Self("X-Stale-Age-Is-Least", type: "boolean", "True if `X-Stale-Age-Ms` is a lower bound."),
   ]
   static let ofWrite: [Self] = [
     Self("X-Request-ID", "The request's id."),
-    Self("X-Repeat", type: "boolean", "True if it was applied before. The results are the same; warnings may differ."),
+    Self(
+      "X-Repeat", type: "boolean",
+      "True if this request was already applied. The original result is returned, but the warnings may differ."),
     Self("X-Warning", "A warning's code. The header is repeated for each code."),
     Self("X-Warning-Text", "`CODE: TEXT`, repeated for the first eight warnings. Show them to the user."),
     Self("X-Cluster-Time", "The cluster's time."),
-    Self("X-Stated-Time", "The request's time, if that is over a minute off."),
+    Self("X-Stated-Time", "The time that the request stated, if it differs from cluster time by over a minute."),
   ]
 }

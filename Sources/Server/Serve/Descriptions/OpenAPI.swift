@@ -73,12 +73,14 @@ enum OpenAPI {
     if type == R4.Encounter.type {
       onInstance.setMember(
         "delete",
-        to: route("delete\(type)", type, "Marks it as entered in error.", [id], access: .write, gives: outcome))
+        to: route(
+          "delete\(type)", type, "Marks the encounter as entered in error.", [id], access: .write, gives: outcome))
     }
     var paths = [JSONMember("/\(type)", onType), JSONMember("/\(type)/{id}", onInstance)]
     if [R4.Patient.type, R4.Encounter.type].contains(type) {
       let everything = route(
-        "everythingOf\(type)", type, "Reads all that belongs to it.", [id] + paging, gives: bundle, headers: [.withheld]
+        "everythingOf\(type)", type, "Reads all resources that belong to the \(type).", [id] + paging, gives: bundle,
+        headers: [.withheld]
       )
       paths.append(JSONMember("/\(type)/{id}/$everything", ["get": everything]))
     }
@@ -92,14 +94,15 @@ enum OpenAPI {
   }
 
   private static var generalPaths: [JSONMember] {
-    let instance = [parameter("type", in: "path", "Any type of R4.", true), id]
+    let instance = [parameter("type", in: "path", "Any FHIR R4 resource type.", true), id]
     let writtenType = parameter(
       "type", in: "path",
-      "Nearly any type of R4: `metadata` lists them. If a resource needs an operation, the refusal names it.", true)
+      "A FHIR R4 resource type that `metadata` lists as writable. "
+        + "If the resource must be written through an operation, the error names that operation.", true)
     let any = content(["type": "object", "additionalProperties": true])
     let question = OperationExamples.parameters(["resource": OperationExamples.patient], for: MatchParameters.inputs)
     let queues = ["dispatch-queue", "callback-queue"].map {
-      parameter($0, in: "query", "NATION/ODS. Give one of the two.")
+      parameter($0, in: "query", "The service, as NATION/ODS. Give either dispatch-queue or callback-queue.")
     }
     let feed =
       queues + [
@@ -132,10 +135,13 @@ enum OpenAPI {
       ("/{type}", "put", update("updateByIdentifier", "General", [writtenType, identifier], any)),
       ("/{type}/{id}", "get", read("read", "General", instance, any)),
       ("/{type}/{id}", "put", update("update", "General", [writtenType, id], any)),
-      ("/{type}/{id}/_history", "get", route("history", "General", "Lists its versions.", instance, gives: bundle)),
+      (
+        "/{type}/{id}/_history", "get",
+        route("history", "General", "Lists a resource's versions.", instance, gives: bundle)
+      ),
       (
         "/{type}/{id}/_history/{version}", "get",
-        route("version", "General", "Reads a version.", instance + [version], gives: any)
+        route("version", "General", "Reads one version of a resource.", instance + [version], gives: any)
       ),
     ]
     var paths: JSONValue = [:]
@@ -146,13 +152,14 @@ enum OpenAPI {
   }
 
   private static let feedSummary: String = """
-    Follows a queue, with the events queue, change, heartbeat, behind and end. After five seconds without an event, \
-    or on behind, reconnect to the next server with Last-Event-ID.
+    Streams a queue's changes as the server-sent events `queue`, `change`, `heartbeat`, `behind` and `end`. After \
+    five seconds without an event, or on a `behind` event, reconnect to the next server with Last-Event-ID.
     """
 
   private static func read(_ name: String, _ tag: String, _ parameters: [JSONValue], _ body: JSONValue) -> JSONValue {
     let condition = parameter("If-None-Match", in: "header", "The ETag of your copy.")
-    return route(name, tag, "Reads it.", parameters + [condition], gives: body, headers: [.entityTag], or: notModified)
+    return route(
+      name, tag, "Reads a resource.", parameters + [condition], gives: body, headers: [.entityTag], or: notModified)
   }
 
   private static func create(
@@ -160,22 +167,23 @@ enum OpenAPI {
   ) -> JSONValue {
     let condition = parameter("If-None-Exist", in: "header", "identifier=SYSTEM|VALUE")
     return route(
-      name, tag, "Creates it.", parameters + [condition], access: .write, takes: body, gives: answer, as: "2XX",
+      name, tag, "Creates a resource.", parameters + [condition], access: .write, takes: body, gives: answer, as: "2XX",
       headers: [.entityTag, .location])
   }
 
   private static func update(_ name: String, _ tag: String, _ parameters: [JSONValue], _ body: JSONValue) -> JSONValue {
     let headers: [Header] = [.entityTag, .location]
-    let created = response("It is created.", body, headers: RouteKind.write.responseHeaders + headers)
+    let created = response("The resource was created.", body, headers: RouteKind.write.responseHeaders + headers)
     return route(
-      name, tag, "Stores a new version, or creates it.", parameters + [ifMatch], access: .write, takes: body,
+      name, tag, "Updates a resource, or creates it if it does not exist.", parameters + [ifMatch], access: .write,
+      takes: body,
       gives: body, headers: headers, or: JSONMember("201", created))
   }
 
   // MARK: Parts of a route
 
   private static let id = parameter("id", in: "path", "", true)
-  private static let ifMatch = parameter("If-Match", in: "header", "The version that is expected, as W/\"3\".")
+  private static let ifMatch = parameter("If-Match", in: "header", "The expected version, such as W/\"3\".")
   private static let identifier = parameter("identifier", in: "query", "SYSTEM|VALUE", true)
   private static let ifQueueChanged = parameter(
     "If-None-Match", in: "header", "With dispatch-queue or callback-queue: the last response's ETag, from any server.")
@@ -192,7 +200,9 @@ enum OpenAPI {
     takes body: JSONValue? = nil, gives answer: JSONValue, as status: String = "200", headers: [Header] = [],
     or otherSuccess: JSONMember? = nil
   ) -> JSONValue {
-    var responses = [JSONMember(status, response("It is done.", answer, headers: access.responseHeaders + headers))]
+    var responses = [
+      JSONMember(status, response("The request succeeded.", answer, headers: access.responseHeaders + headers))
+    ]
     if let otherSuccess { responses.append(otherSuccess) }
     responses += failures.map { JSONMember($0.status, component("responses", $0.name)) }
     let shared: [JSONValue] = access.requestHeaders.map { component("parameters", $0.name) }
@@ -245,7 +255,7 @@ enum OpenAPI {
   private static func parameters(_ parameters: [Parameter]) -> JSONValue {
     let forms = parameters.map { parameter -> JSONValue in
       let times =
-        parameter.max == 1 ? (parameter.min == 1 ? "It is needed." : "It is optional.") : "It may be repeated."
+        parameter.max == 1 ? (parameter.min == 1 ? "Required." : "Optional.") : "May be repeated."
       return [
         "title": .string(parameter.name), "type": "object",
         "description": .string([times, parameter.documentation].compactMap(\.self).joined(separator: " ")),

@@ -7,7 +7,8 @@ final class ReadScheduler: Sendable {
   /// Called with true when the read may run, or with false if it is shed. A read that runs must call ``finish(in:)``.
   typealias Job = @Sendable (_ mayRun: Bool) -> Void
 
-  static let refusal: Problem = .overloaded("this server has too many reads: retry later, or at another server")
+  static let refusal: Problem = .overloaded(
+    "this server is handling too many reads: retry later, or use another server")
 
   private let queue: Mutex<FairQueue<Job>> = Mutex(FairQueue())
   private let shed: Atomic<Int> = Atomic(0)

@@ -48,12 +48,12 @@ final class ServerHealth: Sendable {
         let title: String = "node \(node.name) (supplier \(node.supplier))"
         tracker.observe(
           .node(node.name), problem: node.failure.map { "cannot reach \(title): \($0)" },
-          recovery: "reaches \(title) again", at: now)
+          recovery: "regained contact with \(title)", at: now)
       }
       let reachesNone: Bool = !survey.nodes.isEmpty && survey.nodes.allSatisfy { $0.failure != nil }
       tracker.observe(
         .allNodes, problem: reachesNone ? "cannot reach any node: check this server's network and certificate" : nil,
-        recovery: "reaches the cluster again", at: now)
+        recovery: "regained contact with the cluster", at: now)
       return tracker.takeLines()
     }
   }
@@ -62,7 +62,8 @@ final class ServerHealth: Sendable {
     latest.withLock { $0 = report }
     return tracker.withLock { tracker in
       tracker.observe(
-        .readiness, problem: report.problem.map { "is not ready: \($0)" }, recovery: "is ready again", at: now)
+        .readiness, problem: report.problem.map { "this server is not ready: \($0)" }, recovery: "is ready again",
+        at: now)
       // Track individual nations only while the server is ready. Otherwise their state is unknown.
       for nation in Nation.allCases where report.problem == nil {
         tracker.observe(

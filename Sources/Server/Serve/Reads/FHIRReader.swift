@@ -11,7 +11,9 @@ struct FHIRReader: Sendable {
     var headers: HTTPHeaders = [:]
 
     mutating func tag(doubtful names: [String]) {
-      if !names.isEmpty { json.tag("doubtful", "These may be this patient's too: \(names.joined(separator: ", "))") }
+      if !names.isEmpty {
+        json.tag("doubtful", "These resources may also belong to this patient: \(names.joined(separator: ", "))")
+      }
     }
 
     var response: HTTPResponse {
@@ -93,7 +95,7 @@ struct FHIRReader: Sendable {
       of: try await store.namesOfEverything(of: id, without: withheld, timeout: timeout), page)
     if !withheld.isEmpty {
       let types = withheld.joined(separator: ", ")
-      answer.json.tag("withheld", "The caller's roles may not read these types: \(types)")
+      answer.json.tag("withheld", "These types are omitted, because you lack permission to read them: \(types)")
       answer.headers.set("x-withheld", types)
     }
     return answer
@@ -165,7 +167,7 @@ struct FHIRReader: Sendable {
     }
     for nation in silent {
       var issue = JSONValue.warning(
-        "incomplete", code: "silent", "'\(nation)' does not answer, so its data is missing")
+        "incomplete", code: "silent", "'\(nation)' does not answer, so its data is missing from this result")
       issue.setMember("diagnostics", to: .string("\(nation)"))
       issues.append(issue)
     }

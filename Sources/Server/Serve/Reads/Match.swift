@@ -10,7 +10,7 @@ struct MatchParameters: Sendable {
 
   static let inputs: [Parameter] = [
     Parameter("resource", "Patient"), Parameter("onlyCertainMatches", "boolean").optional,
-    Parameter("count", "integer", "It is 1 or more.").optional,
+    Parameter("count", "integer", "The maximum number of matches to return. Must be at least 1.").optional,
   ]
 
   init(_ parameters: JSONValue) throws {

@@ -22,17 +22,18 @@ extension EncounterStore {
       people.removeAll { !$0.identity.verified.contains(number) }
     } else if let nation = found.silent.first {
       throw Problem.unavailable(
-        "'\(nation)' does not answer, and may know the patient. Find the record with '_partial=true', and name it by its id"
+        "'\(nation)' does not answer, and may hold a record with this patient number. "
+          + "Search with '_partial=true', then refer to the patient by id"
       )
     }
     guard people.count <= 1 else {
       throw Problem(
-        .preconditionFailed, "duplicate", "several patients have this number: merge them, or name one by its id")
+        .preconditionFailed, "duplicate", "several patients have this number: merge them, or refer to one by its id")
     }
     let names = people.map { (R4.Patient.type, $0.id) }
     if let person = people.first, let nation = person.id.home, found.silent.contains(nation) {
       guard let old = try await store.without([], lastKnown: [nation]).current(names, timeout: timeout).first else {
-        throw Problem.unavailable("'\(nation)' does not answer, and holds the patient's record: retry later")
+        throw Problem.unavailable("the patient's record is stored in '\(nation)', which does not answer: retry later")
       }
       return (old, person.identity, true)
     }

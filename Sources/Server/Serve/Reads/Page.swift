@@ -55,7 +55,7 @@ struct Page: Sendable {
     for (name, value) in query where !value.isEmpty {
       switch name {
       case "_count":
-        guard let wanted = Int(value), wanted >= 0 else { throw .badRequest("'_count' takes a whole number") }
+        guard let wanted = Int(value), wanted >= 0 else { throw .badRequest("'_count' must be a whole number") }
         count = min(wanted, Self.countMax)
       case "_page": try resume(at: value)
       case "_partial":
@@ -63,7 +63,7 @@ struct Page: Sendable {
         let named: [Nation] = value.split(separator: ",").compactMap { Nation(String($0)) }
         silent = Nation.allCases.filter(named.contains)
         guard !silent.isEmpty || ["true", "false"].contains(value) else {
-          throw .badRequest("'_partial' takes true or false")
+          throw .badRequest("'_partial' must be true or false")
         }
       case "_total" where value == "none", _ where ResponseFormat.parameters.contains(name): break
       case "_total" where ["accurate", "estimate"].contains(value), "_totalMethod" where value == "count":
@@ -79,7 +79,7 @@ struct Page: Sendable {
     }
     if query.contains(where: { $0 == ("_summary", "count") }) { count = 0 }
     guard criteria.count <= Self.criteriaMax else {
-      throw .tooMuch("a search takes \(Self.criteriaMax) parameters at most")
+      throw .tooMuch("a search must have at most \(Self.criteriaMax) parameters")
     }
   }
 

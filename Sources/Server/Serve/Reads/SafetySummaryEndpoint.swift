@@ -8,12 +8,13 @@ enum SafetySummaryEndpoint {
   static let name: String = "safetySummary"
   static let types: [String] = [R4.Encounter.type, R4.MedicationRequest.type]
   static let summary: String =
-    "Reads what is recorded about the patient: allergies, alerts, recent medicines and recent calls. It names what it "
-    + "could not read, and judges nothing."
+    "Reads what is recorded about the patient: allergies, alerts, recent medicines and recent calls. The response "
+    + "lists any parts that could not be read, and makes no clinical judgement."
 
   static let allergyStatus: Parameter = Parameter(
     "allergyStatus", "Coding",
-    "active, possible, unread, no-known-allergy, ended or nothing-recorded. Show its display.")
+    "One of active, possible, unread, no-known-allergy, ended or nothing-recorded. "
+      + "Show the `display` text to the user.")
   static let outputs: [Parameter] = [
     Parameter("patient", "Reference").optional, allergyStatus,
     list("allergy", "An active allergy. Those of high criticality come first."),
@@ -26,7 +27,8 @@ enum SafetySummaryEndpoint {
     list("recentCall", "Another recent call, with its complaint and danger."),
     list("possibleRecord", "A record that may be the patient's."),
     Parameter(
-      "unread", "Coding", "A part that may be incomplete: allergies, alerts, medicines or calls. Show its display."
+      "unread", "Coding",
+      "A part that may be incomplete: allergies, alerts, medicines or calls. Show the `display` text to the user."
     )
     .times(0, .max),
   ]

@@ -33,7 +33,7 @@ struct Search: Sendable {
       let singles: [String] = texts.compactMap(SearchToken.single)
       if singles.count == texts.count, let value = singles.compactMap(read).first { return value }
       throw .badRequest(
-        "'\(name)' takes \(search.parameters.first { $0.name == name }?.form ?? ""), and no list of values")
+        "'\(name)' must be \(search.parameters.first { $0.name == name }?.form ?? ""); lists are not supported")
     }
 
     /// Returns all values of a parameter, and throws if `read` cannot parse one.
@@ -41,10 +41,12 @@ struct Search: Sendable {
     func all<Value>(_ name: String, isList: Bool = false, _ read: (String) -> Value?) throws(Problem) -> [Value] {
       var texts = criteria.filter { $0.name == name }.map(\.value)
       if isList { texts = texts.flatMap { $0.split(separator: ",").map(String.init) } }
-      guard texts.count <= Page.countMax else { throw .badRequest("'\(name)' takes \(Page.countMax) values at most") }
+      guard texts.count <= Page.countMax else {
+        throw .badRequest("'\(name)' must have at most \(Page.countMax) values")
+      }
       let values = texts.compactMap(read)
       guard values.count == texts.count else {
-        throw .badRequest("'\(name)' takes \(search.parameters.first { $0.name == name }?.form ?? "")")
+        throw .badRequest("'\(name)' must be \(search.parameters.first { $0.name == name }?.form ?? "")")
       }
       return values
     }
@@ -55,7 +57,7 @@ struct Search: Sendable {
     }
 
     func value<Value>(_ name: String, _ read: (String) -> Value?) throws(Problem) -> Value {
-      guard let value = try optional(name, read) else { throw .badRequest("'\(name)' is needed") }
+      guard let value = try optional(name, read) else { throw .badRequest("'\(name)' is required") }
       return value
     }
 

@@ -39,7 +39,7 @@ struct SearchIncludes: Sendable {
         guard let found = ["*", "\(type):*"].contains(name) ? Array(known.values) : known[name].map({ [$0] }) else {
           let served = Self.values(of: type).joined(separator: ", ")
           throw .notServed(
-            served.isEmpty ? "'_include' is not supported for \(type)" : "'_include' takes \(served) or *")
+            served.isEmpty ? "'_include' is not supported for \(type)" : "'_include' must be \(served) or *")
         }
         targets.formUnion(found)
       }

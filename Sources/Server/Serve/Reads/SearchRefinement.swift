@@ -13,7 +13,7 @@ struct SearchRefinement: Sendable {
       var form: String {
         switch self {
         case .token: "CODE or SYSTEM|CODE, or a comma-separated list of them"
-        case .date: "DATE, optionally after ge, gt, le, lt, sa or eb"
+        case .date: "DATE, optionally prefixed with ge, gt, le, lt, sa or eb"
         case .reference: "Encounter/ID"
         }
       }
@@ -44,13 +44,14 @@ struct SearchRefinement: Sendable {
     for (name, value) in criteria {
       if let filter = filters.first(where: { $0.name == name }) {
         guard let test = Self.test(of: filter.kind, value, base: base) else {
-          throw .badRequest("'\(name)' takes \(filter.kind.form)")
+          throw .badRequest("'\(name)' must be \(filter.kind.form)")
         }
         tests.append { filter.values($0).contains(where: test) }
       } else {
         let dates = filters.filter { $0.kind == .date }
         guard order == nil, let filter = dates.first(where: { $0.name == value.trimmingPrefix("-") }) else {
-          throw .notServed("'_sort' takes one of \(dates.map(\.name).joined(separator: ", ")), with '-' to reverse it")
+          throw .notServed("'_sort' must be one of \(dates.map(\.name).joined(separator: "
+          + "", ")), prefixed with '-' for descending order")
         }
         order = (filter, value.hasPrefix("-"))
       }

@@ -150,7 +150,7 @@ extension Search {
   private static let bookings: [Search] = [
     Search(
       "Slot", text("service", "NATION/DOS-ID"),
-      Parameter(name: "start", kind: "date", form: "DATE, optionally after ge, gt, le or lt", times: 0...2),
+      Parameter(name: "start", kind: "date", form: "DATE, optionally prefixed with ge, gt, le or lt", times: 0...2),
       Parameter(name: "status", kind: "token", form: "STATUS", times: 0...1)
     ) { question in
       guard let (nation, service, from, before) = try await period(question, "start") else { return [] }
@@ -162,7 +162,7 @@ extension Search {
     },
     Search(
       "Appointment", text("service", "NATION/DOS-ID"),
-      Parameter(name: "date", kind: "date", form: "DATE, optionally after ge, gt, le or lt", times: 0...2)
+      Parameter(name: "date", kind: "date", form: "DATE, optionally prefixed with ge, gt, le or lt", times: 0...2)
     ) { question in
       guard let (nation, service, from, before) = try await period(question, "date") else { return [] }
       return try await question.store.appointments(

@@ -34,7 +34,9 @@ struct Batch: Sendable {
         if bytes < Self.answerBytesMax, Clock.now() < end {
           response = await answer(request)
         } else {
-          response = Problem.unavailable("the batch is too long or too slow: send this entry again").response(
+          response = Problem.unavailable(
+            "this entry was skipped, because the batch reached its time or response size limit: send the entry again"
+          ).response(
             to: request)
         }
       } catch {
@@ -67,7 +69,7 @@ struct Batch: Sendable {
   private func answer(_ request: HTTPRequest) async -> HTTPResponse {
     do {
       guard let path = request.pathSegments?.filter({ !$0.isEmpty }), !path.isEmpty else {
-        throw Problem.badRequest("'request.url' takes a path below the base, such as Patient/ID")
+        throw Problem.badRequest("'request.url' must be a path relative to the base URL, such as Patient/ID")
       }
       let presentation = try ResponseFormat(request)
       let own = RequestContext(

@@ -22,7 +22,7 @@ extension RequestContext {
         let field: JSONValue? = path.reduce(Optional(entry)) { $0?[$1] }
         guard let text = field?.string, text.utf8.count > bytesMax else { continue }
         let name: String = "Bundle.entry[\(index)].\(path.joined(separator: "."))"
-        throw Problem(.unprocessableContent, "too-much", "'\(name)' takes \(bytesMax) bytes at most", at: name)
+        throw Problem(.unprocessableContent, "too-much", "'\(name)' must be at most \(bytesMax) bytes", at: name)
       }
     }
     return entries

@@ -17,7 +17,9 @@ extension FHIRServer.Settings {
     let isPublic = url.map { Self.origin(of: $0) == Self.origin(of: "\($0.prefix { $0 != ":" })://\(host)") } ?? false
     guard !host.contains("/"), isPublic || hosts.contains(where: { Self.origin(of: "\(scheme)://\($0)") == asked })
     else {
-      throw Problem(HTTPStatus(421), "foreign-host", "this server is not known by that host name: start it with --url")
+      throw Problem(
+        HTTPStatus(421), "foreign-host",
+        "the 'Host' header does not match this server's address: to use that name, start the server with --url")
     }
     let own = [asked, url.map(Self.origin)]
     guard

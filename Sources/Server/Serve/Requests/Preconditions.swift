@@ -21,7 +21,7 @@ enum EntityTags: Hashable, Sendable {
     guard !tags.isEmpty else { return nil }
     let versions = tags.compactMap { UInt64($0) }.filter { $0 > 0 }
     guard tags == ["*"] || versions.count == tags.count else {
-      throw .badRequest("'\(header)' takes versions, such as W/\"3\", or *")
+      throw .badRequest("'\(header)' must be * or a list of versions, such as W/\"3\"")
     }
     self = versions.isEmpty ? .any : .versions(versions)
   }

@@ -32,7 +32,7 @@ extension RequestContext {
     do { text = try BodyText.utf8(request.body, bytesMax: Self.bodyLimits.bytesMax) } catch {
       throw .badRequest("\(error)")
     }
-    guard let text else { throw Problem(.contentTooLarge, "too-much", "the body unpacks to more than 1 MiB") }
+    guard let text else { throw Problem(.contentTooLarge, "too-much", "the decompressed body exceeds 1 MiB") }
     let charset = parameter("charset") ?? "utf-8"
     guard !charset.hasPrefix("utf"), text.contains(where: { $0 >= 0x80 }) else { return text }
     // Some libraries declare Latin-1 whatever they send, so accept valid UTF-8 as it is. Otherwise convert from
@@ -75,7 +75,7 @@ extension RequestContext {
       throw .tooMuch("a resource may have \(referencesMax) references and \(identifiersMax) identifiers at most")
     }
     guard references.allSatisfy({ $0.utf8.count <= urlBytesMax }) else {
-      throw .tooMuch("a reference takes \(urlBytesMax) bytes at most")
+      throw .tooMuch("a reference must be at most \(urlBytesMax) bytes")
     }
     let report = validator.validate(resource)
     if let issue = report.errors.first { throw .invalid(issue.path, "\(issue)") }

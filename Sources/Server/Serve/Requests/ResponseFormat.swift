@@ -39,7 +39,7 @@ struct ResponseFormat: Sendable {
       case ("_summary", "data"): dropsNarrative = true
       // R4 lets a server answer a request for a summary in full.
       case ("_summary", "true"), ("_summary", "false"), ("_summary", "count"): break
-      case ("_summary", _): throw .badRequest("'_summary' takes true, false, text, data or count")
+      case ("_summary", _): throw .badRequest("'_summary' must be true, false, text, data or count")
       default: break
       }
     }
@@ -102,7 +102,7 @@ struct ResponseFormat: Sendable {
 extension HTTPRequest {
   func decodedQuery() throws(Problem) -> [QueryItem] {
     guard (query ?? "").utf8.count <= RequestContext.urlBytesMax else {
-      throw .tooMuch("a query or condition takes \(RequestContext.urlBytesMax) bytes at most")
+      throw .tooMuch("a query or condition must be at most \(RequestContext.urlBytesMax) bytes")
     }
     guard let items = queryItems else { throw .badRequest("the query is not percent-encoded UTF-8") }
     return items

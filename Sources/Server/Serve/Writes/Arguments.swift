@@ -19,13 +19,15 @@ struct Arguments: Sendable {
         throw .badRequest("the parameter \(Problem.naming(name)) is unknown; this operation takes \(known)")
       }
       guard let value = given[input.member], given.members?.count(where: { $0.name != "id" }) == 2 else {
-        throw .badRequest("the parameter '\(name)' takes '\(input.member)' and nothing else")
+        throw .badRequest("the parameter '\(name)' must have its value in '\(input.member)', and no other fields")
       }
       values[name, default: []].append(value)
     }
     for input in inputs {
       let count = values[input.name]?.count ?? 0
-      if count < input.min { throw .badRequest("the parameter '\(input.name)' is needed, as '\(input.member)'") }
+      if count < input.min {
+        throw .badRequest("the parameter '\(input.name)' is required, with its value in '\(input.member)'")
+      }
       if count > input.max { throw .badRequest("the parameter '\(input.name)' is given more than \(input.max) times") }
     }
   }
@@ -43,12 +45,12 @@ struct Arguments: Sendable {
       if let value = try read(json) { return value }
       let input = inputs.first { $0.name == name }
       throw Problem.invalid(
-        name, "'\(name)' takes a valid \(input?.type ?? "value")\(input?.documentation.map { ": \($0)" } ?? "")")
+        name, "'\(name)' must be a valid \(input?.type ?? "value")\(input?.documentation.map { ": \($0)" } ?? "")")
     }
   }
 
   func one<Value>(_ name: String, _ read: (JSONValue) throws -> Value?) throws -> Value {
-    guard let value = try all(name, read).first else { throw Problem.badRequest("the parameter '\(name)' is needed") }
+    guard let value = try all(name, read).first else { throw Problem.badRequest("the parameter '\(name)' is required") }
     return value
   }
 

@@ -38,7 +38,8 @@ struct SubmittedResource: Sendable {
     fullURL = write.fullURL
     condition = SaveResources.Condition(write.condition, for: type)
     guard condition?.isMet(by: json) != false else {
-      throw .invalid("\(type).identifier", "the resource does not have the identifier of the condition")
+      throw .invalid(
+        "\(type).identifier", "the resource must contain the identifier that the request's condition searches for")
     }
   }
 }
@@ -72,7 +73,7 @@ extension FHIRWriter {
     let isAlone = text.prefix { $0 != "?" }.contains("=")
     let query = isAlone ? text : String(text.drop { $0 != "?" }.dropFirst())
     let items = try HTTPRequest(method: .get, path: "/", query: query).decodedQuery()
-    guard !items.isEmpty else { throw .badRequest("a condition takes a query, such as identifier=SYSTEM|VALUE") }
+    guard !items.isEmpty else { throw .badRequest("a condition must be a query, such as identifier=SYSTEM|VALUE") }
     return items.filter { !ResponseFormat.parameters.contains($0.name) }
   }
 
@@ -125,7 +126,7 @@ extension FHIRWriter {
     let hasOutcome = !warnings.isEmpty || wish == "operationoutcome"
     let response = JSONValue.object(present: [
       "status": isNew ? "201 Created" : "200 OK", "location": .string(name.location), "etag": .string(name.entityTag),
-      "outcome": hasOutcome ? .success("It is stored.", warnings: warnings) : Optional.none,
+      "outcome": hasOutcome ? .success("The resource was stored.", warnings: warnings) : Optional.none,
     ])
     return .object(present: [
       "fullUrl": stored.map { .string("\(call.base)/\($0.name.reference)") }, "resource": resource,
@@ -254,7 +255,7 @@ extension FHIRWriter {
     for number in PersonIdentity(patient: patient.json).verified {
       if try await !store.findPatients(number, timeout: call.timeout).patients.isEmpty { return refusal }
     }
-    return Problem.unavailable("another request is registering one of this patient's numbers: ask again")
+    return Problem.unavailable("another request is registering one of this patient's numbers: retry shortly")
   }
 
   private func perform(_ entries: [SaveResources.Entry]) async throws -> Performed<Written> {

@@ -71,7 +71,7 @@ struct FHIRWriter: Sendable {
     let isRuledOut = wanted?.match(version) == false || unwanted?.match(version) == true
     guard !isRuledOut else {
       throw Problem.wrongVersion(
-        "the resource exists in version \(version), which 'If-Match' or 'If-None-Match' rules out")
+        "the 'If-Match' or 'If-None-Match' precondition failed: the resource is at version \(version)")
     }
     var writer = self
     if let wanted, wanted != .any || resource["meta"]?["versionId"] == nil { writer.request.expectedVersion = version }
@@ -110,7 +110,7 @@ struct FHIRWriter: Sendable {
       throw Problem.invalid("Patient", "'link' and 'active' cannot be written: use $mergePatients")
     }
     if let obstacle = PersonIdentity(patient: json).obstacle(toReplacing: PersonIdentity(patient: before)) {
-      throw Problem(.conflict, "anothers-record", "this may be another person: \(obstacle)")
+      throw Problem(.conflict, "anothers-record", "the new details may describe another person: \(obstacle)")
     }
     if let earlier = R4.Patient(json: before), patient.mayLiftRestriction(of: earlier) {
       try await call.permitLifting(from: .patient(id, near: .england))
@@ -145,7 +145,9 @@ struct FHIRWriter: Sendable {
   static func requireWhole(_ resource: JSONValue) throws(Problem) {
     guard !ResponseFormat.isSubset(resource) else {
       throw .invalid(
-        "meta.tag", "this is a subset, and storing it would lose the rest: read it without '_elements' and '_summary'")
+        "meta.tag",
+        "the resource is tagged as a subset, so storing it would delete the omitted fields: "
+          + "read it again without '_elements' and '_summary'")
     }
   }
 
@@ -160,7 +162,7 @@ struct FHIRWriter: Sendable {
   func delete(encounter id: ResourceID) async throws -> HTTPResponse {
     let marking = MarkEnteredInError(try await locate(R4.Encounter.type, id), reason: "deleted over FHIR")
     let request = try await expecting(R4.Encounter.type, marking.encounter).request
-    let text = "The encounter is marked as entered in error. Its history stays."
+    let text = "The encounter is marked as entered in error. Its history is kept."
     do {
       let performed = try await store.perform(marking, as: request)
       return HTTPResponse.fhir(.ok, .success(text, warnings: performed.warnings)).noting(performed)

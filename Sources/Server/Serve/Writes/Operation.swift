@@ -44,8 +44,10 @@ struct Operation: Sendable {
   let outputs: [Parameter]
   private let perform: @Sendable (OperationRequest) async throws -> HTTPResponse
 
-  private static let paperTime = Parameter("at", "instant", "When it happened, if it is copied from a paper form.")
-    .optional
+  private static let paperTime = Parameter(
+    "at", "instant", "The time of the event, if it is entered later from a paper form."
+  )
+  .optional
   private static let warning = Parameter("warning", "Coding").times(0, .max)
 
   /// Defines an operation with its own `run` closure, for example one that needs several transactions.

@@ -9,8 +9,8 @@ extension Operation {
   static let all: [Operation] = calls + patients + allergies + dispatch + callbacks + bookings + prescribing + messages
 
   private static let reason = Parameter("reason")
-  private static let lease = Parameter("lease", "integer", "The number that the claim returned.")
-  private static let unit = Parameter("unit", "string", "NATION/ODS/CALLSIGN, as england/RX6/A1")
+  private static let lease = Parameter("lease", "integer", "The lease number that the claim operation returned.")
+  private static let unit = Parameter("unit", "string", "NATION/ODS/CALLSIGN, such as england/RX6/A1")
   private static let nation = Parameter("nation", "code", Nation.allCases.map(\.description).joined(separator: ", "))
   private static let due = Parameter("due", "instant")
   private static let despiteDeath = Parameter("despiteDeath", "boolean").optional
@@ -41,7 +41,7 @@ extension Operation {
     },
     Operation(
       on: "Encounter", takesID: false,
-      "Opens an encounter from what the caller says, and is never refused for those details.",
+      "Opens an encounter with the patient details that the caller gives. Invalid details do not make it fail.",
       [.service("service"), Parameter("details", "Patient").optional, Parameter("encounter", "Encounter")]
     ) {
       let details = try $0.given.all("details") { R4.Patient(json: $0.unserved) }.first ?? R4.Patient(unknown: nil)
@@ -56,7 +56,8 @@ extension Operation {
         Parameter("note").optional,
         Parameter(
           "scene", "Flag",
-          "It is active, and its code is S (safe) or U (unsafe) of \(SceneSafety.system). The code's text names the danger."
+          "The Flag must be active, with the code S (safe) or U (unsafe) from \(SceneSafety.system). "
+            + "Describe the danger in the code's text."
         ).optional,
       ]
     ) {
@@ -84,7 +85,7 @@ extension Operation {
     Operation(on: "Encounter", "Moves an encounter to another status.", [.choice("step", MoveEncounter.Step.self)]) {
       try MoveEncounter($0.id, $0.given.choice("step"))
     },
-    Operation(on: "Encounter", "Lets another service take over.", [.service("service"), reason]) {
+    Operation(on: "Encounter", "Transfers an encounter to another service.", [.service("service"), reason]) {
       try TransferCare($0.id, to: $0.given.service("service"), reason: $0.given.reason)
     },
     Operation(
@@ -100,10 +101,14 @@ extension Operation {
       return try CloseEncounter($0.id, outcome: $0.given.coding("outcome"), message: message)
     },
     Operation(
-      on: "Encounter", "Cancels an encounter. A duplicate gives its priority, danger and details to the kept call.",
+      on: "Encounter",
+      "Cancels an encounter. "
+        + "If it is a duplicate, its priority, scene danger and details are carried over to the call that is kept.",
       [
         reason, .reference("duplicateOf", to: "Encounter").optional,
-        Parameter("standDown", "boolean", "Ends its waiting tasks and callbacks in the same transaction.").optional,
+        Parameter(
+          "standDown", "boolean", "Also ends the encounter's waiting tasks and callbacks in the same transaction."
+        ).optional,
       ]
     ) {
       var cancelling = try await CancelEncounter(
@@ -114,12 +119,12 @@ extension Operation {
     Operation(on: "Encounter", "Hides an encounter that should never have been recorded.", [reason]) {
       try MarkEnteredInError($0.id, reason: $0.given.reason)
     },
-    Operation(on: "Encounter", "Opens a new encounter that goes on where this one ended.", [firstStatus]) {
+    Operation(on: "Encounter", "Opens a new encounter that continues an ended one.", [firstStatus]) {
       try ReopenEncounter($0.id, status: $0.given.choice("status", or: .arrived))
     },
     Operation(
       on: "Encounter",
-      "Links a call to a patient. A reason is needed if it already has an identified patient, or has ended.",
+      "Links a call to a patient. A reason is required if the call already has an identified patient, or has ended.",
       [.reference("patient", to: "Patient"), reason.optional]
     ) {
       order -> LinkPatient in
@@ -130,23 +135,26 @@ extension Operation {
         from: .encounter(order.id, near: .england), to: .patient(patient, near: .england), reason: reason)
       return try LinkPatient(encounter: order.id, patient: patient, reason: reason)
     },
-    Operation(on: "Encounter", "Updates a linked call's remaining resources to refer to its patient.", []) {
+    Operation(
+      on: "Encounter", "Completes $linkPatient: updates the call's remaining resources to refer to the linked patient.",
+      []
+    ) {
       try FinishLink(of: $0.id)
     },
   ]
 
   private static let patients: [Operation] = [
-    Operation(on: "Patient", takesID: false, "Records a patient.", [nation, Parameter("patient", "Patient")]) {
+    Operation(on: "Patient", takesID: false, "Registers a patient.", [nation, Parameter("patient", "Patient")]) {
       try RegisterPatient(at: $0.given.nation, $0.given.resource("patient"))
     },
     Operation(
-      AmendPatient.name, on: "Patient", "Replaces what is recorded of a patient, as PUT does.",
+      AmendPatient.name, on: "Patient", "Replaces a patient's details, as PUT does.",
       [Parameter("patient", "Patient")]
     ) {
       try await $0.writer.amend($0.id, to: $0.given.one("patient") { $0 })
     },
     Operation(
-      on: "Patient", "Replaces a wrong number.",
+      on: "Patient", "Corrects a patient's NHS, CHI or H&C number.",
       [Parameter("number", "string", "SYSTEM|NUMBER"), Parameter("isVerified", "boolean")]
     ) {
       order -> CorrectNumber in
@@ -185,12 +193,14 @@ extension Operation {
   private static let dispatch: [Operation] = [
     Operation(
       on: "Encounter",
-      "Asks a service of any nation for an ambulance. A second request for the same need raises the first.",
+      "Requests an ambulance from a service in any nation. "
+        + "A second request with the same `need` is merged into the open one, and may raise its priority.",
       [
-        .service("service"), priority, Parameter("location", "Location", "The default is the call's.").optional,
+        .service("service"), priority, Parameter("location", "Location", "Defaults to the call's location.").optional,
         Parameter(
           "need", "string",
-          "Use a new name, such as backup, for a second task. It is stored unencrypted, so put no patient data in it."
+          "A label for what is needed. To create a second task for the call, use a new label, such as backup. "
+            + "It is stored unencrypted, so put no patient data in it."
         ).optional,
         Parameter("clockStart", "instant").optional,
       ]
@@ -210,9 +220,9 @@ extension Operation {
         of: claim.task, by: request.agent, at: request.at, timeout: request.deadline / 2)
       return claim
     },
-    Operation(on: "Task", "Gives a claimed task back.", [lease]) { try ReleaseTask($0.id, lease: $0.given.lease) },
+    Operation(on: "Task", "Releases the claim on a task.", [lease]) { try ReleaseTask($0.id, lease: $0.given.lease) },
     Operation(
-      on: "Task", "Sends a unit. The leading unit needs the claim.",
+      on: "Task", "Allocates a unit to a task. To allocate the lead unit, claim the task first and pass its `lease`.",
       [unit, .choice("part", AllocateUnit.Part.self).optional, lease.optional]
     ) {
       try AllocateUnit($0.given.unit, to: $0.id, as: $0.given.choice("part", or: .lead), lease: $0.given.optionalLease)
@@ -227,7 +237,8 @@ extension Operation {
       try DowngradePriority(of: $0.id, to: $0.given.priority(in: $0.id.home), reason: $0.given.reason)
     },
     Operation(
-      on: "Task", "Frees one unit, by default the leading one. Without another, the task returns to the queue.",
+      on: "Task",
+      "Removes a unit from a task, by default the lead unit. If no unit remains, the task returns to the queue.",
       [reason, unit.optional, lease.optional]
     ) {
       try RejectTask(
@@ -253,10 +264,10 @@ extension Operation {
       claim.seconds = try $0.given.seconds ?? claim.seconds
       return claim
     },
-    Operation(on: "Task", "Records that the call was made.", [lease, Parameter("outcome")]) {
+    Operation(on: "Task", "Completes a callback, and records its outcome.", [lease, Parameter("outcome")]) {
       try CompleteCallback($0.id, lease: $0.given.lease, outcome: $0.given.text("outcome"))
     },
-    Operation(on: "Task", "Puts a callback back, to be tried again.", [lease, due, reason]) {
+    Operation(on: "Task", "Returns a callback to the queue for another attempt.", [lease, due, reason]) {
       try PutBackCallback($0.id, lease: $0.given.lease, due: $0.given.due, reason: $0.given.reason)
     },
     Operation(on: "Task", "Moves a callback to another service of the same nation.", [.service("provider"), reason]) {
@@ -267,10 +278,10 @@ extension Operation {
 
   private static let bookings: [Operation] = [
     Operation(
-      on: "Slot", takesID: false, "Opens times for booking.",
+      on: "Slot", takesID: false, "Publishes slots for booking.",
       [
         nation, .reference("schedule", to: "Schedule").optional, Parameter("newSchedule", "Schedule").optional,
-        Parameter("times", "Period", "It starts and ends at an instant.").times(1, 128),
+        Parameter("times", "Period", "One slot's times. Both `start` and `end` must be FHIR instants.").times(1, 128),
       ]
     ) {
       let plan: PublishSlots.Plan =
@@ -282,7 +293,7 @@ extension Operation {
       }
       return try PublishSlots(at: $0.given.nation, of: plan, times)
     },
-    Operation(on: "Slot", "Takes a free slot off offer.", [reason]) {
+    Operation(on: "Slot", "Withdraws a free slot, so that it cannot be booked.", [reason]) {
       try WithdrawSlot($0.id, reason: $0.given.reason)
     },
     Operation(
@@ -310,7 +321,8 @@ extension Operation {
       try CancelAppointment($0.id, reason: $0.given.reason)
     },
     Operation(
-      on: "Appointment", "Records whether the patient came.", [.choice("attendance", MarkAttendance.Attendance.self)]
+      on: "Appointment", "Records whether the patient attended.",
+      [.choice("attendance", MarkAttendance.Attendance.self)]
     ) {
       try MarkAttendance($0.id, $0.given.choice("attendance"))
     },
@@ -318,7 +330,8 @@ extension Operation {
 
   private static let prescribing: [Operation] = [
     Operation(
-      on: "Encounter", "Issues a prescription, and warns of active allergies. Its number can be used once.",
+      on: "Encounter",
+      "Issues a prescription, and warns of active allergies. A prescription number can be used only once.",
       [
         Parameter("number"), .choice("form", PrescriptionForm.self),
         Parameter("items", "MedicationRequest").times(1, 4),
@@ -332,11 +345,11 @@ extension Operation {
       return issue
     },
     Operation(
-      on: "MedicationRequest", "Records that an item was given out.",
+      on: "MedicationRequest", "Records that a prescription item was dispensed.",
       [
         Parameter("pharmacy", "string", "An ODS code."),
-        Parameter("isWhole", "boolean", "The default is true.").optional,
-        Parameter("quantity", "Quantity", "How much was handed over this time: a value, and optionally a unit.")
+        Parameter("isWhole", "boolean", "False for a partial supply. The default is true.").optional,
+        Parameter("quantity", "Quantity", "The quantity dispensed this time: a value, and optionally a unit.")
           .optional,
       ]
     ) {
@@ -347,19 +360,25 @@ extension Operation {
       }.first
       return dispense
     },
-    Operation(on: "MedicationDispense", "Marks a dispense as entered in error. An ended item stays ended.", [reason]) {
+    Operation(
+      on: "MedicationDispense",
+      "Marks a dispense as entered in error. This does not reopen a prescription item that has ended.", [reason]
+    ) {
       try RecordDispense.Voiding($0.id, reason: $0.given.reason)
     },
     Operation(on: "MedicationRequest", "Cancels the whole prescription.", [reason]) {
       try CancelPrescription($0.id, reason: $0.given.reason)
     },
-    Operation(on: "MedicationRequest", "Stops this item, or what is left of it. The other items stay.", [reason]) {
+    Operation(
+      on: "MedicationRequest",
+      "Cancels one prescription item, or its undispensed remainder. Other items are not affected.", [reason]
+    ) {
       try CancelItem($0.id, reason: $0.given.reason)
     },
   ]
 
   private static let messages: [Operation] = [
-    Operation(on: "Communication", "Takes a message from the outbox, to send it.", claim) {
+    Operation(on: "Communication", "Claims a message in the outbox for sending.", claim) {
       var claim = try ClaimMessage($0.id, holder: $0.given.text("holder"))
       claim.seconds = try $0.given.seconds ?? claim.seconds
       return claim
@@ -367,7 +386,7 @@ extension Operation {
     Operation(on: "Communication", "Records that the receiver has the message.", [lease]) {
       try AcknowledgeMessage($0.id, lease: $0.given.lease)
     },
-    Operation(on: "Communication", "Puts a message back, to be sent again.", [lease, due]) {
+    Operation(on: "Communication", "Returns a message to the outbox for another attempt.", [lease, due]) {
       try PutBackMessage($0.id, lease: $0.given.lease, due: $0.given.due)
     },
     Operation(on: "Communication", "Stops sending a message.", [reason]) {

@@ -19,7 +19,7 @@ struct Parameter: Sendable {
   }
 
   static func reference(_ name: String, to type: String) -> Parameter { Parameter(name, "Reference", "\(type)/ID") }
-  static func service(_ name: String) -> Parameter { Parameter(name, "string", "NATION/ODS, as england/RX6") }
+  static func service(_ name: String) -> Parameter { Parameter(name, "string", "NATION/ODS, such as england/RX6") }
 
   static func choice<Choice: CaseIterable & RawRepresentable<String>>(_ name: String, _: Choice.Type) -> Parameter {
     var parameter = Parameter(name, "code", Choice.allCases.map(\.rawValue).joined(separator: ", "))
@@ -72,7 +72,7 @@ extension VersionedID: OperationOutput {
 
   fileprivate var link: JSONValue { ["reference": .string(reference)] }
   fileprivate static func outputs(called name: String) -> [Parameter] {
-    [Parameter(name, "Reference"), Parameter("version", "integer", "The version of '\(name)' afterwards.")]
+    [Parameter(name, "Reference"), Parameter("version", "integer", "The version of '\(name)' after the operation.")]
   }
 }
 
@@ -108,7 +108,9 @@ extension Disposed: OperationOutput {
   static var outputs: [Parameter] {
     VersionedID.outputs(called: "encounter") + [
       Parameter("rank", "integer"),
-      Parameter("wasRaised", "boolean", "A repeat caller's rank was raised to a callback's."),
+      Parameter(
+        "wasRaised", "boolean",
+        "True if the priority was raised to that of a callback, because the patient is a repeat caller."),
       Parameter("raisedTask", "Reference", "An open task that was raised to this priority.").times(0, .max),
     ]
   }
@@ -122,10 +124,14 @@ extension Opened: OperationOutput {
       Parameter("patient", "Reference"),
       Parameter(
         "repeatCaller", "code",
-        "yes after two earlier calls in 96 hours; partial if these may be somebody else's, so ask the caller; otherwise no"
+        "`yes` if the patient has at least two earlier calls within 96 hours. "
+          + "`partial` if those calls may be about somebody else: ask the caller. Otherwise `no`."
       ),
       Parameter("earlier", "Reference").times(0, .max),
-      Parameter("unheard", "code", "A nation whose earlier calls are not all known. Ask the caller.").times(0, .max),
+      Parameter(
+        "unheard", "code",
+        "A nation that could not be fully checked for earlier calls. Ask the caller whether they have called before."
+      ).times(0, .max),
     ]
   }
 

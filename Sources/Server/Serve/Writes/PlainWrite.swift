@@ -49,7 +49,9 @@ struct PlainWrite: Sendable {
     let given: JSONValue = entry["request"] ?? [:]
     guard let resource = entry["resource"], let type = resource["resourceType"]?.string,
       Capabilities.types.contains(type), let method = given["method"]?.string, ["POST", "PUT"].contains(method)
-    else { throw .notServed("a transaction takes only POSTs and PUTs of resources: send other requests in a batch") }
+    else {
+      throw .notServed("a transaction may contain only POSTs and PUTs of resources: send other requests in a batch")
+    }
     let url: [Substring] = (given["url"]?.string ?? "").split(
       separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
     let path: [Substring] = url[0].split(separator: "/")
@@ -59,7 +61,9 @@ struct PlainWrite: Sendable {
       throw .invalid("Bundle.entry[\(place)].request.url", "the entry's 'request.url' must be \(form)")
     }
     let refused: [String] = ["ifModifiedSince"] + (method == "PUT" ? ["ifNoneExist"] : ["ifMatch", "ifNoneMatch"])
-    if let member = refused.first(where: { given[$0] != nil }) { throw .notServed("a \(method) takes no '\(member)'") }
+    if let member = refused.first(where: { given[$0] != nil }) {
+      throw .notServed("'\(member)' is not supported in a \(method) entry")
+    }
 
     var request: HTTPRequest = HTTPRequest(
       method: HTTPMethod(method), path: "/", query: url.dropFirst().first.map(String.init))

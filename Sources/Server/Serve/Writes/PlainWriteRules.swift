@@ -41,7 +41,8 @@ enum PlainWriteRules {
   /// Warns that an open ServiceRequest enters no queue. It might be an ambulance request with an unrecognised code.
   static func warning(of entry: ReceiveResources.Entry) -> EncounterWarning? {
     guard entry.type == R4.ServiceRequest.type, entry.action != .keep, isOpen(entry.json) else { return nil }
-    let text: String = "the request is on record, but in no queue, so nobody here acts on it"
+    let text: String =
+      "the ServiceRequest was stored but not queued, so no dispatcher or clinician is asked to act on it"
     return EncounterWarning(.notListed, text, about: [entry.reference])
   }
 
@@ -63,6 +64,6 @@ enum PlainWriteRules {
 
   private static func advice(_ what: String, _ operations: String...) -> String {
     let routes: [String] = Operation.all.filter { operations.contains($0.name) }.map(\.route)
-    return "\(what) needs the operation \(routes.joined(separator: " or "))"
+    return "\(what) must be created with the operation \(routes.joined(separator: " or "))"
   }
 }

@@ -26,9 +26,11 @@ extension FHIRWriter {
         return try await attempt(writes, checked.map(\.entry), doubts: checked.map(\.doubts))
       } catch let error as EncounterError where error.code == .duplicate {
         guard attempts == Self.attemptsMax else { continue }
-        guard error.rule != nil else { throw Problem.unavailable("other requests write the same resources: retry") }
+        guard error.rule != nil else {
+          throw Problem.unavailable("concurrent requests are writing the same resources: retry")
+        }
         var problem: Problem = Problem(error)
-        if error.rule == 10 { problem.message += ". If both records are one person's, use $mergePatients" }
+        if error.rule == 10 { problem.message += ". If both records belong to the same person, use $mergePatients" }
         throw problem
       } catch let problem as Problem where problem.status == .preconditionFailed {
         // The precondition may have failed because another server has just applied this same request. If so, return its
@@ -65,7 +67,7 @@ extension FHIRWriter {
       try await requireConsistentIdentifiers(in: operation.entries.map(\.json))
       for (place, entry) in operation.entries.enumerated() {
         if entry.action != .create, writes[place].ifNoneMatch != nil {
-          throw Problem.wrongVersion("\(entry.reference) exists, which 'If-None-Match' rules out")
+          throw Problem.wrongVersion("\(entry.reference) already exists, so the 'If-None-Match' precondition failed")
         }
         if entry.action == .replace { try await permitReplacing(entry) }
         operation.warnings += doubts[place].map { EncounterWarning(.doubtfulCode, $0, about: [entry.reference]) }
@@ -130,7 +132,8 @@ extension FHIRWriter {
       for record in (subjects[name] ?? []).subtracting(lookup.matches.map(\.survivor)) {
         let survivor: ResourceID? = try await store.active(record, timeout: call.timeout)
         guard !lookup.matches.contains(where: { $0.survivor == survivor }) else { continue }
-        throw Problem.invalid("subject", "a subject has another patient's identifier: correct the one that is wrong")
+        throw Problem.invalid(
+          "subject", "a subject's reference and identifier point to different patients: correct the one that is wrong")
       }
     }
   }
@@ -139,7 +142,7 @@ extension FHIRWriter {
     try Self.requireWhole(write.resource)
     guard write.ifMatch == nil || write.ifMatch == .any || write.ifMatch?.single != nil,
       write.ifNoneMatch ?? .any == .any
-    else { throw .notServed("this write takes one version or * in 'If-Match', and * in 'If-None-Match'") }
+    else { throw .notServed("for this write, 'If-Match' must be a single version or *, and 'If-None-Match' must be *") }
     var resource: JSONValue = write.resource
     // FHIR R4 says to ignore the id in a POST, so drop an invalid one. Keep a valid one, because other entries may
     // refer to it.
@@ -153,7 +156,13 @@ extension FHIRWriter {
       let scheme = PatientNumber.Scheme(system: system), (try? PatientNumber(value, as: scheme)) == nil,
       entry.isConditionalCreate, R4.Patient(json: json)?.numbers.isEmpty == false
     {
-      return (entry, doubts + ["the condition's number is invalid, so the patient's own number was looked up"])
+      return (
+        entry,
+        doubts + [
+          "the patient number in the create condition is invalid, "
+            + "so the number in the Patient resource was used to search for an existing record"
+        ]
+      )
     }
     entry.name = try name(of: write)
     return (entry, doubts)
@@ -169,7 +178,9 @@ extension FHIRWriter {
     switch parsed {
     case nil, .identifier(nil, _): throw .notServed("the only supported condition is 'identifier=SYSTEM|VALUE'")
     case let condition? where !condition.isMet(by: write.resource):
-      throw .invalid("\(write.type).identifier", "the resource does not have the identifier of the condition")
+      throw .invalid(
+        "\(write.type).identifier", "the resource must contain the identifier that the request's condition searches for"
+      )
     case .identifier(let system?, let value): return call.sender.name(write.type, system: system, value: value)
     case .number: return nil
     }

@@ -68,7 +68,8 @@ struct ReferenceResolver: Sendable {
     let holder = try await writer.store.person(with: number, timeout: timeout)?.record.name.id
     if holder == patient || holder == nil && !own.numbers.contains(where: { $0.scheme == number.scheme }) { return }
     let path = "\(submission.type).\(member)"
-    throw Problem.invalid(path, "'\(path)' has another patient's number: correct the one that is wrong")
+    throw Problem.invalid(
+      path, "the patient number in '\(path)' does not match the referenced patient: correct the one that is wrong")
   }
 
   func entries() async throws -> [SaveResources.Entry] {
@@ -102,7 +103,8 @@ struct ReferenceResolver: Sendable {
       try await !writer.hasMade(record.name)
     {
       throw Problem(
-        .conflict, "anothers-record", "\(record.name.reference) has this number, and \(doubt): check who it is")
+        .conflict, "anothers-record",
+        "\(record.name.reference) already has this patient number, but \(doubt): check the patient's identity")
     }
     if let stated = R4.Patient(json: submission.json), let stored = R4.Patient(json: record.json) {
       warnings = stated.warnings(ofAlertsNotIn: stored, record.name)
@@ -256,7 +258,8 @@ struct ReferenceResolver: Sendable {
       if let known = targets[text] { return known }
       guard let id = try await match(type, condition) else {
         throw Problem.invalid(
-          submission.type, "the patient has no \(type) with the identifier of a conditional reference")
+          submission.type, "a conditional reference cannot be resolved: the patient has no \(type) with that identifier"
+        )
       }
       targets[text] = "\(type)/\(id)"
       return "\(type)/\(id)"
