@@ -20,7 +20,7 @@ extension ClusterView {
       lines += ["", "\(keyspace.name): \(leader), term \(Term(keyspace.term)); \(keyspace.marginText)"]
       if let group = keyspace.leader?.group, !group.notHome.isEmpty {
         let preferred = group.preferred.isEmpty ? "" : "\(group.preferred.joined(separator: " or ")) should lead: "
-        lines.append("  not on its preferred leader: \(preferred)\(group.notHome)")
+        lines.append("  not led by a preferred node: \(preferred)\(group.notHome)")
       }
       lines += replicaTable(keyspace).lines.map { "  \($0)" }
     }

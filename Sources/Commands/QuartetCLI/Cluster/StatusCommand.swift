@@ -77,7 +77,7 @@ enum StatusCommand {
     guard !names.isEmpty else { return nil }
     return
       "the encounters of \(names.joined(separator: ", ")) use the public development keys: "
-      + "\(IndexKeys.developmentAdvice)"
+      + IndexKeys.developmentAdvice
   }
 }
 

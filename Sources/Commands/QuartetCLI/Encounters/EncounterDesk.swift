@@ -278,8 +278,7 @@ struct EncounterDesk: Sendable {
     for warning in warnings {
       console.say("warning: \(warning)")
       guard let substance = warning.substance else { continue }
-      console.line("\(warning.code == .possibleAllergy ? "possibly allergic, according to another record" : "allergic"): "
-        + "\(substance)")
+      console.line("\(warning.code == .possibleAllergy ? "possibly allergic, according to another record" : "allergic"): \(substance)")
     }
   }
 

@@ -170,8 +170,7 @@ extension EncounterDesk {
       } catch {
         throw CommandFailure.usage(
           "NUMBER takes an electronic prescription's number, such as 24F5DA-A83008-7EFE6Z; this one \(error). "
-            + "For a paper form, add "
-            + "--form paper")
+            + "For a paper form, add --form paper")
       }
     }
     if invocation.isJSON {

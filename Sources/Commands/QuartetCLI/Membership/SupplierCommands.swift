@@ -113,9 +113,9 @@ enum SupplierCommands {
         json.setMember("keyspaces_cut_off", to: .array(cutOff.map { .string($0) }))
         console.say(
           "warning: \(WriteProblem.list(cutOff)) is unreachable and has a local quorum. In that nation, "
-            + "the supplier keeps its "
-            + "votes and access until the partition ends, unless somebody stops its machines. Doing so also stops the "
-            + "nation's writes if they need its votes. First ask staff there whether the other suppliers' voters are "
+            + "the supplier keeps its votes and access until the partition ends, unless somebody stops its machines. "
+            + "Doing so also stops the nation's writes if they need its votes. "
+            + "First ask staff there whether the other suppliers' voters are "
             + "running: if too many are permanently lost, only a restore can recover the keyspace after the isolation")
       }
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }

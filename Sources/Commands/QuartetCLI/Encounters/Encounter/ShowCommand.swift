@@ -55,7 +55,7 @@ extension EncounterDesk {
       if !withheld.isEmpty {
         console.say(
           "warning: the encounter also has resources that you lack permission to read: "
-            + "\(withheld.joined(separator: ", "))")
+            + withheld.joined(separator: ", "))
       }
       return report(silent: parts.silent)
     } catch let failure as CommandFailure where failure.code == EncounterError.Code.notFound.name {
