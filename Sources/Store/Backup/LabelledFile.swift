@@ -178,7 +178,7 @@ package struct LabelledFile {
     var reader = ByteReader(summary.description)
     let version = try reader.u16("label's version")
     guard [Self.version, Self.encryptableVersion].contains(version) else {
-      throw ArchiveError(.damaged, "'\(path)' was written by a newer version of quartet: use that version")
+      throw ArchiveError(.damaged, "'\(path)' was written by a newer program: upgrade quartet to read it")
     }
     return reader
   }
