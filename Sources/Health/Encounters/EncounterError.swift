@@ -87,7 +87,7 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
 }
 
 extension EncounterError {
-  static let requestRecordGone = EncounterError(.unavailable, "the request's record is gone: ask again")
+  static let requestRecordGone = EncounterError(.unavailable, "the request's record no longer exists: try again")
 
   static func notFound(_ type: String, _ id: ResourceID) -> EncounterError {
     EncounterError(.notFound, "there is no such \(type)", about: ["\(type)/\(id)"])
@@ -103,14 +103,14 @@ extension EncounterError {
   static func ambiguous(_ type: String, _ id: ResourceID, _ homes: [Nation]) -> EncounterError {
     let names = homes.map(\.description).joined(separator: " and ")
     return EncounterError(
-      .conflict, "\(names) each have a \(type) of this id: say which nation's is meant", about: ["\(type)/\(id)"])
+      .conflict, "\(names) each have a \(type) with this id: specify the nation", about: ["\(type)/\(id)"])
   }
 
   package static func inactive(_ id: ResourceID) -> EncounterError {
     EncounterError(
       .conflict,
       "the patient's record is inactive: make it active with 'quartet patient amend', or merge it into the one in use. "
-        + "A call can be opened for somebody unknown meanwhile, and linked later", about: ["\(R4.Patient.type)/\(id)"])
+        + "Meanwhile, you can open the call for an unidentified patient and link it later", about: ["\(R4.Patient.type)/\(id)"])
   }
 
   static func invalid(_ path: String, _ message: String) -> EncounterError {

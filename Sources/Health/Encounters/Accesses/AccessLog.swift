@@ -130,7 +130,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
     var errors: [EncounterError?] = []
     for await error in ends.prefix(nations.count) { errors.append(error) }
     if let error = errors.compactMap(\.self).first { throw error }
-    if errors.count < nations.count { throw EncounterError(.deadline, "the cluster has not answered in time") }
+    if errors.count < nations.count { throw EncounterError(.deadline, "the cluster did not answer in time") }
   }
 
   /// Drains a nation's queue, and returns the error if that fails. Calls for the same nation run one after another.
@@ -156,7 +156,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
       ($0.queues[nation]?.batch ?? [], $0.queues[nation]?.waiting.isEmpty == false)
     }
     guard !batch.isEmpty || isAnyWaiting else { return false }
-    guard clock.left != nil else { throw EncounterError(.deadline, "the cluster has not answered in time") }
+    guard clock.left != nil else { throw EncounterError(.deadline, "the cluster did not answer in time") }
     if batch.isEmpty {
       let now = try await store.clusterTime(of: nation, timeout: clock.rest)
       let taken = take(from: nation)

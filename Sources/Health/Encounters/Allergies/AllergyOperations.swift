@@ -67,7 +67,7 @@ public struct EndAllergy: EncounterOperation {
   public var home: Nation? { allergy.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    try view.require(!reason.isEmpty, "reason", "say why the allergy has ended")
+    try view.require(!reason.isEmpty, "reason", "a reason is required to end an allergy")
     let loaded = try view.subject(R4.AllergyIntolerance.self, allergy)
     guard !loaded.resource.json.isEnteredInError else {
       throw .refused(EncounterError(.invalidTransition, "the allergy was entered in error", about: [loaded.reference]))

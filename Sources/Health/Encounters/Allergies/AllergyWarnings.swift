@@ -12,7 +12,8 @@ extension RecordEntry {
   }
 
   static let possibleAllergyText: String =
-    "another record that may be this patient's has an active allergy: ask the patient, and link or merge if it is theirs"
+    "another record that may be this patient's has an active allergy: ask the patient. "
+    + "If the record is theirs, link the call to it or merge the records"
 
   /// Returns a warning of this allergy that names its substance.
   func warning(_ code: EncounterWarning.Code, _ message: String) -> EncounterWarning {

@@ -10,7 +10,9 @@ extension EncounterError {
   }
 
   package static let archivedRequest: EncounterError = EncounterError(
-    .archived, "the request was carried out before, and what it wrote is archived or erased: do not send it again")
+    .archived,
+    "the request has already been carried out, and its data has since been archived or erased: "
+      + "do not send it again")
 }
 
 extension EncounterWarning {
@@ -53,7 +55,8 @@ extension EncounterStore {
       return []
     }
     return [
-      EncounterWarning(.archived, "entries last changed before \(horizon) may be archived, and are then left out")
+      EncounterWarning(
+        .archived, "entries last changed before \(horizon) may be archived. Archived entries are not listed")
     ]
   }
 

@@ -97,7 +97,7 @@ extension BookAppointment: Advised {
       let others = try? await store.resources(R4.Appointment.self, of: call, in: home, Deadline(clock.rest / 2))
     else { return Advice() }
     let about = others.filter { $0.resource.status == .booked }.map { "\(R4.Appointment.type)/\($0.id)" }
-    let text = "the call has another booking: cancel that unless both are meant"
+    let text = "the call has another booking: cancel the other booking unless both are needed"
     return Advice(warnings: about.isEmpty ? [] : [EncounterWarning(.orderStands, text, about: about)])
   }
 }
@@ -115,7 +115,7 @@ extension R4.Appointment {
     let named = stated.compactMap { ReferenceTarget($0) }.filter { $0.type == R4.Encounter.type }.map(\.id)
     guard named.isEmpty || named.contains(id) else {
       throw .refused(
-        .contradicting("Appointment.supportingInformation", "names another encounter than the request does"))
+        .contradicting("Appointment.supportingInformation", "names a different encounter from the one in the request"))
     }
     let own = stated.filter { $0.referenced(R4.Encounter.type) == id }
     let others = stated.filter { $0.referenced(R4.Encounter.type) != id }
@@ -179,7 +179,7 @@ extension DecisionView {
       throw .refused(EncounterError(.conflict, "the slot is not free: choose another", about: [slot.reference]))
     }
     if let end = slot.resource.end, end <= at {
-      warnings.append(EncounterWarning(.slotOver, "the slot is over: check its date", about: [slot.reference]))
+      warnings.append(EncounterWarning(.slotOver, "the slot is in the past: check its date", about: [slot.reference]))
     }
     var busy = slot.resource
     busy.setStatus(.busy)

@@ -19,7 +19,7 @@ public struct RebookAppointment: EncounterOperation {
       (slot.home ?? view.home) == view.home, "slot", "the slot is in another nation: use 'EncounterStore.rebook'")
     let (old, status) = try view.appointment(appointment, .cancel)
     let new = try view.require(R4.Slot.self, slot)
-    try view.require(old.resource.slot != slot, "slot", "the appointment is in this slot already")
+    try view.require(old.resource.slot != slot, "slot", "the appointment is already in this slot")
     try view.requireAlive(old.resource.patient, isOverridden: true)
     try view.take(new)
     var draft = old.resource

@@ -34,7 +34,7 @@ public struct PublishSlots: EncounterOperation {
     try view.require(
       zip(ordered, ordered.dropFirst()).allSatisfy { $0.end <= $1.start }, "times", "slots must not overlap")
     if ordered.first?.end ?? view.at < view.at {
-      view.warnings.append(EncounterWarning(.slotOver, "a slot is over already: check its date"))
+      view.warnings.append(EncounterWarning(.slotOver, "one of the slots is in the past: check its date"))
     }
     var written: [VersionedID] = []
     let id: ResourceID
@@ -78,7 +78,7 @@ public struct PublishSlots: EncounterOperation {
 
   fileprivate static func overlap(_ slot: ResourceID) -> EncounterError {
     EncounterError(
-      .duplicate, "the schedule has a slot at this time: withdraw that one first, or use another schedule",
+      .duplicate, "the schedule already has a slot at this time: withdraw that slot first, or use another schedule",
       about: ["\(R4.Slot.type)/\(slot)"])
   }
 }

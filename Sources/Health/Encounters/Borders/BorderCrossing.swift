@@ -233,13 +233,13 @@ struct BorderCrossing: Sendable {
     }
     var halfWay = error
     halfWay.outcome = .unknown
-    halfWay.message = "the request is half done (\(error.message)): send the same request again"
+    halfWay.message = "the request was only partly completed (\(error.message)): send the same request again"
     demand = .done(.failure(halfWay))
   }
 
   private static func givenUp(_ refusal: EncounterError) -> EncounterError {
     EncounterError(
-      .conflict, "this request was given up, and nothing was changed: send a new request", about: refusal.about)
+      .conflict, "this request was aborted, and nothing was changed: send a new request", about: refusal.about)
   }
 }
 

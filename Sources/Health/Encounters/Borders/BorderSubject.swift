@@ -42,7 +42,7 @@ struct MarkIntent<Subject: BorderSubject>: EncounterOperation {
     if let other = loaded.resource.intent, !(Subject.isIntentKeptElsewhere && other.isDue(at: view.now)) {
       throw .refused(
         EncounterError(
-          .conflict, "another request is moving it to '\(other.nation)': ask again in a minute",
+          .conflict, "another request is moving this resource to '\(other.nation)': try again in a minute",
           about: [loaded.reference]))
     }
     var marked = loaded.resource
@@ -65,7 +65,7 @@ struct MarkIntent<Subject: BorderSubject>: EncounterOperation {
     else {
       throw .refused(
         EncounterError(
-          .requestReused, "the request id was used before for `\(record.operation)` with other arguments"))
+          .requestReused, "the request id was used before for `\(record.operation)` with different arguments"))
     }
     return true
   }

@@ -55,7 +55,7 @@ extension EncounterStore {
       case .done(let result): return try result.get()
       case .perform(let operation, let request):
         if isDestinationAway, crossing.needsDestination {
-          let message = "'\(crossing.destination)' does not answer: ring its service, or ask again when it is back"
+          let message = "'\(crossing.destination)' does not answer: ring the receiving service, or try again when that nation is reachable"
           crossing.learn(.failure(EncounterError(.unavailable, message).told(of: request)))
           continue
         }

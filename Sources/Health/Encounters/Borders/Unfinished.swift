@@ -95,7 +95,7 @@ extension EncounterStore {
       throw .damaged("the stored plan of a cross-nation request cannot be read", ["\(left.type)/\(left.id)"])
     }
     if let origin = left.intent.origin.home, origin != left.id.home, await isAway(origin, before: clock.rest) {
-      throw EncounterError(.unavailable, "'\(origin)' does not answer: ask again when it is back")
+      throw EncounterError(.unavailable, "'\(origin)' does not answer: try again when that nation is reachable")
     }
     let request = Request(
       left.intent.request, by: agent, at: at, correlation: left.intent.request, deadline: clock.rest)

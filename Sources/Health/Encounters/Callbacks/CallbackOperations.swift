@@ -13,7 +13,8 @@ public struct RequestCallback: EncounterOperation {
   /// How far ahead a callback may be due. A later time is assumed to have a mistyped month or year.
   fileprivate static let dueSecondsMax: Int64 = 27 * 86_400
   fileprivate static let borderAdvice: String =
-    "a callback stays in the nation that took its call: have the other service take a new call for the patient"
+    "a callback must stay in the nation that took the call: "
+    + "ask the other service to open a new call for the patient"
 
   public init(for encounter: ResourceID, by provider: Service, _ priority: Priority, due: Instant? = nil) {
     self.encounter = encounter
@@ -38,7 +39,9 @@ public struct RequestCallback: EncounterOperation {
       let waiting = try view.require(R4.Task.self, id)
       view.warnUnless(waiting, isWith: provider)
       if waiting.resource.lease?.isRunning(at: view.now) == true {
-        let text = "the request joined a callback that a clinician has claimed, and may have made already: tell them"
+        let text =
+          "the request was merged into an existing callback that a clinician has claimed. "
+          + "They may already have rung the patient: tell them about this request"
         view.warnings.append(EncounterWarning(.alreadyAssigned, text, about: [waiting.reference]))
       }
       let task = try view.raiseCallback(waiting, to: priority, rank: rank, deadline: deadline)
@@ -174,7 +177,8 @@ public struct MoveCallback: EncounterOperation {
     if let lease = loaded.resource.lease, lease.isRunning(at: view.now) {
       throw .refused(
         EncounterError(
-          .conflict, "a clinician has claimed it until \(lease.until): leave it there", about: [loaded.reference]))
+          .conflict, "the callback cannot be moved, because a clinician has claimed it until \(lease.until)",
+          about: [loaded.reference]))
     }
     return try view.advance((loaded, .requested), because: reason) {
       $0.endLease()

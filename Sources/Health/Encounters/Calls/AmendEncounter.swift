@@ -39,7 +39,7 @@ public struct AmendEncounter: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
     for (path, text) in [("complaint", complaint), ("telephone", telephone), ("note", note)] {
       try view.require(
-        text?.utf8.count ?? 0 <= Self.textBytesMax, path, "the text may have \(Self.textBytesMax) bytes at most")
+        text?.utf8.count ?? 0 <= Self.textBytesMax, path, "the text must not exceed \(Self.textBytesMax) bytes")
     }
     try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)])
     let loaded = try view.subject(R4.Encounter.self, encounter)
@@ -47,7 +47,9 @@ public struct AmendEncounter: EncounterOperation {
     guard loaded.resource.status?.isTerminal == false else {
       let kept = loaded.resource.duplicateOf.map { ["\(R4.Encounter.type)/\($0)"] } ?? []
       let text =
-        kept.isEmpty ? "the call has ended: reopen it, and amend that" : "the call is a duplicate: amend the kept one"
+        kept.isEmpty
+        ? "the call has ended: reopen it, then amend the reopened call"
+        : "the call is a duplicate: amend the call that was kept instead"
       throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference] + kept))
     }
     view.note(encounter: encounter, patient: loaded.resource.patient)
@@ -64,7 +66,7 @@ public struct AmendEncounter: EncounterOperation {
     }
     try replaceFacts(in: &call, of: loaded, &view)
     if let note = note?.unlessBlank {
-      try view.require(call.notes.count < Self.notesMax, "note", "a call may have \(Self.notesMax) notes at most")
+      try view.require(call.notes.count < Self.notesMax, "note", "a call cannot have more than \(Self.notesMax) notes")
       call.addNote(note, by: view.request.agent.user, at: view.at)
     }
     guard call != loaded.resource else {
@@ -99,7 +101,7 @@ public struct AmendEncounter: EncounterOperation {
     if let scene, mayReplace("scene", isKnown: scene.isSafe) { call.report(scene) }
     try view.require(
       call.scene?.text?.utf8.count ?? 0 <= Self.textBytesMax, "scene",
-      "all dangers together may have \(Self.textBytesMax) bytes at most")
+      "the descriptions of dangers must not exceed \(Self.textBytesMax) bytes in total")
   }
 }
 

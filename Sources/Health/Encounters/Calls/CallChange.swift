@@ -61,7 +61,9 @@ extension DecisionView {
       let facts = [
         change.priority.map { "at least the priority \($0.code)" }, change.place.map { _ in "this address" },
       ]
-      let text = "these tasks have changed too, and now have \(facts.compactMap(\.self).joined(separator: " and "))"
+      let text =
+        "the call's other tasks were also updated, "
+        + "and now have \(facts.compactMap(\.self).joined(separator: " and "))"
       warnings.append(EncounterWarning(.alsoChanged, text, about: changed.map(\.reference)))
     }
     return changed
@@ -155,7 +157,8 @@ extension DecisionView {
   /// - Parameter ahead: the maximum number of seconds after the request. The lower limit is one day before the request.
   mutating func plausible(_ time: Instant?, ahead: Int64, called name: String) -> Instant? {
     guard let time, !(-86_400...ahead).contains(time.seconds(since: at)) else { return time }
-    let text = "'\(name)' is implausibly \(time < at ? "early" : "late"), and was not used: check its date and zone"
+    let text =
+      "'\(name)' is implausibly \(time < at ? "early" : "late"), and was not used: check its date and time zone"
     warnings.append(EncounterWarning(.replaced, text))
     return nil
   }
@@ -173,13 +176,15 @@ extension CallChange {
 
 extension EncounterWarning {
   static func tellCrew(of task: String) -> EncounterWarning {
-    EncounterWarning(.tellCrew, "a unit has been sent already: have its crew told", about: [task])
+    EncounterWarning(
+      .tellCrew, "a unit has already been sent: make sure that its crew is told of this change", about: [task])
   }
 
   fileprivate static func notUpdated(_ task: ResourceID) -> EncounterWarning {
     EncounterWarning(
       .notUpdated,
-      "a task of the call may lack this change, as it is beyond your roles or in another nation: ring its service",
+      "one of the call's tasks may not have been updated, "
+        + "because it is in another nation or you lack permission to change it: ring the service that has the task",
       about: ["\(R4.Task.type)/\(task)"])
   }
 }

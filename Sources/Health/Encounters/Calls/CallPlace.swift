@@ -105,11 +105,12 @@ extension DecisionView {
       }
       guard isBeforeAmendment else { break }
       let text =
-        "this address has been corrected, and the corrected one stays: amend the call if the patient is at this one"
+        "the address in this request was ignored, because it has since been corrected on the call. "
+        + "If the patient is at the address you gave, amend the call"
       warnings.append(EncounterWarning(.addressKept, text, about: [call.reference]))
       return true
     }
-    let text = "the call's address had been amended, and this request has replaced it: check which one is right"
+    let text = "this request overwrote an address that had been amended on the call: check which address is correct"
     warnings.append(EncounterWarning(.addressChanged, text, about: [call.reference]))
     return false
   }

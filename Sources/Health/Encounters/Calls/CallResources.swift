@@ -17,7 +17,7 @@ struct CallResources {
 
   func warnings(ofSilence code: EncounterWarning.Code, _ consequence: String) -> [EncounterWarning] {
     silent.map {
-      EncounterWarning(code, "'\($0)' does not answer, or your roles may not look there, so \(consequence)")
+      EncounterWarning(code, "'\($0)' does not answer or you lack permission to read its data, so \(consequence)")
     }
   }
 }
@@ -87,13 +87,15 @@ extension EncounterStore {
   {
     let parts = await callParts(of: encounter, types: types, clock)
     let groups = [
-      (parts.read.filter(\.isOpenOrder).map(\.reference), "still stands"),
-      (parts.unread.map(\.description), "may still stand"),
+      (parts.read.filter(\.isOpenOrder).map(\.reference), "is still active"),
+      (parts.unread.map(\.description), "may still be active"),
     ]
     return groups.filter { !$0.0.isEmpty }.map { about, state in
       EncounterWarning(
-        .orderStands, "\(cause), and one of its orders \(state): have that cancelled unless it is still needed",
+        .orderStands,
+        "\(cause), but a prescription or booking for it \(state): "
+          + "have that order cancelled unless it is still needed",
         about: about)
-    } + parts.warnings(ofSilence: .orderStands, "an order may still stand there")
+    } + parts.warnings(ofSilence: .orderStands, "a prescription or booking may still be active in that nation")
   }
 }

@@ -21,7 +21,7 @@ struct CallerDetails {
   init(_ stated: R4.Patient, isValid: (JSONValue) -> Bool) {
     for member in stated.json.members ?? [] where patient.json[member.name] != member.value {
       guard Self.storedMembers.contains(member.name) else {
-        warn("a member of 'Patient' that a new record cannot have, such as 'id' or 'link', was left out")
+        warn("a 'Patient' field was ignored, because fields such as 'id' and 'link' cannot be set on a new record")
         continue
       }
       let given = member.value.array ?? [member.value]
@@ -35,7 +35,7 @@ struct CallerDetails {
         warn(
           member.name == "birthDate"
             ? "the date of birth was not understood, and was left out: write it as 12/4/1961"
-            : "'Patient.\(member.name)' is malformed or too long, and was not stored whole: ask the caller again")
+            : "'Patient.\(member.name)' is malformed or too long, and was not stored in full: ask the caller again")
       }
       if let first = kept.first {
         patient.json.setMember(member.name, to: member.value.array == nil ? first : .array(kept))
@@ -90,7 +90,8 @@ struct CallerDetails {
       }.map(\.0) + patient.alerts(missingIn: record).map { "'\($0)'" }
     guard !new.isEmpty else { return [] }
     let text =
-      "the patient is on record, and these details were not stored: \(new.joined(separator: ", ")). Amend the record if they are right"
+      "the patient already has a record, so these details were not stored: \(new.joined(separator: ", ")). "
+      + "Amend the record if they are right"
     return [EncounterWarning(.factsLeftOut, text, about: ["\(R4.Patient.type)/\(id)"])]
   }
 

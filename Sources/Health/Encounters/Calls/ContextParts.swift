@@ -24,7 +24,8 @@ extension EncounterStore {
       guard let patient = call.resource.patient else { return [] }
       let parts: [String] = try await contextParts(of: encounter, filedUnder: patient, clock)
       let text: String =
-        "these documents or medication records are not marked: ask their senders to mark this call's as errors"
+        "these documents or medication records were not marked as entered in error: "
+        + "ask their senders to mark any that belong to this call"
       return parts.isEmpty ? [] : [EncounterWarning(.notMarked, text, about: parts)]
     } catch {
       return [EncounterWarning(.notMarked, "the call's documents could not be looked up: repeat the request")]

@@ -73,8 +73,9 @@ struct MergeDuplicateCall: EncounterOperation {
         try view.row(Keys.task(ofNeed: need, encounter: kept)) == nil, try view.workElsewhere(kept, for: need).isEmpty
       else { continue }
       let text =
-        "the duplicate waits for help that the other call has not requested, such as backup: request it there, "
-        + "stand it down, or keep this call"
+        "the duplicate has a task, such as backup, that the call to be kept lacks: "
+        + "request the same help on that call, "
+        + "stand the task down, or keep this call instead"
       throw .refused(EncounterError(.conflict, text, about: about))
     }
     let unserved: [R4.Task] = ended + tasks.filter { $0.status != .completed }
@@ -93,16 +94,18 @@ struct MergeDuplicateCall: EncounterOperation {
       }
       if isAmbulance, !hasAmbulance {
         doubts.append(
-          "the duplicate was \(priority.code), and no ambulance task is open for this call: request one if it is needed"
+          "the duplicate had priority \(priority.code), but the kept call has no open ambulance task: "
+            + "request one if it is needed"
         )
       }
       if isAmbulance, hasAmbulance, try view.haveAllUnitsLeft(kept) {
-        doubts.append("this call's units have left the scene: request an ambulance if somebody is still waiting there")
+        doubts.append(
+          "the kept call's units have left the scene: request an ambulance if somebody is still waiting there")
       }
       try view.spread(CallChange(priority: priority), in: kept)
     }
     if unserved.contains(where: { $0.kind == .callback }), !open.contains(.callback) {
-      doubts.append("the duplicate had a callback, and none is open for this call: request one if it is needed")
+      doubts.append("the duplicate had a callback, but the kept call has no open callback: request one if it is needed")
     }
     view.warnings += doubts.map { EncounterWarning(.belowTriage, $0, about: about) }
   }
@@ -141,7 +144,7 @@ struct MergeDuplicateCall: EncounterOperation {
 
     let about: [String] = ["\(R4.Encounter.type)/\(duplicate)"]
     guard isComparable else {
-      let text = "the two calls could not be compared: check that the kept one lacks nothing"
+      let text = "the two calls could not be compared: check that the kept call has all the duplicate's details"
       return view.warnings.append(EncounterWarning(.notMoved, text, about: about))
     }
     let facts: [(name: String, isLacking: Bool)] = [
@@ -153,8 +156,8 @@ struct MergeDuplicateCall: EncounterOperation {
     ]
     let lacking: String = facts.filter(\.isLacking).map(\.name).joined(separator: ", ")
     guard !lacking.isEmpty else { return }
-    let remark: String = isNoted && !isDangerLeft ? ", except in a note" : ""
-    let text = "the kept call lacks the duplicate's \(lacking)\(remark): amend it with what is right"
+    let remark: String = isNoted && !isDangerLeft ? " (copied only into a note)" : ""
+    let text = "the kept call lacks the duplicate's \(lacking)\(remark): amend the kept call with the correct details"
     view.warnings.append(EncounterWarning(.notMoved, text, about: about))
   }
 }
@@ -195,7 +198,9 @@ extension MergeDuplicateCall: Prepared, Reducible, FollowedUp {
     guard let own, let patient = own.patientID else { return nil }
     let summary: SafetySummary = await store.safetySummary(about: .call(duplicate), adding: [], clock)
     guard own.isPatientKnown || !summary.activeAllergies.isEmpty || !summary.warnings.isEmpty else { return nil }
-    let text = "the duplicate has another patient record than the kept call: link that to it if it is the patient's"
+    let text =
+      "the two calls have different patient records. "
+      + "If the duplicate's record is the correct one, link the kept call to it"
     let allergies: [String] = summary.activeAllergies.filter(\.isCertain).map(\.reference)
     return EncounterWarning(
       .notMoved, text, about: ["\(R4.Patient.type)/\(patient)"] + allergies.prefix(SafetySummary.namedMax))
@@ -267,7 +272,7 @@ extension EncounterStore {
       return try await perform(MergeDuplicateCall(duplicate, into: kept), as: step.within(clock)).warnings
     } catch {
       if error.code == .requestReused { return [] }
-      let advice = "ring its service, and cancel the duplicate again to retry"
+      let advice = "ring the service that has that call, and cancel the duplicate again to retry"
       let about: [String] = ["\(R4.Encounter.type)/\(kept)"]
       return [
         EncounterWarning(.belowTriage, "the kept call may lack the duplicate's priority: \(advice)", about: about),

@@ -157,18 +157,20 @@ public struct CancelEncounter: EncounterOperation {
     // kept.
     guard try view.home(of: R4.Encounter.type, id) == view.home || id < encounter else {
       let text =
-        "across nations the call with the lower id must be kept: cancel the other as the duplicate, or cancel this one"
-        + " without naming the other"
+        "when two calls are in different nations, the one with the lower id must be kept: "
+        + "cancel the other call as the duplicate, or cancel this one"
+        + " without marking it as a duplicate"
       throw .refused(EncounterError(.conflict, text, about: about))
     }
     let kept = try view.evidence(R4.Encounter.self, id)
     guard kept.status != .cancelled, kept.status != .enteredInError else {
       let text =
-        "the encounter that would be kept was cancelled itself: keep this one, or name one that reopened it"
+        "the call to be kept has itself been cancelled. "
+        + "Keep this call instead or, if the other was reopened, give the id of the reopened call"
       throw .refused(EncounterError(.conflict, text, about: about))
     }
     if let rank = own.resource.rank, rank < kept.rank ?? .max {
-      let text = "the duplicate's triage is more urgent than that of the call that is kept: set the disposition there"
+      let text = "the duplicate was triaged as more urgent than the kept call: update the kept call's disposition"
       view.warnings.append(EncounterWarning(.belowTriage, text, about: about))
     }
   }

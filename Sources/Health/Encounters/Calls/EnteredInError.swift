@@ -116,8 +116,9 @@ extension EncounterStore {
       let isOrder = row.key.parts.contains { EnteredInErrorCleanup<Store>.orderTypes.contains($0) }
       warnings.append(
         isOrder
-          ? EncounterWarning(.notWithdrawn, "an order may still stand, because \(row.warning)")
-          : EncounterWarning(.notMarked, "a resource may not be marked, because \(row.warning)"))
+          ? EncounterWarning(.notWithdrawn, "a prescription or booking may still be active, because \(row.warning)")
+          : EncounterWarning(
+            .notMarked, "a resource may not have been marked as entered in error, because \(row.warning)"))
     }
     var seen: Set<EncounterWarning> = []
     return warnings.filter { seen.insert($0).inserted }
@@ -167,10 +168,15 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
       let later = try await store.resources(R4.Encounter.self, of: encounter, in: home, clock)
       let ids: [ResourceID] = later.map(\.id) + [call.resource.partOf].compactMap(\.self)
       let standing = try await store.bodies(type, ids, near: home, clock).filter { !$0.value.isEnteredInError }
-      let text = "another encounter of this reopened call is unmarked, with its orders: mark it too if it is wrong"
+      let text =
+        "this call was reopened, so it has another encounter. That encounter and its orders are unchanged: "
+        + "mark it as entered in error too if it is also wrong"
       return standing.keys.sorted().map { EncounterWarning(.notMarked, text, about: ["\(type)/\($0)"]) }
     } catch {
-      return [EncounterWarning(.notMarked, "the call's other encounters could not be read, and may be unmarked")]
+      return [
+        EncounterWarning(
+          .notMarked, "the call's other encounters could not be read, and may not be marked as entered in error")
+      ]
     }
   }
 
@@ -253,7 +259,7 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
       }
       warnings.append(
         EncounterWarning(
-          .notWithdrawn, "no cancellation was queued for the pharmacy: ring it",
+          .notWithdrawn, "the cancellation message could not be queued: ring the pharmacy to cancel the prescription",
           about: ["\(R4.Communication.type)/\(message.id)"]))
     }
     return warnings
@@ -271,14 +277,18 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
     -> [EncounterWarning]
   {
     guard let error = await failure(of: operation, type, id) else { return [] }
-    return [EncounterWarning(.notWithdrawn, "the order is not cancelled: \(error.message)", about: ["\(type)/\(id)"])]
+    return [
+      EncounterWarning(.notWithdrawn, "the order could not be cancelled: \(error.message)", about: ["\(type)/\(id)"])
+    ]
   }
 
   private static func warning(ofOrdersIn nation: Nation, after error: EncounterError) -> EncounterWarning {
     let text =
       error.code == .unauthorised
-      ? "orders may still stand in '\(nation)', where your roles may not look. Repeat the request with `booking` and `prescribing`, or `records`"
-      : "'\(nation)' does not answer, so orders may still stand there: repeat the request"
+      ? "prescriptions or bookings may still be active in '\(nation)', because you lack permission to read them. "
+        + "Repeat the request with the roles `booking` and `prescribing`, or with `records`"
+      : "'\(nation)' does not answer, so prescriptions or bookings may still be active in that nation: "
+        + "repeat the request"
     return EncounterWarning(.notWithdrawn, text)
   }
 
@@ -296,7 +306,10 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
         if let error { warnings.append(Self.notMarked(about, after: error)) }
       } else if message.channel == .postEvent, message.status == .inProgress || message.status == .completed {
         warnings.append(
-          EncounterWarning(.notMarked, "the practice was told of this call: notify it of the error", about: about))
+          EncounterWarning(
+            .notMarked,
+            "the GP practice was already sent a message about this call: "
+              + "tell the practice that the call was entered in error", about: about))
       }
     }
     return warnings
@@ -329,10 +342,11 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
   }
 
   private static func notMarked(_ about: [String], after error: EncounterError) -> EncounterWarning {
-    let advice = error.code == .unauthorised ? "with `call-handling` or `records`" : "to try again"
+    let advice = error.code == .unauthorised ? "with the role `call-handling` or `records`" : "to try again"
     return EncounterWarning(
       .notMarked,
-      "this resource may be unmarked, though its encounter was entered in error: repeat the request \(advice)",
+      "the encounter was marked as entered in error, but this resource may not have been: "
+        + "repeat the request \(advice)",
       about: about)
   }
 

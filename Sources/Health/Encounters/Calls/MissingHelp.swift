@@ -23,10 +23,14 @@ extension DecisionView {
     else { return }
     let about: [String] = calls.map(\.reference) + (kept.map { ["\(R4.Encounter.type)/\($0)"] } ?? [])
     if triage.isAmbulance {
-      let text = "the triage gave an ambulance's priority, and no request for one is known: check that none is needed"
+      let text =
+        "the call was triaged as needing an ambulance, but no ambulance request was found: "
+        + "check whether one is needed"
       warnings.append(EncounterWarning(.noAmbulance, text, about: about))
     } else if triage.rank <= Priority.clinicianCallbackRank, !calls.contains(where: \.resource.wasAttended) {
-      let text = "the triage asked for a callback, and no request of that urgency is known: check that none is needed"
+      let text =
+        "the call was triaged as needing a callback, but no callback of that urgency was found: "
+        + "check whether one is needed"
       warnings.append(EncounterWarning(.noCallback, text, about: about))
     }
   }

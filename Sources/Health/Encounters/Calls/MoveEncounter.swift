@@ -60,7 +60,8 @@ public struct TransferCare: EncounterOperation {
       view.warnings.append(
         EncounterWarning(
           .notMoved,
-          "the call's tasks stay with their services: move those that \(service) takes over, but callbacks only within their nation",
+          "the call's tasks were not transferred with it: move any that \(service) should take over. "
+            + "Callbacks cannot be moved to another nation",
           about: work.map { "\(R4.Task.type)/\(HandedOver($0.value)?.successor.text ?? $0.id)" }))
     }
     let made = try view.createInMinute(request, role: "request")
@@ -79,7 +80,8 @@ extension TransferCare: FollowedUp, Reducible {
     performed.warnings.append(
       EncounterWarning(
         .notConfirmed,
-        "the call has left your list, but '\(service.nation)' does not answer and may not see it: "
+        "the call was transferred and is no longer in your list, but '\(service.nation)' does not answer, "
+          + "so the receiving service may not see the call: "
           + "ring \(service), or transfer the call back",
         about: ["\(R4.Encounter.type)/\(encounter)"]))
   }

@@ -118,8 +118,9 @@ public struct ReopenEncounter: EncounterOperation {
     if let kept = old.resource.duplicateOf {
       try view.separate(old.resource, of: [patientID, followed], from: kept)
       let text =
-        "it was the duplicate of this call, which may have an ambulance already: go on there if it is one incident, "
-        + "and otherwise check the priority and danger that it got from this one"
+        "the reopened call had been cancelled as a duplicate of another call, "
+        + "which may already have an ambulance. If both are the same incident, continue with the other call. "
+        + "Otherwise check the priority and danger that were copied to the other call"
       view.warnings.append(EncounterWarning(.wasDuplicate, text, about: ["\(R4.Encounter.type)/\(kept)"]))
     }
     // Remove the old encounter from the repeat caller index, so that one incident counts as one call.

@@ -25,7 +25,9 @@ extension DecisionView {
     }
     try need(keys.flatMap(\.self))
     let refusal = EncounterError(
-      .conflict, "the \(name) has changed since the form's time: if the form is right, repeat this without that time",
+      .conflict,
+      "the \(name) has changed since the paper form was written. "
+        + "If the form is correct, repeat the request without the form's time",
       about: [loaded.reference])
     for pair in keys {
       guard let head = try row(pair[0]).flatMap({ ResourceHead($0) }),
@@ -44,7 +46,8 @@ extension EncounterWarning {
   static func newerThanPaper(_ fact: String, of call: String) -> EncounterWarning {
     EncounterWarning(
       .olderVersion,
-      "the call has changed since the form's time, and keeps its \(fact): if the form is right, amend it without that time",
+      "the \(fact) was not updated, because the call has changed since the paper form was written. "
+        + "If the form is correct, amend the call without the form's time",
       about: [call])
   }
 }

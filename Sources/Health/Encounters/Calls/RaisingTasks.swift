@@ -10,7 +10,7 @@ extension DecisionView {
   {
     guard let bytes = try row(Keys.openWork(encounter)) else { return [] }
     guard let entries = SharedRow(bytes)?.entries else {
-      warnings.append(.notRaised("the list of the encounter's tasks is damaged"))
+      warnings.append(.notRaised("the list of the encounter's tasks is corrupt"))
       return []
     }
     for entry in entries where priority.isAmbulance {
@@ -28,21 +28,23 @@ extension DecisionView {
       let isCallback = task.resource.kind == .callback
       guard (isCallback ? rank : priority.rank) < task.resource.rank ?? .max else { continue }
       if !kinds.contains(isCallback ? .callback : .dispatch) {
-        warnings.append(.notRaised("your roles may not change it", about: [task.reference]))
+        warnings.append(.notRaised("you lack permission to change the task", about: [task.reference]))
       } else if isCallback {
         let deadline = priority.targetSeconds.map { at.adding(seconds: $0) }
         raised.append(try raiseCallback(task, to: priority, rank: rank, deadline: deadline))
       } else if priority.isAmbulance {
         raised.append(try reprioritise(task, to: priority, reason: SetDisposition.raisingReason))
       } else {
-        warnings.append(.notRaised("'\(priority.code)' is no priority of an ambulance", about: [task.reference]))
+        warnings.append(.notRaised("'\(priority.code)' is not an ambulance priority", about: [task.reference]))
       }
     }
     if priority.isAmbulance, !entries.isEmpty, entries.allSatisfy({ $0.value.string == R4.Task.Kind.callback.rawValue })
     {
       warnings.append(
         EncounterWarning(
-          .noAmbulance, "only a callback is open, and triage sends no ambulance: request one",
+          .noAmbulance,
+          "the call was triaged as needing an ambulance, but only a callback is open. "
+            + "Triage does not dispatch an ambulance automatically: request one",
           about: ["\(R4.Encounter.type)/\(encounter)"]))
     }
     return raised
@@ -62,7 +64,7 @@ extension DecisionView {
 extension EncounterWarning {
   static func notRaised(_ reason: String, about: [String] = []) -> EncounterWarning {
     EncounterWarning(
-      .notRaised, "a waiting task may be less urgent than this triage, and was not raised, because \(reason)",
+      .notRaised, "a waiting task may be less urgent than this triage. Its priority was not raised, because \(reason)",
       about: about)
   }
 }

@@ -55,7 +55,7 @@ public struct TakeCall: EncounterOperation {
       if PersonIdentity(patient: patient.json).isKnown || !details.warnings.isEmpty {
         let cause =
           found.isWhole && found.certain == nil
-          ? "no record is certainly the patient's" : "not all records could be searched"
+          ? "no existing record is a definite match for the patient" : "not all records could be searched"
         view.warnings.append(
           EncounterWarning(.newRecord, "\(cause), so a new one was made: link the call if you find the patient"))
       }
@@ -64,7 +64,8 @@ public struct TakeCall: EncounterOperation {
     view.possibleRecords = Array(others.prefix(MergedRecords.countMax))
     if !others.isEmpty {
       let text =
-        "these records may be the patient's: check the details, and \(certain == nil ? "link the call" : "merge them") if so"
+        "these records may be the patient's: "
+        + "check the details, and \(certain == nil ? "link the call" : "merge the records") if they match"
       view.warnings.append(EncounterWarning(.possibleRecord, text, about: others.map { "\(R4.Patient.type)/\($0)" }))
     }
     view.warnings += details.warnings + found.alerts

@@ -90,7 +90,7 @@ public struct SetDisposition: EncounterOperation {
     if !kinds.isEmpty {
       disposed.raisedTasks = try view.raiseTasks(of: encounter, to: priority, rank: rank, kinds: kinds)
     } else {
-      view.warnings.append(.notRaised("your roles may not change it"))
+      view.warnings.append(.notRaised("you lack permission to change the task"))
     }
     if let earlier = loaded.resource.rank, rank < earlier { view.warnings.append(.unfinished(encounter)) }
     return disposed

@@ -63,10 +63,10 @@ public struct CheckMark: Sendable, CustomStringConvertible {
   /// - Throws: `invalid` if the bytes are not a checkpoint, or another version of Quartet wrote them.
   public init(_ bytes: [UInt8]) throws(EncounterError) {
     guard let json = try? JSONValue(parsing: bytes), let owner = json["made_by"]?.string else {
-      throw .invalid("mark", "the file is not the record of an unfinished check")
+      throw .invalid("mark", "the file is not a checkpoint of an unfinished check")
     }
-    guard owner == Self.owner else { throw .invalid("mark", "another version of quartet has begun this check") }
-    guard let read = Self(json) else { throw .invalid("mark", "the record of the unfinished check is corrupt") }
+    guard owner == Self.owner else { throw .invalid("mark", "this check was started by another version of quartet") }
+    guard let read = Self(json) else { throw .invalid("mark", "the checkpoint of the unfinished check is corrupt") }
     self = read
   }
 

@@ -31,17 +31,17 @@ public struct CheckFault: Hashable, Sendable, CustomStringConvertible {
     (3, "a prescription's number is used once"),
     (4, "an encounter has one open task for each need, and a task is in its queue exactly while it is waiting"),
     (5, "versions are 1, 2, 3 without gaps, history never shrinks, and every version is as it was written"),
-    (6, "a status moves along its life cycle only, and its conditions hold"),
-    (7, "a queue's item has one claim at a time, and the numbers of claims rise"),
+    (6, "every status change is a valid transition, and each resource meets the requirements of its status"),
+    (7, "a queue item has one claim at a time, and claim numbers increase"),
     (
       8,
-      "a place in a queue is lowered by a downgrade alone and no clock is set back, and a repeat caller reaches a clinician"
+      "only a downgrade lowers a task's priority, waiting times are never reset, and a repeat caller reaches a clinician"
     ),
-    (9, "every version was written by a request that has a record, and records tell what was written"),
+    (9, "every version was written by a request that has a record, and each record lists what its request wrote"),
     (10, "a verified number has one active patient"),
-    (11, "references lead to resources, or outside the store"),
+    (11, "every reference points to a stored resource or to an external system"),
     (12, "every organisation that must be informed has a message"),
-    (15, "every row of an index is what the resources say"),
+    (15, "every index row matches the stored resources"),
   ]
 }
 

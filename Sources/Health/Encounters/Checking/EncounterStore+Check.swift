@@ -71,10 +71,10 @@ struct CheckRun<Store: KeyValueStore> {
       try await store.get(Keys.indexKeys, options: ReadOptions(timeout: timeout)).origin
     }
     for (nation, origin) in try answers.all() {
-      guard origin.cluster == mark.cluster else { throw .invalid("mark", "this check was begun in another cluster") }
+      guard origin.cluster == mark.cluster else { throw .invalid("mark", "this check was started in another cluster") }
       let before = mark.tally.report.revisions.first { $0.nation == nation }?.revision
       guard before.map({ $0 <= origin.revision }) ?? true else {
-        throw .invalid("mark", "keyspace '\(nation)' was put back to an earlier state since this check was begun")
+        throw .invalid("mark", "keyspace '\(nation)' was restored to an earlier state after this check started")
       }
     }
     for address in mark.unfinished {

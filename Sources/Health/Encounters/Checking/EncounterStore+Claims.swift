@@ -34,7 +34,7 @@ extension EncounterStore {
           success: [.delete(KeyRange(only: key), wantsPrevious: false)]),
         options: WriteOptions(timeout: timeout))
     }
-    guard freed.value.succeeded else { throw EncounterError(.conflict, "the claim has changed: look again") }
+    guard freed.value.succeeded else { throw EncounterError(.conflict, "the number's registration has just changed: check it and try again") }
     return true
   }
 
@@ -52,7 +52,7 @@ extension EncounterStore {
       guard let json = rows.value[1]?.json else { throw .damaged("a resource has no body", [claim.owner]) }
       let entries = IndexEntries(home: claim.home, secrets: secrets).of(owner.type, owner.id, json)
       guard !entries.contains(where: { $0.key == key }) else {
-        throw EncounterError(.conflict, "an active record has the number", about: [claim.owner])
+        throw EncounterError(.conflict, "the number is still in use by an active record", about: [claim.owner])
       }
     }
     let fenceKey = Keys.fence(key, claim.owner)
@@ -67,7 +67,7 @@ extension EncounterStore {
         options: WriteOptions(timeout: timeout))
     }
     guard fenced.value.succeeded else {
-      throw EncounterError(.conflict, "the record has changed: look again", about: [claim.owner])
+      throw EncounterError(.conflict, "the record has just changed: check it and try again", about: [claim.owner])
     }
   }
 }

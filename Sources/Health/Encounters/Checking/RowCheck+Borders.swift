@@ -7,7 +7,7 @@ extension RowCheck {
   mutating func checkBorders(_ name: ResourceName, _ head: ResourceHead, _ facts: CheckedFields) {
     if let intent = facts.intent {
       found.unfinished.append(Unfinished(type: name.type, id: name.id, intent: intent))
-      return note(name, "a request across nations is half done")
+      return note(name, "a cross-nation request is only partly completed")
     }
     // Skip a resource that changed in the last minute, because its request may still be in progress.
     guard !head.isImported, now.seconds(since: head.at) >= BorderIntent.patience else { return }

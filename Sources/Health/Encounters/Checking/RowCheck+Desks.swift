@@ -24,7 +24,7 @@ extension RowCheck {
     let encounter = ResourceName(type: R4.Encounter.type, id: id)
     guard rows.head(encounter, of: id.home ?? nation)?.head?.isHidden == true else { return }
     report(
-      17, "the resource is not marked, though its encounter was entered in error: mark the encounter again", name,
+      17, "the encounter is marked as entered in error, but this resource is not: mark the encounter again", name,
       ["\(encounter)"], isNote: true)
   }
 
@@ -53,7 +53,7 @@ extension RowCheck {
           continue
         }
         report(
-          1, "its unit '\(unit.callsign)' is on a task as '\(spelling)' too", name,
+          1, "the task's unit '\(unit.callsign)' is also allocated under the callsign '\(spelling)'", name,
           [String(decoding: holder, as: UTF8.self)],
           isNote: true)
       }
@@ -67,7 +67,8 @@ extension RowCheck {
       let other = row.entries.first(where: { $0.value.string == R4.Task.Kind.callback.rawValue && $0.id < name.id.text }
       )
     else { return }
-    report(4, "its encounter has another open callback", name, ["\(R4.Task.type)/\(other.id)"], isNote: true)
+    report(
+      4, "this callback's encounter has another open callback", name, ["\(R4.Task.type)/\(other.id)"], isNote: true)
   }
 
   /// Reports an item that several pharmacies have dispensed. Each dispense also writes a version of the item, so the

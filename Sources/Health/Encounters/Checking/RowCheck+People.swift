@@ -8,8 +8,10 @@ extension RowCheck {
     if let reference = facts.described {
       let people = reference.fitting(reference.number.map { self.people(with: $0) } ?? [], \.identity)
       guard people.count != 1 else { return }
-      let reason = people.isEmpty ? "no patient on record fits it" : "several patients fit it"
-      report(18, "the resource is in nobody's record: \(reason)", name, people.map { "\($0.name)" }, isNote: true)
+      let reason = people.isEmpty ? "no stored patient matches its details" : "several patients match its details"
+      report(
+        18, "the resource is not part of any patient's record: \(reason)", name, people.map { "\($0.name)" },
+        isNote: true)
     }
     checkAlertsWereCarried(name, facts)
     guard let identity = facts.identity, identity.isActive else { return }
@@ -37,7 +39,8 @@ extension RowCheck {
       guard let other = patient(id, near: nation), !(other.facts.alerts + other.facts.deniedAlerts).contains(alert)
       else { continue }
       report(
-        18, "a merged record says '\(alert)', but the surviving record does not: amend that one", name,
+        18, "a merged record has the alert '\(alert)', but the surviving record does not: amend the surviving record",
+        name,
         ["\(other.name)"],
         isNote: true)
     }

@@ -14,7 +14,8 @@ extension RowCheck {
     guard isElsewhere || danger != task.scene else { return }
     report(
       19,
-      "the task's \(isElsewhere ? "address" : "danger") differs from its call's: ring its service, and amend the call",
+      "the task's \(isElsewhere ? "address" : "danger") differs from the call's: "
+        + "ring the service that has the task, and amend the call",
       name,
       ["\(R4.Encounter.type)/\(id)"], isNote: true)
   }
@@ -31,7 +32,7 @@ extension RowCheck {
         guard task.isOpenTask, change.priority?.rank ?? -1 < task.rank ?? .max else { continue }
         let kind: String = change.priority == nil ? "an amendment" : "an upgrade"
         report(
-          19, "\(kind) of the call has not reached this task: ring its service",
+          19, "\(kind) of the call has not reached this task: ring the service that has the task",
           ["\(R4.Task.type)/\(id)", "\(holder)"],
           isNote: true)
       }
@@ -48,7 +49,9 @@ extension RowCheck {
     let step: Request = Request(record.request, by: record.agent, at: record.at).step(MergeDuplicateCall.stepLabel)
     guard !rows.isThere(Keys.request(step.id), of: home) else { return }
     report(
-      19, "the kept call may lack this duplicate's priority and danger: cancel it as that call's duplicate again",
+      19,
+      "the kept call may lack this duplicate's priority and danger: "
+        + "to copy them, cancel the duplicate again, naming the same kept call",
       [duplicate, kept].map { "\(R4.Encounter.type)/\($0)" }, isNote: true)
   }
 }

@@ -15,7 +15,7 @@ extension RowCheck {
     if record.clusterTime == nil, let error = timeline.error(of: record.at, at: revision) {
       let clock = error > 0 ? "fast" : "slow, unless the request was backdated"
       report(
-        9, "a client of an earlier version timed this request by its own clock, which was a minute or more \(clock)",
+        9, "an older client timestamped this request with its own clock, which was a minute or more \(clock)",
         [label] + record.writes.map(\.reference), isNote: true)
     }
     for write in record.writes {

@@ -21,7 +21,9 @@ extension RowCheck {
     checkEntries(body.entries.filter { needsFiling || !$0.key.isPatientFiling }, owner: "\(name)")
     if found.plainRows.contains(where: \.key.isFiling) {
       report(
-        15, "an earlier version has left out index rows of patients' records: run 'quartet encounters rebuild'",
+        15,
+        "the index of patients' records is incomplete, because an earlier release did not maintain it: "
+          + "run 'quartet encounters rebuild'",
         ["index/\(nation)"], isNote: true)
     }
     checkOwner(name, body.facts)
@@ -55,7 +57,7 @@ extension RowCheck {
     if status == .triaged, !facts.hasDisposition { report(6, "triaged without a disposition", name) }
     if status == .finished, !facts.hasOutcome { report(6, "finished without an outcome", name) }
     if facts.isRepeatCaller, let rank = facts.rank, rank > Priority.clinicianCallbackRank {
-      report(8, "a repeat caller ranks below a clinician's callback", name)
+      report(8, "a repeat caller's encounter has a lower priority than the minimum, a clinician's callback", name)
     }
   }
 
@@ -69,10 +71,10 @@ extension RowCheck {
     // `checkWorkElsewhere` handles tasks whose encounter is in another nation.
     guard (id.home ?? nation) == nation, let owner = rows.body(encounter, of: nation)?.facts else { return }
     if owner.status.flatMap({ EncounterStatus(rawValue: $0) })?.isTerminal == true {
-      report(6, "the task is open, while its encounter has ended", name, ["\(encounter)"])
+      report(6, "the task is open, but its encounter has ended", name, ["\(encounter)"])
     }
     if kind == .callback, owner.isRepeatCaller, let rank = facts.rank, rank > Priority.clinicianCallbackRank {
-      report(8, "a repeat caller's callback ranks too low", name)
+      report(8, "the callback's priority is too low for a repeat caller", name)
     }
   }
 
@@ -93,7 +95,7 @@ extension RowCheck {
       let target = "\(reference.type)/\(reference.id)"
       let departure = rows.isComplete ? departure(of: reference, from: homes) : nil
       report(
-        11, "a reference points to a resource that \(departure ?? "is not there")", name, [target],
+        11, "a reference points to a resource that \(departure ?? "does not exist")", name, [target],
         isNote: isImported || departure != nil)
     }
   }
@@ -124,7 +126,7 @@ extension RowCheck {
     let owner = ResourceName(type: R4.Encounter.type, id: encounter)
     let status = rows.body(owner, of: home)?.facts.status.flatMap { EncounterStatus(rawValue: $0) }
     if status?.isTerminal == true {
-      report(6, "the task is open, while its encounter has ended", name, ["\(owner)"], isNote: !isHandedOver(name.id))
+      report(6, "the task is open, but its encounter has ended", name, ["\(owner)"], isNote: !isHandedOver(name.id))
     }
     guard let need = keyPart(facts.need) else { return }
     let key = Keys.task(ofNeed: need, encounter: encounter)
@@ -135,7 +137,7 @@ extension RowCheck {
     // If the other task also has an origin, it comes from a handover back to the home nation, which may be unfinished.
     let isAskedAnew = task.facts.origin == nil
     report(
-      4, "the task is open, while another nation's service has a task for the same need", name,
+      4, "the task is open, but another nation's service has a task for the same need", name,
       ["\(other.type)/\(other.id)"],
       isNote: !isAskedAnew || !isHandedOver(name.id))
   }

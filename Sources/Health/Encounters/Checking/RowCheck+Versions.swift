@@ -53,7 +53,7 @@ extension RowCheck {
       return
     }
     guard let head = row.head, version >= head.version else { return }
-    report(5, "version \(version) is in the history, and the current one is \(head.version)", name)
+    report(5, "version \(version) is stored as an earlier version, but the current version is \(head.version)", name)
   }
 
   /// Checks the current version of a resource.
@@ -76,7 +76,9 @@ extension RowCheck {
       chain = head.chain
     }
     chain = ResourceHead.chain(after: chain, version: version.number, digest: version.facts.digest)
-    if version.head.chain != chain { report(5, "version \(version.number) is not as it was written", name) }
+    if version.head.chain != chain {
+      report(5, "version \(version.number) has been altered since it was written", name)
+    }
     guard !version.current.isImported else { return }
     if let before { checkChange(name, version, since: before) }
     checkBooking(name, version.number, version.head, version.facts, since: before)
@@ -85,7 +87,7 @@ extension RowCheck {
   private mutating func checkChange(_ name: ResourceName, _ version: Version, since before: CheckedFields) {
     let (number, now) = (version.number, version.facts)
     if !Self.allows(name.type, before, now) {
-      report(6, "version \(number) has a status that must not follow the one before", name)
+      report(6, "version \(number) makes an invalid status transition", name)
     }
     if let lease = now.lease, let earlier = before.lease, lease.number < earlier.number {
       report(7, "version \(number) has a claim with a lower number than the one before", name)
@@ -145,6 +147,7 @@ extension RowCheck {
     let isNamed = record.writes.contains { $0.type == name.type && $0.id == name.id && $0.version == head.version }
     guard !isNamed else { return }
     report(
-      9, "the record of its request does not list version \(head.version)", name, ["request/\(head.request.hex)"])
+      9, "version \(head.version) is not listed in the record of the request that wrote it", name,
+      ["request/\(head.request.hex)"])
   }
 }

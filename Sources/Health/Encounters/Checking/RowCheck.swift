@@ -44,7 +44,10 @@ struct RowCheck {
     switch parts[0] {
     case "r" where parts.count == 3:
       if isEncrypted, parts[1] == R4.Patient.type, ResourceID(parts[2])?.holdsPatientNumber == true {
-        report(15, "an imported patient's id is a patient's number, and keys are not encrypted", [], isNote: true)
+        report(
+          15,
+          "an imported patient's id contains an NHS, CHI or H&C number, "
+            + "which is exposed because row keys are not encrypted", [], isNote: true)
       }
       name(parts).map { checkResource($0) }
     case "v" where parts.count == 3: name(parts).map { checkHead($0, bytes) }

@@ -66,24 +66,29 @@ extension DecisionView {
     changed.setStatus(try self.next(LifeCycles.dispatch, changed.status, event, of: task.reference), at: at)
     warnings.append(
       EncounterWarning(
-        .leadPassed, "the task goes on, and \(next.callsign) leads it now: send another unit if that one is not enough",
+        .leadPassed,
+        "the task remains open, and \(next.callsign) is now its lead unit: "
+          + "send another unit if more help is needed",
         about: [task.reference]))
     return try update(task, changed)
   }
 }
 
 extension EncounterWarning {
-  private static let backupAdvice: String = "to queue a further unit, request one with another need, such as 'backup'"
+  private static let backupAdvice: String =
+    "for an additional unit, request an ambulance with a different need, such as 'backup'"
 
   static func alreadyAssigned(_ task: String) -> EncounterWarning {
     EncounterWarning(
-      .alreadyAssigned, "the request joined a task that already has its unit, so nothing was queued: \(backupAdvice)",
+      .alreadyAssigned,
+      "the request was merged into an existing task that already has a unit, "
+        + "so nothing was queued: \(backupAdvice)",
       about: [task])
   }
 
   static func notRequeued(_ unit: R4.Task.Supporter, of task: String) -> EncounterWarning {
     EncounterWarning(
-      .notRequeued, "\(unit.callsign) has left the task, and nothing was queued in its place: \(backupAdvice)",
+      .notRequeued, "\(unit.callsign) has left the task, and no replacement was requested: \(backupAdvice)",
       about: [task])
   }
 

@@ -62,7 +62,7 @@ extension DecisionView {
       loaded = try received(loaded, by: intent)
     }
     if let successor = loaded.resource.successor {
-      let text = "the task was handed over to another nation: use the one that took its place"
+      let text = "the task was handed over to another nation: use the task that replaced it"
       throw .refused(
         EncounterError(.invalidTransition, text, about: [loaded.reference, "\(R4.Task.type)/\(successor)"]))
     }
@@ -71,7 +71,8 @@ extension DecisionView {
     {
       throw .refused(
         EncounterError(
-          .invalidTransition, "\(lead) leads the task: send a further unit as support", about: [loaded.reference]))
+          .invalidTransition, "\(lead) is already the task's lead unit: allocate any additional unit as support",
+          about: [loaded.reference]))
     }
     return (loaded, try next(LifeCycles.dispatch, loaded.resource.status, event, of: loaded.reference))
   }

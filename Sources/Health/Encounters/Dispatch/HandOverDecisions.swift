@@ -116,8 +116,10 @@ extension EncounterWarning {
   static func notConfirmed(_ task: ResourceID, by nation: Nation) -> EncounterWarning {
     EncounterWarning(
       .notConfirmed,
-      "the task has left, but '\(nation)' has not confirmed that. Its staff may have sent a unit, or be unable to: ring "
-        + "them now. If you agree to send one from here, open a new call, and have them stand this task down",
+      "the task was handed over, but '\(nation)' has not confirmed receiving it. "
+        + "Its dispatchers may have sent a unit, or may be unable to send one: ring "
+        + "them now. "
+        + "If you agree that your service sends the unit, open a new call and ask them to stand this task down",
       about: ["\(R4.Task.type)/\(task)"])
   }
 }
@@ -134,8 +136,10 @@ extension DecisionView {
       throw .refused(
         EncounterError(
           .conflict,
-          "\(intent.holder): it is not known to be handed over yet. Try again in a minute, or ring the sender, who may "
-            + "have sent a unit. If you agree to send one from here, open a new call, and have the old task stood "
+          "\(intent.holder): the handover is not confirmed yet. "
+            + "Try again in a minute, or ring the sending service, which may "
+            + "have sent a unit. "
+            + "If you agree that your service sends the unit, open a new call, and have the old task stood "
             + "down in both nations",
           about: [loaded.reference]))
     }

@@ -172,7 +172,8 @@ public struct RequestAmbulance: EncounterOperation {
     let about = "\(R4.Task.type)/\(id)"
     if let holder = task.service.flatMap({ Service(nation, $0) }), holder != service {
       view.warnings.append(
-        EncounterWarning(.handedOver, "\(holder) has taken the task over, and keeps it", about: [about]))
+        EncounterWarning(
+          .handedOver, "the task was handed over to \(holder), and remains with that service", about: [about]))
     }
     warnOfClock(of: task, about, &view)
     if task.lead != nil { view.warnings.append(.alreadyAssigned(about)) }
@@ -206,7 +207,8 @@ public struct RequestAmbulance: EncounterOperation {
       let typed = head.storedAt, typed.seconds(since: head.at) > Request.aheadMax
     else { return }
     let text =
-      "the call is from a paper form, but the task waits from now: to count the earlier wait, stand it down and request it with the form's time"
+      "the call was entered from a paper form, but the task's waiting time starts now. "
+      + "To count the earlier wait, stand the task down and request the ambulance again with the form's time"
     view.warnings.append(EncounterWarning(.clockStartsNow, text, about: [call.reference]))
   }
 
@@ -239,8 +241,9 @@ extension RequestAmbulance: CheckedFirst {
     guard let home, home != service.nation, await store.isAway(home, before: clock.rest) else { return }
     throw EncounterError(
       .unavailable,
-      "'\(home)' keeps this call and does not answer: unless \(service) has a task for it, "
-        + "open a new call there for the same patient, and dispatch that")
+      "this call is stored in '\(home)', which does not answer. "
+        + "Unless \(service) already has a task for the call, "
+        + "open a new call at that service for the same patient, and request the ambulance on the new call")
   }
 }
 
@@ -294,15 +297,15 @@ extension RequestAmbulance: FollowedUp, Reducible {
       let waiting = stored?.resource
       if let successor = waiting?.successor {
         let warning = EncounterWarning(
-          .handedOver, "the task has been handed over since", about: ["\(R4.Task.type)/\(successor)"])
+          .handedOver, "the task has since been handed over to another nation", about: ["\(R4.Task.type)/\(successor)"])
         return performed.warnings.append(warning)
       }
       let queue = waiting?.service.flatMap { Service(performed.nation, $0) }?.description ?? "\(performed.nation)"
-      let cause = error.mayPass ? "did not answer" : "has not got the task, because its hand-over was given up"
+      let cause = error.mayPass ? "did not answer" : "did not receive the task, because the handover was aborted"
       let place = waiting?.status?.isOpen == false ? "The original task has ended" : "The task is with \(queue)"
       var advice = error.mayPass ? ": ring \(service), or move the task to a service that can send a unit" : ""
       if error.mayPass, waiting == nil || waiting?.intent != nil {
-        advice += ". Unless it is moved or claimed, it may still be handed over later"
+        advice += ". Unless the task is moved or claimed, it may still be handed over later"
       }
       performed.warnings.append(
         EncounterWarning(

@@ -48,7 +48,7 @@ extension UpgradePriority: FollowedUp, Reducible {
     guard let news = told.first else { return }
     performed.result = news.task
     if !news.wasRaised {
-      let text = "another nation's service has the task, where it is already at least this urgent"
+      let text = "the task was handed over to another nation's service, and already has this priority or a higher one"
       performed.warnings.append(EncounterWarning(.handedOver, text, about: [news.task.reference]))
     }
   }
@@ -77,7 +77,7 @@ public struct DowngradePriority: EncounterOperation {
     try view.requireAmbulance(priority)
     try view.require(
       priority.rank > (loaded.resource.rank ?? 0), "priority",
-      "a downgrade needs a less urgent priority than the task has")
+      "the new priority must be less urgent than the task's current priority")
     return try view.reprioritise(loaded, to: priority, reason: reason)
   }
 }
@@ -150,7 +150,7 @@ public struct StandDown: EncounterOperation {
       $0.id != task.text && $0.value.string == R4.Task.Kind.dispatch.rawValue
     }
     guard !others.isEmpty else { return }
-    let text = "the call has another ambulance task: stand that down too if nobody is needed"
+    let text = "the call has another ambulance task: stand that task down too if no ambulance is needed"
     view.warnings.append(EncounterWarning(.taskStands, text, about: others.map { "\(R4.Task.type)/\($0.id)" }))
   }
 }

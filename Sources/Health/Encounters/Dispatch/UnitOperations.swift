@@ -25,7 +25,8 @@ public struct AllocateUnit: EncounterOperation {
     let (loaded, status) = try view.dispatch(task, part == .lead ? .allocate : .support)
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
-      "the unit and the task belong to different services: send the task there by mutual aid")
+      "the unit and the task belong to different services: "
+        + "first hand the task over to the unit's service by mutual aid")
     if loaded.resource.origin != nil { view.takenOverTask = task }
     var changed = loaded.resource
     switch part {
@@ -35,7 +36,8 @@ public struct AllocateUnit: EncounterOperation {
       changed.endLease()
     case .support:
       guard !unit.answers(to: changed.lead), !changed.support.contains(where: unit.answers) else {
-        throw .refused(EncounterError(.duplicate, "the unit is on the task already", about: [loaded.reference]))
+        throw .refused(
+          EncounterError(.duplicate, "the unit is already allocated to this task", about: [loaded.reference]))
       }
       changed.setSupporters(changed.supporters + [R4.Task.Supporter(callsign: unit.callsign, status: nil)])
     }
@@ -93,7 +95,7 @@ public struct UpdateUnitStatus: EncounterOperation {
     if status == .clear, !loaded.resource.hasReachedPatient {
       let text =
         "the task is completed, though no unit was on scene: request another ambulance if the patient still needs one. "
-        + "To divert a unit and keep the call's place, reject the task instead"
+        + "To divert a unit and keep the call's position in the queue, reject the task instead"
       view.warnings.append(EncounterWarning(.notReached, text, about: [loaded.reference]))
     }
     var changed = loaded.resource
@@ -138,7 +140,9 @@ public struct UpdateUnitStatus: EncounterOperation {
     guard let before, status.order <= before.order else { return }
     throw .refused(
       EncounterError(
-        .invalidTransition, "the unit is '\(before.rawValue)' already: '\(status.rawValue)' comes before it",
+        .invalidTransition,
+        "cannot set the unit's status to '\(status.rawValue)': "
+          + "it is already '\(before.rawValue)', and can only move forward",
         about: [about]))
   }
 }
@@ -174,7 +178,9 @@ public struct RejectTask: EncounterOperation {
     let (present, about) = (item.loaded.resource, [item.loaded.reference])
     if let lease, lease != present.lease?.number {
       throw .refused(
-        EncounterError(.leaseLost, "a later claim has replaced yours: leave the task to its holder", about: about))
+        EncounterError(
+          .leaseLost, "a later claim has replaced yours: leave the task to the dispatcher who now holds the claim",
+          about: about))
     }
     if let unit, !unit.answers(to: present.lead), unit.service == present.service.flatMap({ Service(view.home, $0) }),
       let own = present.supporters.first(where: { unit.answers(to: $0.callsign) })
@@ -190,13 +196,15 @@ public struct RejectTask: EncounterOperation {
     {
       throw .refused(
         EncounterError(
-          .conflict, "this unit is not on the task: leave it as it is", about: about))
+          .conflict, "this unit is not on the task, so the task was not changed", about: about))
     }
     try Self.requireNoPatient(present.unitStatus, about)
     if lease == nil, let claim = present.lease, claim.isRunning(at: view.now) {
       view.warnings.append(
         EncounterWarning(
-          .claimEnded, "this ended claim \(claim.number), which was running: tell its desk", about: about))
+          .claimEnded,
+          "rejecting the task ended claim \(claim.number), which was still active: tell the dispatcher who held it",
+          about: about))
     }
     var rejected = item.loaded
     rejected.resource.setReason(reason)
@@ -209,7 +217,8 @@ public struct RejectTask: EncounterOperation {
       throw .refused(
         EncounterError(
           .invalidTransition,
-          "the patient is on board ('\(status.rawValue)'): send a supporting unit, and clear this one when that has the patient",
+          "the patient is on board ('\(status.rawValue)'): "
+            + "send a supporting unit, and clear this unit once the patient has been transferred",
           about: about))
     }
   }

@@ -66,7 +66,9 @@ extension DecisionView {
     for spelling in unit.spellings.dropFirst() {
       guard let holder = try row(Keys.task(ofUnit: spelling, service: unit.service.code)) else { continue }
       throw .refused(
-        .broken(rule: 1, "the unit is on a task as '\(spelling)'", [String(decoding: holder, as: UTF8.self)]))
+        .broken(
+          rule: 1, "the unit is already on a task under the callsign '\(spelling)'",
+          [String(decoding: holder, as: UTF8.self)]))
     }
   }
 }

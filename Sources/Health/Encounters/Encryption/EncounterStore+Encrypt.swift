@@ -71,7 +71,9 @@ extension EncounterStore {
       throw failure
     }
     throw .invalid(
-      "data", "'\(nation)' has already retired the last key of the list: put the oldest key first, and a new one last")
+      "data",
+      "'\(nation)' has already retired the last data key in the key file: "
+        + "list the oldest key first, and the new key last")
   }
 
   private func switchSeal(of nation: Nation, to form: DataKeys.StorageForm, _ timeout: Interval)
@@ -143,7 +145,8 @@ extension EncounterStore {
       let fresh = again.value.compactMap(\.self)
       guard !fresh.elementsEqual(transaction.compares, by: { $1.target == .value($0.value?.digest ?? .zero) }) else {
         throw .damaged(
-          "node \(again.node) shows rows of '\(nation)' that its leader does not have: run 'quartet cluster verify'")
+          "node \(again.node) returned rows of '\(nation)' that the keyspace's leader does not have: "
+            + "run 'quartet cluster verify'")
       }
       try await rewrite(fresh, from: again.node, to: form, &progress, timeout)
     }

@@ -9,9 +9,11 @@ extension EncounterStore {
   @discardableResult
   package func addKeys(of file: IndexKeys) throws(KeyFileError) -> Bool {
     var keys = secrets
-    guard file.seal == keys.seal else { throw KeyFileError("has other index keys than this process was started with") }
+    guard file.seal == keys.seal else {
+      throw KeyFileError("has different index keys from those that this process was started with")
+    }
     guard let data = keys.data.extended(by: file.data) else {
-      throw KeyFileError("lacks the data keys in use: append a new key to them")
+      throw KeyFileError("lacks the data keys in use: keep those in the file, and add the new key after them")
     }
     keys.data = data
     replace(keys)

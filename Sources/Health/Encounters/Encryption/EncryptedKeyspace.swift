@@ -201,7 +201,7 @@ private struct ResponseDecryptor {
   var unasked: QuartetError {
     QuartetError(
       code: .malformedAnswer, outcome: .notApplied,
-      message: "node \(node) has answered with a row that was not asked for",
+      message: "node \(node) returned a row that was not requested",
       node: node)
   }
 

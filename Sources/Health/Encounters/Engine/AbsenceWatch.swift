@@ -159,7 +159,7 @@ extension EncounterStore {
       }
       answers.stale.append((nation, answer.value))
       answers.silent.append(
-        (nation, EncounterError(.unavailable, "'\(nation)' does not answer: no leader is in reach")))
+        (nation, EncounterError(.unavailable, "'\(nation)' does not answer: no leader is reachable")))
     }
     // If no nation has a leader, the cluster may be restarting. No work is possible then anyway, so retry and wait.
     guard !answers.heard.isEmpty else { return try await everywhere(question) }

@@ -28,7 +28,7 @@ extension DecisionView {
     _ id: ResourceID, _ version: UInt64, _ body: JSONValue
   ) throws(DecisionStop) -> Loaded<Resource> {
     guard let resource = Resource(json: body) else {
-      throw .refused(.damaged("a stored resource is of another type than its key", ["\(Resource.type)/\(id)"]))
+      throw .refused(.damaged("a stored resource's type does not match its key", ["\(Resource.type)/\(id)"]))
     }
     return Loaded(id: id, version: version, resource: resource)
   }
@@ -41,7 +41,7 @@ extension DecisionView {
       return try load(type, id)
     } catch {
       guard case .refused(let refusal) = error, refusal.code == .damaged else { throw error }
-      let warning = EncounterWarning(.damaged, "a damaged resource was left as it is: run 'quartet encounters check'", about: refusal.about)
+      let warning = EncounterWarning(.damaged, "a corrupt resource was skipped: run 'quartet encounters check'", about: refusal.about)
       if !warnings.contains(warning) { warnings.append(warning) }
       return nil
     }
@@ -242,7 +242,7 @@ extension DecisionView {
     guard bytes.count <= Limits.valueBytesMax else {
       throw .refused(
         EncounterError(
-          .tooMuch, "the resource has \(bytes.count) bytes; at most \(Limits.valueBytesMax) are stored",
+          .tooMuch, "the resource has \(bytes.count) bytes, which exceeds the limit of \(Limits.valueBytesMax)",
           about: ["\(staged.type)/\(staged.id)"]))
     }
     let version = (staged.before?.head.version ?? 0) + 1
@@ -319,7 +319,7 @@ extension DecisionView {
           switch rule {
           case 1: "the unit is on another task"
           case 2: "the slot is booked by another appointment"
-          default: "another open task serves the same need of the encounter"
+          default: "the encounter already has an open task for the same need"
           }
         throw .refused(.broken(rule: rule, message, [holder]))
       }
@@ -335,7 +335,7 @@ extension DecisionView {
     guard fence == nil else {
       throw .refused(
         EncounterError(
-          .conflict, "this record gave the number up, and it was released: register another record", about: [owner]))
+          .conflict, "the number was removed from this record and released, so it cannot be added back: register a new record", about: [owner]))
     }
     guard nation == home else { return claim(Claim(nation: nation, key: key, owner: owner, rule: rule)) }
     if let bytes = try row(key) {
@@ -363,7 +363,7 @@ extension EncounterError {
     let message =
       rule == 3
       ? "another prescription has this number, in '\(home)': use that one"
-      : "another record has this number, in '\(home)': use that one; if it gave the number up, release the number first"
+      : "another record has this number, in '\(home)': use that one. If that record no longer has the number, release the number first"
     return EncounterError(.duplicate, message, about: [owner], rule: rule)
   }
 }

@@ -8,11 +8,11 @@ extension DecisionView {
   func next<State: RawRepresentable<String>, Event: RawRepresentable<String>>(
     _ cycle: LifeCycle<State, Event>, _ state: State?, _ event: Event, of about: String
   ) throws(DecisionStop) -> State {
-    guard let state else { throw .refused(.damaged("a resource has no status that R4 knows", [about])) }
+    guard let state else { throw .refused(.damaged("a resource has no valid FHIR R4 status", [about])) }
     guard let next = cycle.next(state, event) else {
       throw .refused(
         EncounterError(
-          .invalidTransition, "'\(event.rawValue)' must not happen while the status is '\(state.rawValue)'",
+          .invalidTransition, "'\(event.rawValue)' is not allowed while the status is '\(state.rawValue)'",
           about: [about]))
     }
     return next
@@ -104,7 +104,7 @@ extension DecisionView {
       guard let survivor = patient.replacedBy else { throw .refused(.inactive(id)) }
       throw .refused(
         EncounterError(
-          .conflict, "the patient's record was replaced: use the one that took its place",
+          .conflict, "the patient's record was replaced in a merge: use the surviving record",
           about: ["\(R4.Patient.type)/\(survivor)"]))
     }
     return patient
@@ -132,7 +132,7 @@ extension DecisionView {
       try requireExists(reference.type, reference.id)
     }
     if given.references.contains(where: { $0.hasPrefix("urn:") }) {
-      let text = "a 'urn:' reference in the \(given.resourceType ?? "") names no entry of this request, so nobody can follow it"
+      let text = "a 'urn:' reference in the \(given.resourceType ?? "") matches no entry of this request, so it cannot be resolved"
       if case let warning = EncounterWarning(.unresolved, text), !warnings.contains(warning) { warnings.append(warning) }
     }
   }
@@ -150,14 +150,14 @@ extension DecisionView {
     }
     try require(
       json.archiveTags.isEmpty || json.archiveTags == before?.archiveTags, "\(json.resourceType ?? "").meta.tag",
-      "only archiving writes the tag that names an archive file: leave it out")
+      "the archive file tag is reserved for archiving: remove the tag")
     let known = marks(before)
     guard let mark = marks(json).first(where: { !known.contains($0) }) else { return }
     let type = json.resourceType ?? ""
     throw .refused(
       mark["url"] == nil
         ? .invalid("\(type).link", "only a merge writes 'replaces' and 'replaced-by': leave the link out, and merge the records")
-        : .invalid("\(type).extension", "only operations write the extensions under \(Vocabulary.extensionBase): leave it out"))
+        : .invalid("\(type).extension", "extensions under \(Vocabulary.extensionBase) are reserved for Quartet: remove the extension"))
   }
 
   /// Refuses a patient with a number that no scheme has: it would be found by nobody, or claimed for somebody else.

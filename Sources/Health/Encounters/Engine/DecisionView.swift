@@ -347,8 +347,8 @@ struct Claim: Hashable, Sendable {
   /// What a desk can do while the registry is away.
   var advice: String {
     rule == 3
-      ? "'\(nation)' registers this prescription's number and does not answer: prescribe on a paper form instead"
-      : "'\(nation)' registers this verified number and does not answer: record the number as not verified for now"
+      ? "the prescription's number must be registered in '\(nation)', which does not answer: prescribe on a paper form instead"
+      : "this verified number must be registered in '\(nation)', which does not answer: record the number as not verified for now"
   }
 }
 

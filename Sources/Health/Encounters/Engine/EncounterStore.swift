@@ -230,7 +230,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     throw EncounterError(
       .aheadOfTime,
       "the request's time is \(ahead) s ahead of \(request.clusterTime == nil ? "this machine's clock" : "the cluster's time"): "
-        + "give the time at which it happened, with its zone, or set the clock", path: "request.at")
+        + "give the actual time of the event with its time zone, or correct the clock", path: "request.at")
   }
 
   /// Lets others through: longer with each try, and by chance, so that they do not meet again.

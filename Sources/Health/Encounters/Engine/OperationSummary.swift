@@ -53,7 +53,7 @@ package struct OperationSummary: Sendable {
   }
 
   private static func effect(onResource row: StateRow, was earlier: Value?) -> Effect? {
-    guard let reference = name(in: row.key, after: bodyPrefix, orElse: "row with an odd key") else { return nil }
+    guard let reference = name(in: row.key, after: bodyPrefix, orElse: "row with an invalid key") else { return nil }
     let oldBody = json(earlier)
     guard row.value != nil else {
       return Effect(key: row.key, text: "\(reference) deleted", remedy: remedy(before: oldBody, after: nil))
@@ -64,7 +64,7 @@ package struct OperationSummary: Sendable {
       let mayHaveEnded = earlier != nil && reference.hasPrefix("\(R4.Task.type)/")
       return Effect(
         key: row.key, text: text,
-        remedy: mayHaveEnded ? "With --index-keys the plan says whether this has ended a task." : nil)
+        remedy: mayHaveEnded ? "Add --index-keys to see whether this change ended a task." : nil)
     }
     let body = json(row.value)
     let after = state(of: body)
@@ -79,7 +79,7 @@ package struct OperationSummary: Sendable {
   }
 
   private static func effect(onUnit row: StateRow) -> Effect? {
-    guard let unit = name(in: row.key, after: unitPrefix, orElse: "with an odd key") else { return nil }
+    guard let unit = name(in: row.key, after: unitPrefix, orElse: "with an invalid key") else { return nil }
     let change = row.value == nil ? "freed" : "sent"
     return Effect(key: row.key, text: "unit \(unit) \(change)", remedy: nil)
   }
@@ -103,8 +103,9 @@ package struct OperationSummary: Sendable {
     guard task?.status?.isOpen != true, task?.successor == nil else { return nil }
     switch open.kind {
     case .dispatch?:
-      return "No ambulance will be sent for this task. 'quartet encounter dispatch \(encounter)' asks for one."
-    case .callback?: return "Nobody calls back for this task. 'quartet callback request \(encounter)' asks for that."
+      return "No ambulance will be sent for this task. To request one, run 'quartet encounter dispatch \(encounter)'."
+    case .callback?:
+      return "No callback will be made for this task. To request one, run 'quartet callback request \(encounter)'."
     case nil: return nil
     }
   }

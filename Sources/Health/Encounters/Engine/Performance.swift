@@ -417,7 +417,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       return .done(
         .failure(
           EncounterError(
-            .requestReused, "the request id was used before for `\(record.operation)` with other arguments")))
+            .requestReused, "the request id was used before for `\(record.operation)` with different arguments")))
     }
     guard let result = Work.Result(recorded: record.result, home: view.home) else {
       return .done(.failure(.damaged("a request's record cannot be read")))

@@ -54,7 +54,9 @@ extension EncounterWarning {
   /// response. Records from earlier releases lack the marker, so retrying their requests starts no such step.
   static func unfinished(_ encounter: ResourceID) -> EncounterWarning {
     EncounterWarning(
-      .unfinished, "the change may not have reached everything in the call: repeat the request with this release",
+      .unfinished,
+      "the change may not have been applied to all of the call's resources: "
+        + "repeat the request with the Quartet release that first sent it",
       about: ["\(R4.Encounter.type)/\(encounter)"])
   }
 }

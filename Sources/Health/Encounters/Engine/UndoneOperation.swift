@@ -188,6 +188,7 @@ extension EncounterError {
     EncounterError(
       .undone,
       "the request was carried out at revision \(revision), and a restore has undone it. "
-        + "It does not run again: find out what came of it before you send it under a new id")
+        + "It will not run again under this request id. "
+        + "Check whether anyone acted on it before you resend it with a new id")
   }
 }

@@ -91,7 +91,8 @@ extension EncounterWarning {
   static func developmentKeys(in nation: Nation) -> EncounterWarning {
     EncounterWarning(
       .developmentKeys,
-      "this store was given no keys, and has bound '\(nation)' to the public development keys, without encryption: "
+      "this client was given no keys, so it has bound '\(nation)' to the public development keys, "
+        + "without encryption: "
         + IndexKeys.developmentAdvice)
   }
 }

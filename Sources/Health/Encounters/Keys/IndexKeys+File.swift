@@ -31,11 +31,11 @@ extension IndexKeys {
     let given = (json.members ?? []).map(\.name)
     for name in names where given.count(where: { $0 == name }) != 1 {
       let fault = given.contains(name) ? "has the field '\(name)' more than once" : "lacks the field '\(name)'"
-      throw KeyFileError("it \(fault): it needs one key each for \(names.joined(separator: ", "))")
+      throw KeyFileError("the file \(fault): it must have one key each for \(names.joined(separator: ", "))")
     }
     guard given.count == names.count + (given.contains(Self.dataMember) ? 1 : 0) else {
       throw KeyFileError(
-        "it has extra fields: besides the \(names.count) keys, only one 'data' (lower case) is allowed")
+        "the file has extra fields: besides the \(names.count) keys, only one 'data' (lower case) is allowed")
     }
     var keys: [[UInt8]] = []
     for name in names {

@@ -19,15 +19,17 @@ extension EncounterStore {
     if !isForced, try await hasPatientsOfOtherKeys(nation, clock) {
       throw EncounterError(
         .wrongIndexKeys,
-        "the key fingerprint stays, because the patients of '\(nation)' were indexed with other keys: use those. "
-          + "If they were stored under a wrong fingerprint, add --force")
+        "the key fingerprint was not replaced, "
+          + "because the patients of '\(nation)' were indexed with other keys: use those keys. "
+          + "If the patients were stored under a wrong fingerprint, add --force")
     }
 
     if !isForced, let present = row?.value?.bytes, let twin = await twin(of: nation, sealed: present, clock) {
       throw EncounterError(
         .wrongIndexKeys,
-        "the key fingerprint stays, because '\(twin)' has the same one and no nation matches these keys: "
-          + "your file is probably the wrong one. If all those fingerprints are wrong, add --force")
+        "the key fingerprint was not replaced, "
+          + "because '\(twin)' has the same fingerprint and no nation matches these keys: "
+          + "your key file is probably the wrong one. If all those fingerprints are wrong, add --force")
     }
 
     // Encrypt the new fingerprint with the newest data key that the other nations use. The wrong fingerprint is no

@@ -56,8 +56,9 @@ extension EncounterError {
     case .unknownKey:
       return EncounterError(
         .wrongIndexKeys,
-        "'\(nation)' is encrypted under a data key that these keys lack. Give the present key file with --index-keys, "
-          + "and restart a service that has read an older one")
+        "'\(nation)' is encrypted under a data key that your key file lacks. "
+          + "Give the current key file with --index-keys, "
+          + "and restart any service that loaded an older file")
     case .clearNotAccepted:
       return EncounterError(
         .wrongIndexKeys,
@@ -93,7 +94,8 @@ extension IndexKeys {
     guard RowCipher.covers(key) else { return nil }
     do {
       let plain = try RowCipher(self, of: nation).open(value, at: key)
-      return key == Keys.indexKeys && plain.bytes != seal ? "has other index keys than '\(nation)'" : nil
+      return key == Keys.indexKeys && plain.bytes != seal
+        ? "has index keys that do not match those of '\(nation)'" : nil
     } catch {
       switch error {
       case .unknownKey: return "lacks the data key \(DataKeys.text(ofKeyID: value.keyID)) of '\(nation)'"

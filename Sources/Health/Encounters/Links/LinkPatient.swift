@@ -108,16 +108,16 @@ public struct LinkPatient: EncounterOperation {
     if !hasEnded { _ = try view.encounter(encounter, .arrange) }
     func refusal(_ code: EncounterError.Code, _ state: String) -> DecisionStop {
       .refused(
-        EncounterError(code, "the encounter \(state): give a reason to link it all the same", about: [loaded.reference])
+        EncounterError(code, "the encounter \(state): give a reason to link it anyway", about: [loaded.reference])
       )
     }
     if hasEnded, reason?.unlessBlank == nil { throw refusal(.invalidTransition, "has ended") }
     guard let before = loaded.resource.patient else { return loaded }
-    try view.require(before != patient, "patient", "the encounter is about this patient already")
+    try view.require(before != patient, "patient", "the encounter is already linked to this patient")
     guard reason?.unlessBlank == nil else { return loaded }
     guard (before.home ?? view.home) == view.home,
       try !view.require(R4.Patient.self, before).resource.numbers.contains(where: \.isVerified)
-    else { throw refusal(.conflict, "is about an identified patient") }
+    else { throw refusal(.conflict, "already has an identified patient") }
     return loaded
   }
 
@@ -135,14 +135,16 @@ public struct LinkPatient: EncounterOperation {
       view.warnings.append(
         EncounterWarning(
           .notMerged,
-          "the record that was made with the call stays: merge it into the patient's only if it is the same person's",
+          "the patient record created with the call was not merged into the linked patient's record: "
+            + "merge the two only if they describe the same person",
           about: [earlier.reference]))
     }
     for alert in earlier.resource.alerts(missingIn: identified) {
       view.warnings.append(
         EncounterWarning(
           .alertChanged,
-          "the earlier record says '\(alert)', and this one does not: merge them if they are one person's",
+          "the call's previous patient record has the alert '\(alert)', but the new record does not: "
+            + "merge the two if they describe the same person",
           about: [earlier.reference]))
     }
   }

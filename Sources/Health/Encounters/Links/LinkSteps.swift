@@ -31,13 +31,15 @@ struct LinkSteps<Store: KeyValueStore> {
     guard let links = await rows.answer({ $0.links(of: encounter, in: home) }, reading: read), rows.silent.isEmpty
     else {
       return warn(
-        "the call could not be read, so its orders and findings may name the earlier patient: repeat the request",
+        "the call could not be read, so its orders and findings may still refer to the previous patient: "
+          + "repeat the request",
         ["\(R4.Encounter.type)/\(encounter)"])
     }
     guard let link = links.last else { return }
     self.link = link
     parts = await store.callParts(of: encounter, clock)
-    warnings += parts.warnings(ofSilence: .notMoved, "a booking or task there may name the earlier patient")
+    warnings += parts.warnings(
+      ofSilence: .notMoved, "a booking or task in that nation may still refer to the previous patient")
     let standings = await rows.standings(of: parts.read.map { ($0.json, $0.nation) }, reading: read)
     let outdated = zip(parts.read, standings).filter { $1 != .asNamed }.map(\.0)
     // Queue the notifications before updating the orders, because an updated order no longer shows that one is due.
@@ -58,8 +60,9 @@ struct LinkSteps<Store: KeyValueStore> {
     let failures = await perform(moving.map { ($0.reference, RelinkResource(type: $0.type, id: $0.id)) }, link)
     let left = parts.unread.map(\.description) + failures.keys + outdated.map(\.reference).filter(held.contains)
     warn(
-      "these may still name the earlier patient. Lists show the right one, and dispensing, attendance or "
-        + "'quartet encounters finish-links' with a role that may change them corrects it", left.sorted())
+      "these resources may still refer to the previous patient, although lists show the correct one. "
+        + "Recording a dispense or attendance corrects them. To correct them now, run "
+        + "'quartet encounters finish-links' with a role that has permission to change them", left.sorted())
   }
 
   /// Returns the prescription items and messages that were created for another person and have already been updated. A
@@ -100,7 +103,9 @@ struct LinkSteps<Store: KeyValueStore> {
         ))
     }
     let failures = await perform(steps, link)
-    warn("the pharmacy or clinic has no message about the new patient: ring it", failures.keys.sorted())
+    warn(
+      "the pharmacy or clinic was not notified that this order now belongs to another patient: ring them",
+      failures.keys.sorted())
     return failures.filter(\.value.mayPass).map(\.key)
   }
 
@@ -126,9 +131,9 @@ struct LinkSteps<Store: KeyValueStore> {
   private mutating func recall(_ part: StoredJSON, _ link: CallLink) async -> Bool {
     if let item = R4.MedicationRequest(json: part.json) {
       if item.status == .completed || item.isPartlyGiven {
-        warn("the item was dispensed in the earlier patient's name: check who has it", [part.reference])
+        warn("the item was dispensed in the previous patient's name: check who received it", [part.reference])
       } else if item.form == .paper, part.isOpenOrder {
-        warn("the paper prescription shows the earlier patient's name: have it replaced", [part.reference])
+        warn("the paper prescription shows the previous patient's name: have it replaced", [part.reference])
       }
     }
     guard let message = R4.Communication(json: part.json), message.channel == .postEvent, part.json["topic"] == nil
@@ -140,9 +145,12 @@ struct LinkSteps<Store: KeyValueStore> {
     }
     if isStopped && message.status == .preparation || message.status == .stopped {
       warn(
-        "the message to the earlier patient's practice is stopped: tell the right patient's practice", [part.reference])
+        "the message to the previous patient's GP practice was stopped: "
+          + "tell the correct patient's practice about the call", [part.reference])
     } else if message.status != .notDone {
-      warn("the earlier patient's practice may have been told of the call: tell both practices", [part.reference])
+      warn(
+        "the previous patient's GP practice may have been sent a message about the call: "
+          + "tell both patients' practices about the correction", [part.reference])
     }
     return isStopped || message.status?.isQueued != true
   }
@@ -175,7 +183,7 @@ struct LinkSteps<Store: KeyValueStore> {
       try await warnOfDataLeftBehind(with: former)
     } catch {
       warn(
-        "the earlier patient's record could not be read: check that it has no allergy from this call",
+        "the previous patient's record could not be read: check that it has no allergy from this call",
         ["\(R4.Patient.type)/\(former)"])
     }
   }
@@ -199,11 +207,14 @@ struct LinkSteps<Store: KeyValueStore> {
       guard let other = try await reader.find(R4.Encounter.type, id, near: call.nation),
         stranger != owner, try await reader.owner(of: other) == stranger
       else { continue }
-      warn("another part of the same call is still the earlier patient's: link it too", [other.reference])
+      warn(
+        "another encounter of this reopened call still refers to the previous patient: link that encounter too",
+        [other.reference])
     }
     for record in left.map(\.id).sorted() {
       warn(
-        "these documents or medication records stay with the earlier patient: have their senders correct those of this call",
+        "these documents or medication records remain on the previous patient's record: "
+          + "ask their senders to correct any that belong to this call",
         try await store.contextParts(of: encounter, filedUnder: record, clock))
       try await warnOfWrites(to: record, since: resource.start ?? request.at, in: store)
     }
@@ -233,11 +244,13 @@ struct LinkSteps<Store: KeyValueStore> {
       }
     }
     warn(
-      "these were recorded for the earlier patient since the call began, and name no call. If they are this patient's, "
+      "these resources were added to the previous patient's record after the call began, "
+        + "and are not attached to any call. If they belong to the newly linked patient, "
         + "mark them as entered in error and record them again", added)
     warn(
-      "these are the earlier patient's, and were changed since the call began. If that was meant for this call's "
-        + "patient, restore their earlier versions", changed)
+      "these resources of the previous patient were changed after the call began. "
+        + "If the changes were meant for the newly linked "
+        + "patient, restore the earlier versions", changed)
   }
 
   // MARK: Steps

@@ -15,7 +15,8 @@ struct OrderCallStatus {
     if order.isOpenOrder, callStatus == .cancelled || callStatus == .enteredInError {
       let fate = callStatus == .cancelled ? "cancelled" : "entered in error"
       warnings.append(
-        EncounterWarning(.orderStands, "its call was \(fate): check that it is still meant", about: [name]))
+        EncounterWarning(
+          .orderStands, "the call for this order was \(fate): check that the order is still needed", about: [name]))
     }
     return warnings
   }
@@ -40,12 +41,15 @@ extension PatientLinkStatus {
     case .asNamed: return nil
     case .unknown:
       return EncounterWarning(
-        .unchecked, "its call could not be read, and may have another patient now: check who it is for", about: [name])
+        .unchecked,
+        "the call for this order could not be read, and may since have been linked to another patient: "
+          + "check who the order is for", about: [name])
     case .linkedAway(let subject, _):
       let others = [subject["reference"]?.string, resource.encounterReferred.map { "\(R4.Encounter.type)/\($0)" }]
       return EncounterWarning(
         .relinked,
-        "it was made for another record, and its call has since been linked to this patient: check who it is for",
+        "this order was created for a different patient record, "
+          + "and its call has since been linked to this patient: check who the order is for",
         about: [name] + others.compactMap(\.self))
     }
   }

@@ -18,7 +18,8 @@ extension DecisionView {
     guard let record, record.operation == LinkPatient.name, record.encounter == encounter.id else {
       if isCaller {
         let text =
-          "the record that was made with the call was merged by hand, and stays so: check its allergies and alerts"
+          "the patient record created with the call was merged manually, and that merge was not undone: "
+          + "check the merged record's allergies and alerts"
         warnings.append(EncounterWarning(.notMoved, text, about: [caller.reference, "\(R4.Patient.type)/\(stranger)"]))
       }
       return nil
@@ -37,7 +38,7 @@ extension DecisionView {
     let stranger = try require(R4.Patient.self, written.id)
     let bytes = try row(Keys.oldBody(written.type, written.id, written.version - 1))
     guard let before = (try? JSONValue(parsing: bytes ?? [])).flatMap({ R4.Patient(json: $0) }) else {
-      throw .refused(.damaged("a version is missing", [stranger.reference]))
+      throw .refused(.damaged("an earlier version of the patient's record is missing", [stranger.reference]))
     }
     // Restore the old version only if the record has not changed since the link. A later edit may have confirmed an
     // alert.
@@ -46,12 +47,14 @@ extension DecisionView {
     restored.setReplaces(caller.id, false)
     if restored != stranger.resource { try update(stranger, restored) }
     for alert in caller.resource.alerts(missingIn: before) where stranger.resource.alerts.contains(alert) {
-      let text = "the earlier link made this record say '\(alert)'"
+      let text = "an earlier link of this call added the alert '\(alert)' to this record"
       warnings.append(
         isUnchanged
-          ? EncounterWarning(.alertChanged, "\(text), and that is taken back", about: [stranger.reference])
+          ? EncounterWarning(.alertChanged, "\(text). The alert has now been removed", about: [stranger.reference])
           : EncounterWarning(
-            .notMoved, "\(text), and it has changed since: amend it if that is wrong", about: [stranger.reference]))
+            .notMoved,
+            "\(text). The alert was kept, because the record has changed since: "
+              + "amend the record if the alert is wrong", about: [stranger.reference]))
     }
   }
 }

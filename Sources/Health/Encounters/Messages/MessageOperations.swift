@@ -32,14 +32,18 @@ public struct ClaimMessage: EncounterOperation {
     throws(DecisionStop)
   {
     guard !view.request.isMinimal else {
-      let text = "your roles may not read the message's call, which may have been entered in error"
+      let text =
+        "could not check whether the message's call was entered in error, "
+        + "because you lack permission to read the call"
       return view.warnings.append(EncounterWarning(.unchecked, text, about: [message.reference]))
     }
     guard let id = message.resource.encounter, let call = try view.loadUnlessDamaged(R4.Encounter.self, id),
       call.resource.status == .enteredInError
     else { return }
     throw .refused(
-      .broken(rule: 17, "its encounter was entered in error: do not send it", [message.reference, call.reference]))
+      .broken(
+        rule: 17, "the message's encounter was entered in error: do not send the message",
+        [message.reference, call.reference]))
   }
 }
 
@@ -74,7 +78,8 @@ extension ClaimMessage: FollowedUp {
       }
       guard !changed.isEmpty else { return }
       let text =
-        "these items were cancelled, or dispensed elsewhere: leave them out, and give the message up if none is left"
+        "these items were cancelled, or dispensed elsewhere: leave them out of the message. "
+        + "If no items remain, give up the message instead of sending it"
       performed.warnings.append(
         EncounterWarning(.superseded, text, about: changed.map { "\(R4.MedicationRequest.type)/\($0.id)" }))
     } catch {
@@ -126,7 +131,7 @@ public struct AcknowledgeMessage: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let (loaded, status) = try view.message(message, .acknowledge)
     guard let current = loaded.resource.lease, lease <= current.number else {
-      throw .refused(EncounterError(.leaseLost, "there was no such claim", about: [loaded.reference]))
+      throw .refused(EncounterError(.leaseLost, "the message has no claim with this number", about: [loaded.reference]))
     }
     var changed = loaded.resource
     changed.setStatus(status)

@@ -45,7 +45,7 @@ extension DecisionView {
     let verdict = tally.verdict
     if !verdict.unheard.isEmpty, verdict.answer != .yes {
       let names = verdict.unheard.map { "'\($0)'" }.joined(separator: " and ")
-      warnings.append(EncounterWarning(.unheard, "not all earlier calls in \(names) are known: ask the caller"))
+      warnings.append(EncounterWarning(.unheard, "earlier calls in \(names) could not all be checked: ask the caller about them"))
     }
     return verdict
   }
