@@ -121,7 +121,7 @@ extension EncounterStore {
         do throws(RowCipher.Fault) {
           guard let old = row.value else { throw .notGenuine }
           let new = cipher.stored(try cipher.open(old, at: row.key), at: row.key, in: form)
-          guard new.bytes.count <= Limits.valueBytesMax else { throw .notGenuine }
+          guard new.bytes.count <= Limits.valueBytesMax else { throw .tooLarge }
           // Compare by digest instead of revision, so that a dishonest node cannot get an older value written back.
           transaction.compares.append(Compare(key: row.key, relation: .equal, target: .value(old.digest)))
           transaction.success.append(.put(key: row.key, value: new, wantsPrevious: false))

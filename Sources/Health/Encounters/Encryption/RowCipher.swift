@@ -10,10 +10,13 @@ package struct RowCipher: Sendable {
     case notGenuine = 1
     case unknownKey
     case clearNotAccepted
+    /// The value is valid, but would exceed the size limit once encrypted. Only re-encryption reports this.
+    case tooLarge
 
     var text: String {
       switch self {
       case .notGenuine: "was forged, changed or moved"
+      case .tooLarge: "would exceed the size limit for values once encrypted"
       case .unknownKey: "is encrypted under a key that the key file lacks"
       case .clearNotAccepted: "is not encrypted, and the key file does not list \"clear\""
       }

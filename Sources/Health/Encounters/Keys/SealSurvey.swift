@@ -67,7 +67,7 @@ extension EncounterError {
           + "If it was encrypted before, the fingerprint is wrong: "
           + "run 'quartet encounters seal --replace --nation \(nation)'. That also detects the development keys"
       )
-    case .notGenuine, nil: break
+    case .notGenuine, .tooLarge, nil: break
     }
     if seal == IndexKeys.development.seal {
       return EncounterError(
@@ -100,7 +100,7 @@ extension IndexKeys {
       switch error {
       case .unknownKey: return "lacks the data key \(DataKeys.text(ofKeyID: value.keyID)) of '\(nation)'"
       case .clearNotAccepted: return "does not list \"clear\", and '\(nation)' is not encrypted"
-      case .notGenuine: return nil
+      case .notGenuine, .tooLarge: return nil
       }
     }
   }
