@@ -53,7 +53,8 @@ public struct MergePatients: EncounterOperation {
     if let alert = loaded.resource.alerts(missingIn: staying).first {
       throw .refused(
         EncounterError(
-          .conflict, "the duplicate was marked '\(alert)' during the merge, but the survivor was not: merge them again",
+          .conflict,
+          "the duplicate was marked '\(alert)' during the merge: merge again to copy this alert to the survivor",
           about: [loaded.reference]))
     }
     guard !loaded.resource.replaces(survivor) || survivor < duplicate else {
@@ -127,7 +128,8 @@ extension DecisionView {
     guard patient.isActive || patient.replacedBy == nil else {
       throw .refused(
         EncounterError(
-          .invalidTransition, "the record is not active: it was merged already", about: ["\(R4.Patient.type)/\(id)"]))
+          .invalidTransition, "the record is not active: it has already been merged",
+          about: ["\(R4.Patient.type)/\(id)"]))
     }
   }
 

@@ -23,7 +23,7 @@ package struct PatientAddition: Hashable, Sendable, Encodable {
     if !gained.isEmpty, changed.replacedBy != nil {
       throw .refused(
         EncounterError(
-          .conflict, "the patient's record has just been merged: import it again", about: [loaded.reference]))
+          .conflict, "the patient's record has just been merged: run the import again", about: [loaded.reference]))
     }
     if !gained.isEmpty { try view.update(loaded, changed) }
     view.warn(ofGained: gained, record)
@@ -53,7 +53,8 @@ extension DecisionView {
     if earlier.alerts(missingIn: next).contains(.restricted) { liftsRestriction = true }
     if [earlier, next].allSatisfy({ $0.alerts.contains(.restricted) }), next.mayLiftRestriction(of: earlier) {
       let text =
-        "the restriction stops covering records that match only the old details: merge those, or keep the old "
+        "the patient's restriction no longer protects unmerged records that match only the old details. "
+        + "Merge those records, or keep the old "
         + "name and address with 'use: old'"
       warnings.append(EncounterWarning(.restricted, text, about: ["\(R4.Patient.type)/\(id)"]))
     }
@@ -62,7 +63,8 @@ extension DecisionView {
       let denial = alert == .deceased ? "'deceasedBoolean: false'" : "the label N in 'meta.security'"
       let message =
         kept.contains(alert)
-        ? "the record still says '\(alert)', though this version does not: if that is wrong, amend it with \(denial)"
+        ? "the alert '\(alert)' was kept, although the submitted version omits it. "
+          + "To remove the alert, amend the record with \(denial)"
         : "this version removes the alert '\(alert)' from the record"
       warnings.append(EncounterWarning(.alertChanged, message, about: ["\(R4.Patient.type)/\(id)"]))
     }

@@ -95,7 +95,9 @@ extension EncounterWarning {
     [(PatientAlert.deceased, Code.deceased), (.restricted, .restricted)].filter { alerts.contains($0.0) }.map {
       alert, code in
       EncounterWarning(
-        code, "another record that may be this patient's says '\(alert)': check who it is, and merge the two",
+        code,
+        "another record that may be this patient's is marked '\(alert)': "
+          + "confirm the patient's identity, and merge the records if they are the same person's",
         about: ["\(R4.Patient.type)/\(id)"])
     }
   }
@@ -103,13 +105,15 @@ extension EncounterWarning {
   package static func staleRecord(_ id: ResourceID) -> EncounterWarning {
     EncounterWarning(
       .unchecked,
-      "the patient's nation has no majority, so the record is an old copy, which may lack a death or restriction",
+      "the patient's nation has no majority, so the record may be out of date. "
+        + "A recently recorded death or restriction may be missing",
       about: ["\(R4.Patient.type)/\(id)"])
   }
 
   static func gained(_ alert: PatientAlert, _ id: ResourceID) -> EncounterWarning {
     EncounterWarning(
-      .alertChanged, "the record now says '\(alert)', as the other record does", about: ["\(R4.Patient.type)/\(id)"])
+      .alertChanged, "the alert '\(alert)' was copied to this record from the patient's other record",
+      about: ["\(R4.Patient.type)/\(id)"])
   }
 }
 
@@ -118,7 +122,8 @@ extension DecisionView {
     let about = ["\(R4.Patient.type)/\(id)"]
     if patient.isDeceased {
       warnings.append(
-        EncounterWarning(.deceased, "the record says that the patient is deceased: check who it is", about: about))
+        EncounterWarning(
+          .deceased, "the record says that the patient is deceased: confirm the patient's identity", about: about))
     }
     if patient.alerts.contains(.restricted) {
       warnings.append(
@@ -153,7 +158,9 @@ extension DecisionView {
       guard isOverridden || !found.patient.isDeceased else {
         throw .refused(
           EncounterError(
-            .deceased, "the record says that the patient is deceased: check who it is, as such entries can be wrong",
+            .deceased,
+            "the record says that the patient is deceased: confirm the patient's identity. "
+              + "A death can be recorded in error",
             about: ["\(R4.Patient.type)/\(id)"]))
       }
       return warn(ofAlertsIn: found.patient, id)

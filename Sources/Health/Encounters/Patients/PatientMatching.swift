@@ -76,7 +76,7 @@ extension EncounterStore {
     guard let text = differences.text else { return refusal }
     var explained = refusal
     explained.message =
-      "another record has this number, and seems to be another person's, as the two differ in \(text): "
+      "another record has this number. It seems to be another person's, because the records differ in \(text): "
       + "do not use that record, and correct the number that is wrong"
     return explained
   }
@@ -85,11 +85,11 @@ extension EncounterStore {
 extension EncounterWarning {
   static func sharedNumber(of person: PersonIdentity, with others: [PatientsFound.Match]) -> EncounterWarning {
     let identities = others.compactMap(\.identity)
-    var advice = "merge the two if they are the same person, or correct the wrong number"
+    var advice = "merge the records if they are the same person, or correct the wrong number"
     if let text = identities.lazy.compactMap({ person.contradictions(with: $0).text }).first {
-      advice = "it seems to be another person's, as the two differ in \(text), so correct the number that is wrong"
+      advice = "it seems to be another person's, because the records differ in \(text). Correct the wrong number"
     } else if identities.allSatisfy({ person.doubt(thatItIs: $0) == nil }) {
-      advice = "it seems to be the same person's, so merge the two"
+      advice = "it seems to be the same person's, so merge the two records"
     }
     return EncounterWarning(
       .sharedNumber, "another record has this number: \(advice)",

@@ -240,6 +240,6 @@ extension PatientsFound {
       throw error
     }
     let names = silent.map { "'\($0)'" }.joined(separator: " and ")
-    throw EncounterError(.unavailable, "nobody was found, and \(names) did not answer: ask again, or go on with a new patient")
+    throw EncounterError(.unavailable, "nobody was found, and \(names) did not answer: try again, or continue with a new patient")
   }
 }

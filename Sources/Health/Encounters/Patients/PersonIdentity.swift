@@ -104,10 +104,10 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
     public var description: String {
       switch self {
-      case .number: "another number"
-      case .nameAndBirthDate: "another name and date of birth"
-      case .name: "another name, and no date of birth to compare"
-      case .birthDate: "another date of birth, and no name to compare"
+      case .number: "a different number"
+      case .nameAndBirthDate: "a different name and date of birth"
+      case .name: "a different name, and no date of birth to compare"
+      case .birthDate: "a different date of birth, and no name to compare"
       case .nothingInCommon: "no number, name or date of birth in common with this one"
       }
     }
@@ -247,7 +247,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     if let difference = difference(from: earlier) { return difference.description }
     // Either the given name or the birth order may be corrected. If both differ, treat this as a twin's record.
     let found = contradictions(with: earlier)
-    return found.contains(.givenName) && found.contains(.birthOrder) ? "another given name and birth order" : nil
+    return found.contains(.givenName) && found.contains(.birthOrder) ? "a different given name and birth order" : nil
   }
 }
 

@@ -47,7 +47,7 @@ public struct AmendPatient: EncounterOperation {
           about: ["\(R4.Patient.type)/\(replacedBy)"]))
     }
     if let stated = patient.json["id"], stated.string != id.text, patient.id.map(loaded.resource.replaces) != true {
-      throw .refused(.contradicting("Patient.id", "names another patient than the request does"))
+      throw .refused(.contradicting("Patient.id", "refers to another patient, not the one in the request"))
     }
     try view.requireReferred(by: patient, before: loaded.resource)
     let differences = PersonIdentity(patient: patient.json).contradictions(
@@ -55,7 +55,8 @@ public struct AmendPatient: EncounterOperation {
     if differences.count > 1, let text = differences.text {
       view.warnings.append(
         EncounterWarning(
-          .contradiction, "the \(text) have changed: check that it is the same person", about: [loaded.reference]))
+          .contradiction, "the \(text) have changed: check that you amended the correct patient",
+          about: [loaded.reference]))
     }
     var changed = view.next(patient, after: loaded.resource, id)
     changed.json.setIntent(loaded.resource.intent)

@@ -84,7 +84,8 @@ public struct IssuePrescription: EncounterOperation {
   private func checkArguments(_ view: inout DecisionView) throws(DecisionStop) {
     try view.require(
       (1...Self.itemsMax).contains(items.count), "items", "a prescription must have 1 to \(Self.itemsMax) items")
-    try view.require((1...64).contains(number.utf8.count), "number", "the prescription number must have 1 to 64 bytes")
+    try view.require(
+      (1...64).contains(number.utf8.count), "number", "the prescription number must be 1 to 64 bytes long")
     try view.require(
       pharmacy.map(Service.isCode) ?? (form == .paper), "pharmacy",
       "give the pharmacy as a valid ODS code; an electronic prescription requires one")
@@ -116,7 +117,7 @@ public struct IssuePrescription: EncounterOperation {
   ) throws(DecisionStop) -> R4.MedicationRequest {
     let path = "items[\(place)]"
     if let member = memberWithOtherNumber(in: stated, than: number) {
-      throw .refused(.contradicting("\(path).\(member)", "gives another prescription number than the request does"))
+      throw .refused(.contradicting("\(path).\(member)", "does not match the prescription number in the request"))
     }
     var item = stated
     item.setStatus(.active)
@@ -133,7 +134,7 @@ public struct IssuePrescription: EncounterOperation {
     if let pharmacy, item.pharmacy != pharmacy {
       if item.statedPharmacies.contains(where: { $0 != pharmacy }) {
         throw .refused(
-          .contradicting("\(path).dispenseRequest.performer", "names another pharmacy than the request does"))
+          .contradicting("\(path).dispenseRequest.performer", "does not match the pharmacy in the request"))
       }
       item.setPharmacy(pharmacy)
     }

@@ -54,11 +54,12 @@ extension R4.MedicationRequest {
       PartialDateTime(period?["end"]?.string).latest ?? (start ?? toldIssue.latest)?.adding(seconds: Self.validSeconds)
     if let end, end < time {
       return EncounterWarning(
-        .notValid, "the item has expired: ask the prescriber before it is handed over", about: [name])
+        .notValid, "the item has expired: ask the prescriber before dispensing it", about: [name])
     }
     // Allow one hour, because in summer a UK day begins an hour before the UTC day.
     guard let start, start.seconds(since: time) > 3_600 else { return nil }
-    return EncounterWarning(.notValid, "the item is not valid yet: do not hand it over before its start", about: [name])
+    return EncounterWarning(
+      .notValid, "the item is not valid yet: do not dispense it before its start date", about: [name])
   }
 
   func completenessWarning(about name: String) -> EncounterWarning? {
@@ -67,7 +68,8 @@ extension R4.MedicationRequest {
     guard !missing.isEmpty else { return nil }
     return EncounterWarning(
       .incomplete,
-      "the item names no \(missing.joined(separator: " and no ")): tell the pharmacy, or cancel it and prescribe again",
+      "the item names no \(missing.joined(separator: " and no ")): "
+        + "give the pharmacy the missing details, or cancel the item and prescribe again",
       about: [name])
   }
 }

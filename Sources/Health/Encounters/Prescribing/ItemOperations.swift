@@ -37,7 +37,7 @@ public struct CancelPrescription: EncounterOperation {
         throw .refused(
           EncounterError(
             .invalidTransition,
-            "an item was partly dispensed, so the whole prescription cannot be cancelled: cancel single items",
+            "an item was partly dispensed, so the whole prescription cannot be cancelled: cancel the items individually",
             about: [item.reference]))
       }
       var changed = item.resource
@@ -98,7 +98,7 @@ public struct RecordDispense: EncounterOperation {
     try view.require(Service.isCode(pharmacy), "pharmacy", "the pharmacy must be a valid ODS code")
     var loaded = try view.item(item)
     if loaded.resource.status == .completed, loaded.resource.hasVoidedDispense {
-      let text = "the item has ended, and voiding a dispense does not reopen it: ask for a new prescription"
+      let text = "the item stays completed although a dispense was voided: ask for a new prescription"
       throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference]))
     }
     if loaded.resource.status == .completed, let other = keyPart(try lastPharmacy(&view)) {
@@ -126,7 +126,7 @@ public struct RecordDispense: EncounterOperation {
       view.warnings.append(
         EncounterWarning(
           .replaced,
-          "'dispenseRequest.performer' is now \(pharmacy), and the item has left the list of the first pharmacy",
+          "'dispenseRequest.performer' is now \(pharmacy), so the item was removed from the previous pharmacy's list",
           about: [loaded.reference]))
     }
     if changed.pharmacy != pharmacy { changed.setPharmacy(pharmacy) }
@@ -161,7 +161,7 @@ public struct RecordDispense: EncounterOperation {
     guard encounter.resource.status == .enteredInError else { return }
     throw .refused(
       .broken(
-        rule: 17, "the item's encounter was entered in error: do not dispense it",
+        rule: 17, "the item's encounter was entered in error: do not dispense the item",
         [loaded.reference, encounter.reference]))
   }
 }
@@ -200,7 +200,8 @@ extension RecordDispense {
     else { return }
     view.warnings.append(
       EncounterWarning(
-        .givenOutBefore, "an import has recorded a dispense of this item: check before you hand it over",
+        .givenOutBefore,
+        "an imported record shows that this item was already dispensed: check before dispensing it again",
         about: [String(decoding: dispense, as: UTF8.self)]))
   }
 }

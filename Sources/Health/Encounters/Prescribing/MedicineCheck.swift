@@ -25,7 +25,8 @@ struct MedicineCheck {
       guard let allergy = entry.activeAllergy else { continue }
       let names: String = items(matching: allergy).map(\.name).joined(separator: " and ")
       let hint: String = names.isEmpty ? "" : ". Hint: \(names) and the allergy have the same code or name"
-      let text = "the patient has an active allergy: check every item against it, because Quartet cannot"
+      let text =
+        "the patient has an active allergy: check every item against it, because Quartet cannot do this for you"
       let warning: EncounterWarning =
         entry.isCertain
         ? entry.warning(names.isEmpty ? .allergy : .allergyToItem, text + hint)
@@ -53,7 +54,7 @@ struct MedicineCheck {
       let whose = same.contains(where: \.isCertain) ? "the patient" : "a record that may be this patient's"
       return EncounterWarning(
         .sameMedicine,
-        "\(whose) has the medicine of \(item.name) in another item, which is open or was recently dispensed: "
+        "\(whose) has another open or recently dispensed item with the same medicine as \(item.name): "
           + "cancel one unless both are intended",
         about: same.filter { $0.resource.id != nil }.prefix(SafetySummary.namedMax).map(\.name))
     }

@@ -76,7 +76,8 @@ extension EncounterStore {
     let matching = Set(allergies.flatMap(check.items(matching:)).map(\.name))
     var warnings: [EncounterWarning] = []
     if !matching.isEmpty {
-      let text = "\(Self.currentItemsText): \(Self.checkAdvice). Hint: they have the allergy's code or name"
+      let text =
+        "\(Self.currentItemsText): \(Self.checkAdvice). Hint: the items have the same code or name as the allergy"
       warnings.append(
         EncounterWarning(.allergyToItem, text, about: Array(matching.sorted().prefix(SafetySummary.namedMax))))
     }
@@ -107,13 +108,13 @@ extension EncounterStore {
 
   private static var currentItemsText: String { "these items are open or were recently dispensed" }
   private static var checkAdvice: String {
-    "have a prescriber check them against the allergies, because Quartet cannot"
+    "have a prescriber check them against the patient's allergies, because Quartet cannot do this for you"
   }
 
   private static func warnings(ofItems names: [String], _ found: SafetySummary) -> [EncounterWarning] {
     let groups = [
       (names, currentItemsText),
-      (found.unreadableItems, "the patient has had prescriptions, which your roles may not read"),
+      (found.unreadableItems, "the patient has prescriptions that you lack permission to read"),
     ]
     return groups.filter { !$0.0.isEmpty }.map { about, text in
       EncounterWarning(

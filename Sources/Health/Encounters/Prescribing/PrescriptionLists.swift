@@ -164,7 +164,7 @@ extension EncounterStore {
       }
       guard let claim = ClaimRow(row?.value?.bytes ?? []), LocalReference(claim.owner) == nil else { continue }
       if let call = keyPart(row?.json?["encounter"]?.string) { throw .archived(["\(R4.Encounter.type)/\(call)"]) }
-      throw EncounterError(.archived, "the number was used, and its items are archived or erased")
+      throw EncounterError(.archived, "the prescription with this number has been archived or erased")
     }
   }
 

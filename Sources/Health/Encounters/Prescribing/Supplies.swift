@@ -44,7 +44,7 @@ extension RecordDispense {
     // A dispense of unknown quantity supplied more than zero. So if there is one, the item is oversupplied as soon as
     // the known amounts reach the prescribed quantity.
     if share > (areAllKnown ? 1 + tolerance : 1 - tolerance) {
-      let text = "the recorded dispenses add up to more than was prescribed: check them, and void a wrong one"
+      let text = "the recorded dispenses add up to more than was prescribed: check them, and void any that is wrong"
       view.warnings.append(EncounterWarning(.overSupplied, text, about: [item.reference]))
     }
     // Refuse to complete an item that has a remainder. The caller may have forgotten to mark a part supply, and a
@@ -55,7 +55,8 @@ extension RecordDispense {
     throw .refused(
       .invalid(
         "quantity",
-        "the quantity is less than what is left: record a part supply, and cancel the item if no more will follow"))
+        "the quantity is less than the amount still to be dispensed: "
+          + "record a part supply, and cancel the item if no more will follow"))
   }
 }
 

@@ -20,7 +20,7 @@ extension RecordDispense {
 
     /// - Returns: the new version of the dispense, followed by that of its item.
     public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
-      try view.require(reason.unlessBlank != nil, "reason", "say why the dispense is voided")
+      try view.require(reason.unlessBlank != nil, "reason", "give a reason for voiding the dispense")
       let loaded: Loaded<R4.MedicationDispense> = try view.subject(R4.MedicationDispense.self, dispense)
       guard !loaded.resource.json.isEnteredInError else {
         throw .refused(EncounterError(.invalidTransition, "the dispense is already voided", about: [loaded.reference]))
@@ -45,7 +45,8 @@ extension RecordDispense {
       let isOpen: Bool = changed.json.isOpenOrder
       if !isOpen {
         let text =
-          "the item has ended and is not reopened: ask for a new prescription if the patient still needs the medicine"
+          "the dispense was voided, but the item is not reopened: "
+          + "ask for a new prescription if the patient still needs the medicine"
         view.warnings.append(EncounterWarning(.notReopened, text, about: [item.reference]))
       }
       if let latest = try view.dispenses(of: item.id, limit: 1).first {

@@ -42,7 +42,8 @@ extension EncounterStore {
         if tasks < 2 {
           performed.warnings.append(
             EncounterWarning(
-              .firstTask, "no earlier task of \(service) is known: check that a dispatcher watches this queue")
+              .firstTask,
+              "this seems to be the first task for \(service): check that a dispatcher is watching its queue")
           )
         }
         // Do not write the marker for a retried request, because a retry must not change any row.
@@ -62,7 +63,8 @@ extension DecisionView {
     guard let holder = task.resource.service, holder != service.code || home != service.nation else { return }
     warnings.append(
       EncounterWarning(
-        .inAnotherQueue, "the open task is with \(home)/\(holder), not with \(service), and it stays there",
+        .inAnotherQueue,
+        "\(home)/\(holder) already has an open task for this call. The task was not moved to \(service)",
         about: [task.reference]))
   }
 }

@@ -57,19 +57,19 @@ extension DecisionView {
   /// Returns the claim that follows `lease`, with the next claim number. Refuses while another holder's claim or a
   /// handover is active.
   func claim(after lease: Lease?, holder: String, seconds: Int64, of about: String) throws(DecisionStop) -> Lease {
-    try require(!holder.isEmpty && holder.utf8.count <= 255, "holder", "the holder's name must have 1 to 255 bytes")
+    try require(!holder.isEmpty && holder.utf8.count <= 255, "holder", "the holder's name must be 1 to 255 bytes long")
     try require((1...86_400).contains(seconds), "seconds", "a claim must last between 1 second and 1 day")
     if let lease, let intent = lease.intent, lease.isRunning(at: now) {
       throw .refused(
         EncounterError(
-          .conflict, "the task is being handed over to '\(intent.nation)' until \(lease.until): claim it then",
+          .conflict, "the task is being handed over to '\(intent.nation)', and cannot be claimed until \(lease.until)",
           about: [about]
         ))
     }
     if let lease, lease.holder != holder, lease.isRunning(at: now) {
       throw .refused(
         EncounterError(
-          .conflict, "somebody else has claimed it until \(lease.until): take the next item in the queue",
+          .conflict, "somebody else has claimed this item until \(lease.until): take the next item in the queue",
           about: [about]))
     }
     return Lease(number: Lease.number(after: lease), holder: holder, until: now.adding(seconds: seconds), isHeld: true)
@@ -79,7 +79,8 @@ extension DecisionView {
   func requireLease(_ number: UInt64?, on lease: Lease?, of about: String) throws(DecisionStop) {
     guard let lease, lease.number == number, lease.isRunning(at: now), lease.intent == nil else {
       throw .refused(
-        EncounterError(.leaseLost, "the claim has ended or belongs to somebody else: claim it again", about: [about]))
+        EncounterError(
+          .leaseLost, "the claim has ended or belongs to somebody else: claim the item again", about: [about]))
     }
   }
 }

@@ -35,7 +35,8 @@ extension EncounterStore {
     let found = answers.heard.flatMap(\.value)
     guard found.count <= 1 else {
       throw EncounterError(
-        .conflict, "several tasks have this reference: name one by its id", about: found.map { "\(R4.Task.type)/\($0)" }
+        .conflict, "several tasks have this reference: give the task's id instead",
+        about: found.map { "\(R4.Task.type)/\($0)" }
       )
     }
     return found.first

@@ -21,7 +21,7 @@ extension EncounterStore {
       guard let successor = performed.result.successor else { return nil }
       task = successor
     }
-    throw .damaged("a task was handed over too often", ["\(R4.Task.type)/\(task)"])
+    throw .damaged("the task's chain of handovers is too long or circular", ["\(R4.Task.type)/\(task)"])
   }
 
   /// For each warning with this code, synchronises the task that it refers to, and removes the warning on success.
@@ -46,7 +46,9 @@ extension EncounterStore {
       do { synced = try await sync(task, as: request, Deadline(clock.rest / 2)) } catch { continue }
       guard let outcome = synced?.result else {
         warnings.removeAll { $0 == warning }
-        let text = "the other nation's task has ended, so no ambulance is coming: request a new one"
+        let text =
+          "the task that was handed over to another nation has ended, so no ambulance is coming: "
+          + "request a new ambulance"
         if warnsIfEnded { warnings.append(EncounterWarning(.notPassedOn, text, about: warning.about)) }
         continue
       }
@@ -68,7 +70,8 @@ extension EncounterStore {
     let about: [String] = ["\(R4.Task.type)/\(task)"]
     let unchecked = EncounterWarning(
       .unchecked,
-      "the call's nation could not be read in time, so the task may lack a new address, danger or priority: "
+      "the call is stored in another nation and could not be read in time. "
+        + "The task's address, danger and priority may be out of date: "
         + "ring the service that took the call", about: about)
     if let nation, contacts.finding(of: rawStore(of: nation).name) == .away { return [unchecked] }
     // Wait at most 200 ms, unless the caller has shown that it prefers to wait by setting a deadline far above the
@@ -98,7 +101,8 @@ extension EncounterWarning {
   static func notPassedOn(to task: ResourceID) -> EncounterWarning {
     EncounterWarning(
       .notPassedOn,
-      "another nation's service has the task, and may not have this priority or location yet: ring that service",
+      "a service in another nation has the task, "
+        + "and may not have received the new priority or location yet: ring that service",
       about: ["\(R4.Task.type)/\(task)"])
   }
 }

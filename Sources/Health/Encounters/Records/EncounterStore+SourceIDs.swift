@@ -45,7 +45,7 @@ extension EncounterStore {
     if let silence = answers.silent.first, records.isEmpty { throw silence.error }
     guard !records.isEmpty else {
       throw EncounterError(
-        .notFound, source == nil ? "there is no such \(type)" : "the source has no such \(type) on record")
+        .notFound, source == nil ? "there is no such \(type)" : "no such \(type) was imported from that source")
     }
     guard !found.isEmpty, let own else { throw .ambiguous(type, own ?? records[0], homes) }
     let names =
@@ -53,7 +53,7 @@ extension EncounterStore {
       + homes.map { "a file without a source in \($0)" }
     throw EncounterError(
       .conflict,
-      "\(names.joined(separator: " and ")) each use this id for a different \(type): give it as SOURCE/ID",
+      "\(names.joined(separator: " and ")) each use this id for a different \(type): give the id as SOURCE/ID",
       about: ["\(type)/\(own)"])
   }
 

@@ -74,7 +74,9 @@ extension DecisionView {
     }
     _ = try patient(stated: body[body.patientMember], in: body, is: own, at: "\(type).\(body.patientMember)")
     guard try fresh(Keys.head(type, id)) == nil else {
-      throw .refused(.damaged("the new resource already exists, but its request is not recorded", ["\(type)/\(id)"]))
+      throw .refused(
+        .damaged(
+          "the resource already exists, but the record of the request that created it is missing", ["\(type)/\(id)"]))
     }
     try stageFinding(body, type, id, replacing: nil)
     return subject
@@ -100,7 +102,9 @@ extension DecisionView {
 
   func requireSubstance(in json: JSONValue) throws(DecisionStop) {
     guard let allergy = R4.AllergyIntolerance(json: json), !json.isEnteredInError else { return }
-    try require(!allergy.substances.isEmpty, "AllergyIntolerance.code", "say what the patient reacts to")
+    try require(
+      !allergy.substances.isEmpty, "AllergyIntolerance.code",
+      "the allergy must name the substance that the patient reacts to")
   }
 
   func namedPatient(in body: JSONValue) throws(DecisionStop) -> ResourceID {

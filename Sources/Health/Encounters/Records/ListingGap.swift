@@ -22,7 +22,7 @@ public struct ListingGap: Hashable, Sendable {
   /// references are resolved and an import has added the healthcare service to each slot.
   package init?(ofStored resource: JSONValue) {
     if let slot = R4.Slot(json: resource), slot.status == .free, keyPart(slot.dosService) == nil {
-      let reason = "the free slot cannot be listed without its healthcare service: import it again, with its schedule"
+      let reason = "the free slot cannot be listed without its healthcare service: import the slot with its schedule"
       self.init(reason, resource)
     } else if let schedule = R4.Schedule(json: resource), schedule.dosService == nil, schedule.healthcareService == nil
     {
@@ -38,17 +38,18 @@ public struct ListingGap: Hashable, Sendable {
       guard let task = R4.Task(json: resource), task.kind != nil, task.status?.isQueued == true,
         keyPart(task.service) == nil
       else { return nil }
-      return "the waiting task is in no queue, because it does not name the service that must respond"
+      return "the waiting task is not listed in any queue, because it does not name the service that must respond"
     case R4.MedicationRequest.type:
       guard let item = R4.MedicationRequest(json: resource), item.status == .active,
         resource["dispenseRequest"]?["performer"] != nil, keyPart(item.pharmacy) == nil
       else { return nil }
-      return "the active item is in no pharmacy's list: it lacks the pharmacy's ODS code (dispenseRequest.performer)"
+      return
+        "the active item is not in any pharmacy's list: it lacks the pharmacy's ODS code (dispenseRequest.performer)"
     case R4.Encounter.type:
       guard let encounter = R4.Encounter(json: resource), encounter.status?.isTerminal == false,
         keyPart(encounter.service) == nil
       else { return nil }
-      return "the open encounter is in no service's list: it lacks the service's ODS code (serviceProvider)"
+      return "the open encounter is not in any service's list: it lacks the service's ODS code (serviceProvider)"
     case R4.Communication.type:
       guard let message = R4.Communication(json: resource), message.channel != nil, message.status?.isQueued == true,
         message.due == nil

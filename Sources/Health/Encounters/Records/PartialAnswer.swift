@@ -27,7 +27,8 @@ extension EncounterStore {
     } catch let error as EncounterError where error.code == .notFound && !silent.isEmpty {
       let names = silent.map { "'\($0)'" }.joined(separator: " and ")
       throw EncounterError(
-        .unavailable, "\(names) did not answer, and it was not found elsewhere: ask again", about: error.about)
+        .unavailable, "\(names) did not answer, and the resource was not found in the other nations: try again",
+        about: error.about)
     }
   }
 

@@ -88,7 +88,7 @@ extension EncounterStore {
     let store = store(of: current.nation)
     let keys = [Keys.oldHead(Resource.type, id, version), Keys.oldBody(Resource.type, id, version)]
     let rows = try await reading { () async throws(QuartetError) in try await store.get(keys, options: clock.reading) }
-    guard let head = rows.value[0]?.value else { throw .damaged("a version is missing", ["\(Resource.type)/\(id)"]) }
+    guard let head = rows.value[0]?.value else { throw .damaged("a version is missing from the resource's history", ["\(Resource.type)/\(id)"]) }
     return try Self.found(type, current.id, head.bytes, rows.value[1]?.value?.bytes, current.nation, rows.revision)
   }
 

@@ -96,7 +96,7 @@ package struct SaveResources: EncounterOperation {
     guard !isKnownRepeat else { throw .refused(.requestRecordGone) }
     let types = entries.map { $0.json.resourceType ?? "" }
     try view.require(
-      types.allSatisfy(Self.types.contains), "Bundle.entry", "only \(Self.types.joined(separator: ", ")) are saved")
+      types.allSatisfy(Self.types.contains), "Bundle.entry", "only \(Self.types.joined(separator: ", ")) can be saved")
     guard types.count(where: { $0 == R4.Patient.type }) <= 1 else { throw .refused(Self.severalPatients) }
     var names: [VersionedID] = []
     var targets: [String: String] = [:]
@@ -179,14 +179,16 @@ package struct SaveResources: EncounterOperation {
     let subject = try view.namedPatient(in: body)
     let patient = try view.activePatient(subject)
     guard let status = encounter.status, status != .enteredInError else {
-      throw .refused(.invalid("Encounter.status", "an encounter that was entered in error is not stored: leave it out"))
+      throw .refused(
+        .invalid("Encounter.status", "an encounter that was entered in error cannot be created: leave it out"))
     }
     if let code = encounter.service {
-      try view.require(Service.isCode(code), "Encounter.serviceProvider", "an ODS code has 3 to 10 letters and digits")
+      try view.require(
+        Service.isCode(code), "Encounter.serviceProvider", "an ODS code must have 3 to 10 letters and digits")
     }
     if body["serviceProvider"] != nil, encounter.service == nil, !status.isTerminal {
       let text =
-        "the encounter is in no service's list of open calls: give 'serviceProvider' an identifier of the system "
+        "the encounter is not in any service's list of open calls: give 'serviceProvider' an identifier with the system "
         + Vocabulary.odsCode
       view.warnings.append(EncounterWarning(.notListed, text, about: ["\(R4.Encounter.type)/\(id)"]))
     }
@@ -223,7 +225,9 @@ extension DecisionView {
     var body = try counting(encounter, id, of: subject, patient).json
     guard try fresh(Keys.head(R4.Encounter.type, id)) == nil else {
       throw .refused(
-        .damaged("the new resource already exists, but its request is not recorded", ["\(R4.Encounter.type)/\(id)"]))
+        .damaged(
+          "the resource already exists, but the record of the request that created it is missing",
+          ["\(R4.Encounter.type)/\(id)"]))
     }
     body.setMember("id", to: .string(id.text))
     stage(Staged(type: R4.Encounter.type, id: id, before: nil, body: body, isHidden: false, isImported: true))
@@ -239,7 +243,7 @@ extension DecisionView {
     if encounter.status != .planned, encounter.status?.isTerminal == false, let start = encounter.toldStart.earliest {
       try require(
         start <= now.adding(seconds: 3_600), "Encounter.period",
-        "the encounter starts in the future: give it the status planned")
+        "the encounter starts in the future: set its status to 'planned'")
     }
   }
 

@@ -24,13 +24,14 @@ extension StoreResources {
     let about: [String] = ["\(R4.MedicationRequest.type)/\(id)"]
     guard number.matches(known) else {
       throw .refused(
-        EncounterError(.anothersRecord, "the item that is stored under this id has another number", about: about))
+        EncounterError(
+          .anothersRecord, "the item that is stored under this id has a different item number", about: about))
     }
     let new: PrescriptionItemStage = PrescriptionItemStage(of: sent)
     let old: PrescriptionItemStage = PrescriptionItemStage(of: stored)
     if stored.isResponse, !sent.isResponse { return new < old ? sent.withStatus(of: stored) : sent }
     if new < old {
-      let reason: String = "this version is skipped: the stored item is already \(stored["status"]?.string ?? "")"
+      let reason: String = "this version was skipped: the stored item is already \(stored["status"]?.string ?? "")"
       view.warnings.append(EncounterWarning(.olderVersion, reason, about: about))
       return nil
     }

@@ -239,7 +239,7 @@ public struct StoreResources: EncounterOperation {
     if replaces, let old = before.body.lastUpdated, let new = json.lastUpdated, new < old {
       view.warnings.append(
         EncounterWarning(
-          .olderVersion, "this version is skipped: the stored version has a later meta.lastUpdated",
+          .olderVersion, "this version was skipped: the stored version has a later meta.lastUpdated",
           about: ["\(type)/\(id)"]))
       return VersionedID(type: type, id: id, version: before.head.version)
     }

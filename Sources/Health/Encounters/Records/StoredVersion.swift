@@ -68,7 +68,7 @@ extension EncounterStore {
     guard (1..<current.name.version).contains(number) else { return nil }
     let rows = VersionRows(current.name.type, current.name.id, version: number)
     guard let found = try await read([rows], timeout).first?.single() else {
-      throw .damaged("a version is missing", [current.name.reference])
+      throw .damaged("a version is missing from the resource's history", [current.name.reference])
     }
     return found
   }

@@ -104,7 +104,7 @@ struct SafetySearch<Store: KeyValueStore> {
   }
 
   private static func reason(for error: EncounterError) -> String {
-    error.code == .unauthorised ? "your roles may not read them" : "the read failed or took too long"
+    error.code == .unauthorised ? "you lack permission to read them" : "the read failed or took too long"
   }
 
   /// Records a gap in the allergies and in every other requested part, for a failure that may affect any of them.
@@ -131,12 +131,14 @@ struct SafetySearch<Store: KeyValueStore> {
     async let reading = Self.rows(ofCallIn: subject, from: store, clock)
     let indexes: Answers<Bool> = try await store.indexGaps(timeout: min(clock.rest / 2, .seconds(1)))
     take(callRows: await reading)
-    guard let patient = summary.patient else { return noteGap("no patient's record was found") }
+    guard let patient = summary.patient else { return noteGap("no patient record was found") }
     summary.silent = indexes.silent.map(\.nation)
     for (nation, error) in indexes.silent {
-      noteGap(error.code == .unauthorised ? "your roles may not read '\(nation)'" : "'\(nation)' does not answer")
+      noteGap(error.code == .unauthorised ? "you lack permission to read '\(nation)'" : "'\(nation)' does not answer")
     }
-    for (nation, hasGaps) in indexes.heard where hasGaps { noteGap("'\(nation)' needs 'quartet encounters rebuild'") }
+    for (nation, hasGaps) in indexes.heard where hasGaps {
+      noteGap("the indexes of '\(nation)' may be incomplete (run 'quartet encounters rebuild')")
+    }
     // Try stale reads of unreachable nations first, because even an outdated allergy is worth showing. If that fails,
     // search again without those nations.
     if !indexes.stale.isEmpty {
@@ -163,7 +165,7 @@ struct SafetySearch<Store: KeyValueStore> {
     summary.danger = call?.scene?.danger
     if rows == nil, summary.patient != nil { noteGap("the call could not be read") }
     if call?.lacksDuplicatePatient == true {
-      noteAllergyGap("the patient of a duplicate call is restricted or was unreadable")
+      noteAllergyGap("the patient record of a duplicate call is restricted or could not be read")
     }
     guard let first = rows?[1]?.json?["subject"]?.referenced(R4.Patient.type), first != summary.patient,
       let opening = ResourceHead(rows?[2]?.value?.bytes ?? [])?.request,
@@ -194,10 +196,10 @@ struct SafetySearch<Store: KeyValueStore> {
     summary.patient = patient
     summary.take(records: records.own, related: records.related)
     summary.take(allergies: allergies.entries)
-    if !allergies.warnings.isEmpty { noteGap("your roles may not search for other records of the patient") }
+    if !allergies.warnings.isEmpty { noteGap("you lack permission to search for other records of the patient") }
     if !allergies.doubtful.isEmpty {
       noteGap(
-        "it is unclear whether further resources are the patient's",
+        "some records could not be confirmed as this patient's",
         about: Array(allergies.doubtful.prefix(SafetySummary.namedMax)))
     }
     for extra in extras { await read(extra, from: &records, clock) }
@@ -209,7 +211,7 @@ struct SafetySearch<Store: KeyValueStore> {
       let found: PatientRecord = try await records.record(only: extra.rawValue)
       let entries: [RecordEntry] = found.entries.filter { !$0.resource.json.isEnteredInError }
       if !found.doubtful.isEmpty {
-        noteGap("it is unclear whether further resources are the patient's", in: extra.part)
+        noteGap("some records could not be confirmed as this patient's", in: extra.part)
       }
       let now: Instant = await store.now(orElse: store.clock(), of: subject.home, within: clock) ?? store.clock()
       let since: Instant = now.adding(seconds: -SafetySummary.recentDays * 86_400)

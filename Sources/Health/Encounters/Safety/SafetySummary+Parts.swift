@@ -116,7 +116,7 @@ extension JSONValue {
     let scene = SceneSafety(code)
     guard let call, encounterReferred == call.id, !hasMoved else {
       return scene?.isSafe == false
-        ? "An earlier scene of this patient was unsafe\(scene?.text.map { ": \($0)" } ?? "")" : nil
+        ? "An earlier scene involving this patient was unsafe\(scene?.text.map { ": \($0)" } ?? "")" : nil
     }
     return scene?.isSafe == true && call.scene != nil ? nil : scene?.words ?? code.conceptText
   }

@@ -115,7 +115,7 @@ extension PatientRecord.SafetySummary {
     public var text: String
 
     /// ``text``, marked if the allergy is only possibly the patient's.
-    package var line: String { status == .possible ? "Possibly allergic, by another record: \(text)" : text }
+    package var line: String { status == .possible ? "Possibly allergic, according to another record: \(text)" : text }
 
     fileprivate init?(_ entry: RecordEntry) {
       guard let allergy = R4.AllergyIntolerance(json: entry.resource.json) else { return nil }

@@ -16,7 +16,7 @@ extension DecisionView {
       // Keep stored alerts even if the sender denies them. Many systems send `deceasedBoolean: false` by default, and
       // the alert may have come from another source.
       for alert in patient.takeAlerts(from: earlier) {
-        let text: String = "the record still says '\(alert)': if that is wrong, \(ReceiveResources.amendingAdvice)"
+        let text: String = "the alert '\(alert)' was kept. To remove it, \(ReceiveResources.amendingAdvice)"
         warnings.append(EncounterWarning(.alertChanged, text, about: [entry.reference]))
       }
       patient.keepNumbers(of: earlier)

@@ -27,7 +27,7 @@ package struct SenderLookup: Sendable {
   /// The maximum number of ids and identifiers that one request may refer to. Each needs reads in all nations.
   package static let namesMax: Int = 512
   package static let tooMany: EncounterError = EncounterError(
-    .tooMuch, "a transaction may refer to at most \(namesMax) different resources: divide it")
+    .tooMuch, "a transaction may refer to at most \(namesMax) different resources: split the transaction")
 
   /// The matching resources. If there are several, the id or identifier is ambiguous.
   package var matches: [Match] = []

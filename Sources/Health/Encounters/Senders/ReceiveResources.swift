@@ -6,7 +6,8 @@ package import QuartetJSON
 package struct ReceiveResources: EncounterOperation, Reducible {
   /// Shares the name of `StoreResources`, so that every release treats these resources as records of another system.
   package static let name: String = StoreResources.name
-  static let amendingAdvice: String = "read it, and PUT it alone under its stored id"
+  static let amendingAdvice: String =
+    "GET the stored resource, edit it, and PUT it under its Quartet id in a separate request"
 
   package struct Entry: Sendable {
     package enum Action: Sendable { case create, replace, keep }
@@ -118,7 +119,8 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     // Refuse a single PUT whose alert would be dropped, rather than warn. Standard FHIR clients do not show warnings,
     // and the refusal blocks no other entry.
     if entries.count == 1, entry.isPut, let alert = sent.alerts(missingIn: record).first {
-      let text: String = "'\(alert)' is not stored, because others have written the record: \(Self.amendingAdvice)"
+      let text: String =
+        "the alert '\(alert)' was not stored, because others have written to this record: \(Self.amendingAdvice)"
       throw .refused(EncounterError(.notOwner, text, about: [entry.reference]))
     }
     view.warnings += sent.warnings(ofAlertsNotIn: record, VersionedID(type: entry.type, id: entry.record, version: 1))
@@ -155,7 +157,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     }
     try R4.Encounter(json: before.body)?.requireNotArchived()
     let isAmendable: Bool = ([R4.Patient.type] + SaveResources.findingTypes).contains(entry.type)
-    let advice: String = "leave it out, or " + (isAmendable ? Self.amendingAdvice : "use an operation")
+    let advice: String = "omit this entry, or " + (isAmendable ? Self.amendingAdvice : "use an operation")
     let cause: String
     switch try view.ownership(of: entry.type, entry.record, before.head, by: sender) {
     case .replaceable: return try view.version(received: entry, after: before.body)
@@ -166,15 +168,19 @@ package struct ReceiveResources: EncounterOperation, Reducible {
       return Optional.none
     case .changed(let sent?) where entry.expectedVersion == nil && sent.hasSameContent(as: entry.json):
       let text: String =
-        "this version is skipped: it was sent before, and an operation or another caller has changed it since"
+        "this version was skipped, because it was sent before. "
+        + "An operation or another caller has changed the resource since then"
       view.warnings.append(EncounterWarning(.olderVersion, text, about: [entry.reference]))
       return Optional.none
     case .changed: cause = "an operation or another caller has changed it: \(advice)"
-    case .foreign: cause = "this caller did not send it: \(advice)"
-    case .call: cause = "its POST opened it as a call: end it with $closeEncounter. Create your own visits with PUT"
+    case .foreign: cause = "it was not originally sent by this caller: \(advice)"
+    case .call:
+      cause =
+        "it was created by POST, so Quartet manages it as a call: end the call with $closeEncounter. "
+        + "To manage an encounter yourself, create it with PUT"
     }
     throw .refused(
-      EncounterError(.notOwner, "the resource is not replaced, because \(cause)", about: [entry.reference]))
+      EncounterError(.notOwner, "the resource was not replaced, because \(cause)", about: [entry.reference]))
   }
 }
 
@@ -193,7 +199,7 @@ extension EncounterWarning {
   package static func patientKept(_ id: ResourceID) -> EncounterWarning {
     EncounterWarning(
       .factsLeftOut,
-      "the patient's stored record was used, and the details that were sent did not change it: to amend it, "
+      "the patient already has a record, which was not updated with the submitted details. To amend the record, "
         + ReceiveResources.amendingAdvice, about: ["\(R4.Patient.type)/\(id)"])
   }
 }

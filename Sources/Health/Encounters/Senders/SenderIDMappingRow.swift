@@ -103,7 +103,8 @@ extension DecisionView {
     guard request.isMinimal else { return try link(names) }
     guard names.contains(where: { !isKnown(secrets.key(of: $0.name)) }) else { return }
     let text: String =
-      "conditional requests may miss these identifiers: the transaction lacked room or permission to index them"
+      "some identifiers were not indexed, because the transaction was too large or you lack permission. "
+      + "Conditional requests may not find resources by those identifiers"
     warnings.append(EncounterWarning(.notListed, text))
   }
 }

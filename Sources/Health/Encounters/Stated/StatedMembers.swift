@@ -132,7 +132,7 @@ extension DecisionView {
     let isOtherTarget = target != nil && (target?.type != R4.Encounter.type || target?.id != id)
     let isOtherIdentifier = stated["identifier"]?.contradicts(identifiers: encounter.json["identifier"]?.array ?? [])
     guard !isOtherTarget, isOtherIdentifier != true else {
-      throw .refused(.contradicting(path, "names another encounter than the request does"))
+      throw .refused(.contradicting(path, "does not match the encounter in the request"))
     }
     guard target?.isRelative == true, let reference = stated["reference"] else { return stated.completed(by: own) }
     return stated.completed(by: ["reference": reference])
@@ -158,7 +158,8 @@ extension DecisionView {
 extension EncounterWarning {
   static func replaced(_ member: String, of resource: String) -> EncounterWarning {
     EncounterWarning(
-      .replaced, "'\(member)' was not stored as it was given, because the operation sets it: check what is stored",
+      .replaced,
+      "'\(member)' was not stored as submitted, because the operation sets this field: check the stored value",
       about: [resource])
   }
 }
@@ -171,6 +172,6 @@ extension EncounterError {
 
   /// The error for a prescription item or booking with a field which says that it must not be carried out.
   static func forbidding(_ path: String) -> EncounterError {
-    .invalid(path, "'\(path)' says that this must not be carried out: remove that field if the order is intended")
+    .invalid(path, "'\(path)' says that the order must not be carried out: remove that field if the order is intended")
   }
 }

@@ -115,7 +115,7 @@ extension DecisionView {
     throws(DecisionStop) -> JSONValue
   {
     guard let stated else { return own }
-    let refusal = EncounterError.contradicting(path, "names another patient than the request is about")
+    let refusal = EncounterError.contradicting(path, "refers to another patient, not the one in the request")
     guard let id = own.referenced(R4.Patient.type) else {
       // An imported encounter may describe its patient without referring to a record, so compare the References' fields
       // literally.
@@ -134,7 +134,9 @@ extension DecisionView {
       guard patient.isForeign, patient.numbers.isEmpty else { throw .refused(refusal) }
       throw .refused(
         .invalid(
-          path, "'\(path)' names a patient who is not known here: leave it out, or add the patient's number to it"))
+          path,
+          "'\(path)' refers to a patient whom Quartet cannot identify: "
+            + "omit the field, or add the patient's NHS, CHI or H&C number to it"))
     case .unconfirmed:
       guard try !isRegistered(patient.numbers, forOtherThan: ids) else { throw .refused(refusal) }
       warnings.append(.unconfirmedNumber(at: path, id))
@@ -194,7 +196,8 @@ extension DecisionView {
 extension EncounterWarning {
   static func unconfirmedNumber(at path: String, _ patient: ResourceID) -> EncounterWarning {
     EncounterWarning(
-      .contradiction, "'\(path)' gives a number that the patient's record does not have: check who it is",
+      .contradiction,
+      "'\(path)' gives a number that the patient's record does not have: confirm the patient's identity",
       about: ["\(R4.Patient.type)/\(patient)"])
   }
 }

@@ -46,7 +46,9 @@ struct CallArchiveEdits {
   ///   space, it gets no access log entry.
   func stubbing(as record: RequestRecord) -> [RowEdit] {
     let address: ResourceAddress = call.address
-    guard let encounter = R4.Encounter(json: call.json) else { preconditionFailure("a call is an encounter") }
+    guard let encounter = R4.Encounter(json: call.json) else {
+      preconditionFailure("the call to archive is not an Encounter")
+    }
     let caller: ResourceID? = call.oldHeads.first.flatMap(rows.head)?.caller(of: address.id)
     let json: JSONValue = encounter.stub(naming: file, caller: caller).json
     let body: [UInt8] = json.serialized()

@@ -38,7 +38,8 @@ extension RetentionJob {
         let rows: RowSet = try await cluster.read(resources: move.addresses)
         if rows.rows.contains(where: { current.rows[$0] != $1 }) { continue }
         throw EncounterError(
-          .damaged, "a part of the call is corrupt: run 'quartet encounters check'", about: ["\(call.address)"])
+          .damaged, "one of the call's resources is corrupt: run 'quartet encounters check'", about: ["\(call.address)"]
+        )
       }
       return plan.differing
     }

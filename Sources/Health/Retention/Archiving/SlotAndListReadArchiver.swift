@@ -29,7 +29,9 @@ final class SlotAndListReadArchiver<Store: ChangeSource> {
       let past: [KeyValue] = page.filter { $0.json.flatMap { R4.Slot(json: $0) }?.end ?? limit.now <= limit.cutoff }
       try await collect(slots: past.compactMap { ResourceAddress(endOf: $0.key, in: nation) })
     }
-    guard let everybody = ResourceID(Access.everybody) else { preconditionFailure("it is an id") }
+    guard let everybody = ResourceID(Access.everybody) else {
+      preconditionFailure("Access.everybody is not a valid resource id")
+    }
     try await cluster.scanAccessLog(of: everybody, in: nation, before: limit.cutoff) { page in
       let old: [StoredRequest] = page.requests.filter {
         $0.record.operation == Access.operation && limit.isCompacted($0.row, in: page)

@@ -26,7 +26,8 @@ extension RetentionCluster {
       progress(report)
     }
     if let last = try await text(RetentionJobKeys.lastFile), try storage.copies(of: last).isEmpty {
-      report.problems.append("the latest file, '\(last)', is missing: mount the storage, or copy it from the other one")
+      report.problems.append(
+        "the latest file, '\(last)', is missing: mount the storage, or copy the file from the other directory")
     }
     try await storage.forEachName { copies in
       var isRead: Bool = false
@@ -71,7 +72,8 @@ extension RetentionCluster {
     for (address, rows) in contents.calls {
       guard let call = current.resource(address) else {
         for patient in rows.patients where try await isErased(patient) {
-          report.problems.append("'\(file.path)' still has a call of \(patient), who was erased: erase them again")
+          report.problems.append(
+            "'\(file.path)' still contains a call of \(patient), who was erased: erase the patient again")
         }
         continue
       }
@@ -82,7 +84,8 @@ extension RetentionCluster {
         \.head)
       if call.archiveFile == nil, try await read(abroad).rows.count < abroad.count {
         report.problems.append(
-          "\(address) lacks parts in another nation: recall it with --encounter \(address.id) --file \(file.name)")
+          "\(address) is missing resources in another nation: "
+            + "recall the call with --encounter \(address.id) --file \(file.name)")
       }
     }
     return matches
@@ -105,7 +108,7 @@ extension RetentionCluster {
       let cause: String =
         present[file] == nil
         ? "is missing or unreadable: copy it from the other directory"
-        : "does not contain them: if an erasure was undone, see cluster/ERASURE.md"
+        : "does not contain those calls: if an erasure was undone, see cluster/ERASURE.md"
       return "the file '\(file)', needed for \(calls.count) call(s) such as \(calls.example), \(cause)"
     }
   }

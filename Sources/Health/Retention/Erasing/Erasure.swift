@@ -20,7 +20,7 @@ extension RetentionCluster {
   package func requireErasable(with storage: ArchiveStorage, holds: LegalHolds) async throws {
     try await holds.requireAdministrator()
     guard try await !hasArchive() || storage.directories.count > 1 else {
-      throw EncounterError(.invalid, "the cluster has an archive: give both its directories, and --key")
+      throw EncounterError(.invalid, "the cluster has an archive: give both archive directories and --key")
     }
     try await requireOwn(storage)
   }
@@ -38,7 +38,7 @@ extension RetentionCluster {
         job: job, storage: storage, holds: holds, progress: progress, plan: plan,
         person: ErasedPerson(resources: Set(plan.resources + plan.records)))
       do { return try await erasure.run(reason: reason) } catch is ConcurrentChange {
-        throw EncounterError(.conflict, "the patient's record has changed since the plan was made")
+        throw EncounterError(.conflict, "the patient's record has changed since the erasure was planned")
       }
     }
   }
@@ -122,7 +122,8 @@ private struct Erasure<Store: ChangeSource> {
       let isNamed: Bool = missing.remove(copies[0].name) != nil
       let labels: [ArchiveLabel] = copies.compactMap { try? storage.label(of: $0) }
       if labels.isEmpty, !isNamed {
-        problems.append("'\(copies[0].path)' cannot be read, and may hold the patient: see 'quartet archive verify'")
+        problems.append(
+          "'\(copies[0].path)' cannot be read, and may contain the patient's data: run 'quartet archive verify'")
       }
       guard isNamed || labels.contains(where: { !wanted.isDisjoint(with: $0.subjects) }) else { return }
       let contents: ArchiveContents = try storage.read(copies[0].name, from: copies)
@@ -134,7 +135,10 @@ private struct Erasure<Store: ChangeSource> {
       found.files.append(copies)
     }
     report.problems +=
-      problems + missing.sorted().map { "the file '\($0)' is in neither directory: erase again if it turns up" }
+      problems
+      + missing.sorted().map {
+        "the file '\($0)' is in neither archive directory: if it is found later, erase the patient again"
+      }
     return found
   }
 

@@ -33,7 +33,7 @@ package struct ErasurePlan: Sendable {
     }
     guard !openWork.isEmpty else { return nil }
     return EncounterError(
-      .conflict, "work for the patient is open: finish or cancel it first",
+      .conflict, "the patient has open calls, tasks or other work: finish or cancel them first",
       about: openWork.map { "\($0.resource): \($0.work.rawValue)" })
   }
 }
@@ -97,7 +97,7 @@ extension RetentionCluster {
     if let row = damage.rows.first { throw EncounterError(.damaged, row.warning) }
     guard record.patient == plan.patient.id else {
       throw EncounterError(
-        .conflict, "this record was merged into another: name that one to erase both",
+        .conflict, "this record was merged into another: give the surviving record's id to erase both",
         about: ["\(R4.Patient.type)/\(record.patient)"])
     }
     let found: [ResourceAddress] = record.resources.map(\.address)

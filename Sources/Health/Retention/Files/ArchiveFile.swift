@@ -72,7 +72,7 @@ struct ArchiveLabel {
 extension ArchiveLabel {
   init(from reader: inout ByteReader, as file: ArchiveFile, _ secrets: IndexKeys) throws {
     guard try reader.u16("archive's version") == Self.version else {
-      throw ArchiveError(.damaged, "'\(file.path)' was written by a newer program: use that one")
+      throw ArchiveError(.damaged, "'\(file.path)' was written by a newer program: upgrade Quartet to read the file")
     }
     keyHash = try reader.digest("key's hash")
     imageBytes = try reader.u64("database's length")
@@ -81,7 +81,7 @@ extension ArchiveLabel {
     for _ in 0..<(try reader.u32("number of subjects")) { subjects.append(try reader.u64("subject")) }
     self.subjects = subjects
     guard try reader.digest("authenticator") == authenticator(as: file, secrets) else {
-      throw ArchiveError(.damaged, "'\(file.path)' was renamed, forged, or written with other index keys")
+      throw ArchiveError(.damaged, "'\(file.path)' was renamed, forged, or written with different index keys")
     }
   }
 }

@@ -32,7 +32,7 @@ package struct ArchiveStorage: Sendable {
   }
 
   func copies(of name: String) throws -> [ArchiveFile] {
-    guard ArchiveFile.isName(name) else { throw ArchiveError(.notThere, "this is not the name of an archive file") }
+    guard ArchiveFile.isName(name) else { throw ArchiveError(.notThere, "the archive file name is not valid") }
     return try list(day: String(name.prefix(10))).filter { $0.name == name }
   }
 
@@ -64,7 +64,7 @@ package struct ArchiveStorage: Sendable {
     let (label, body): (ArchiveLabel, [UInt8]) = try labelAndBody(of: file)
     guard let key = keys.first(where: { $0.keyHash == label.keyHash }) else {
       throw ArchiveError(
-        .wrongKey, "'\(file.path)' is encrypted to another key (\(label.keyHash.short)): add it to --key")
+        .wrongKey, "'\(file.path)' is encrypted to another key (\(label.keyHash.short)): add that key to --key")
     }
     guard let packed = key.decrypt(body),
       let image = Gzip.expand(packed, bytes: Int(label.imageBytes)),
@@ -80,7 +80,7 @@ package struct ArchiveStorage: Sendable {
       do { return try read(copy) } catch { failure = failure ?? error }
     }
     throw failure
-      ?? ArchiveError(.notThere, "the file '\(name)' is missing in '\(directories.joined(separator: "' and '"))'")
+      ?? ArchiveError(.notThere, "the file '\(name)' is missing from '\(directories.joined(separator: "' and '"))'")
   }
 
   func read(_ name: String) throws -> ArchiveContents { try read(name, from: copies(of: name)) }
@@ -104,7 +104,7 @@ package struct ArchiveStorage: Sendable {
   /// Writes the file to every directory, then decrypts each copy and checks that it equals `contents`.
   func write(_ contents: ArchiveContents, as name: String, generation: Int = 1) throws {
     guard let key = keys.first, directories.count > 1 else {
-      throw ArchiveError(.refused, "writing the archive needs its key and both directories")
+      throw ArchiveError(.refused, "writing to the archive requires the archive key and both directories")
     }
     let (body, imageBytes): ([UInt8], Int) = try encrypt(contents, to: key)
     let label: ArchiveLabel = ArchiveLabel(
@@ -114,7 +114,7 @@ package struct ArchiveStorage: Sendable {
     for copy in copies {
       guard copy == copies[0] || (try? files.exists(copy.path)) != true else {
         throw ArchiveError(
-          .refused, "the two directories are the same storage: use directories at two different suppliers")
+          .refused, "the two directories point to the same storage: use directories at two different suppliers")
       }
       try write(body, label, to: copy)
     }
@@ -171,7 +171,8 @@ package struct ArchiveStorage: Sendable {
     } catch {
       throw ArchiveError(
         .refused,
-        "files in '\(file.directory)' cannot be replaced (\(error.systemText)): use credentials that may delete")
+        "files in '\(file.directory)' cannot be replaced (\(error.systemText)): use credentials with permission to delete"
+      )
     }
   }
 

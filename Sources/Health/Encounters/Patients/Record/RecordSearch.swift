@@ -78,7 +78,7 @@ struct RecordSearch<Store: KeyValueStore> {
       try await addMerged(from: 0)
       try await addRelated()
     } catch  where error.code == .unauthorised {
-      warnings.append(EncounterWarning(.unchecked, "your roles may not search for other records of the patient"))
+      warnings.append(EncounterWarning(.unchecked, "you lack permission to search for other records of the patient"))
       try await addMerged(from: 0)
     }
   }
