@@ -364,7 +364,7 @@ public final class Gateway: Sendable {
     let tokens = (tls?().rules.lastSecrets ?? []).map { Validity(issued: $0.issued, expires: $0.expires, at: now) }
     if let first = tokens.first(where: { !$0.isShortAndYoung(at: now) }) {
       text.single(
-        "token_expiry_timestamp_seconds", .gauge, "The earliest expiry time of any token.", first.until.milliseconds / 1_000)
+        "token_expiry_timestamp_seconds", .gauge, "When the next token expires.", first.until.milliseconds / 1_000)
     }
     let load = admission.load
     text.single("http_requests_under_way", .gauge, "HTTP requests in flight.", load.requests)

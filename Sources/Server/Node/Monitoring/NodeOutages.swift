@@ -54,10 +54,12 @@ struct NodeOutages {
 
   private mutating func reviewSuppliers(of peers: [Peer], at now: Moment) {
     for (supplier, nodes) in Dictionary(grouping: peers, by: \.supplier) where nodes.count > 1 {
-      let problem: String = "lost all nodes of supplier \(supplier): 'quartet cluster status' shows whether writes continue"
+      let problem: String =
+        "lost all nodes of supplier \(supplier): 'quartet cluster status' shows whether writes continue"
       tracker.observe(
         .supplier(supplier), problem: nodes.allSatisfy { $0.problem != nil } ? problem : nil,
-        recovery: "regained contact with supplier \(supplier)", since: nodes.map { $0.silentSince ?? now }.max(), at: now)
+        recovery: "regained contact with supplier \(supplier)", since: nodes.map { $0.silentSince ?? now }.max(),
+        at: now)
     }
   }
 
@@ -67,9 +69,8 @@ struct NodeOutages {
       [group.voters, group.outgoing].contains { !$0.isEmpty && $0.count(where: lost.contains) * 2 >= $0.count }
     }
     let problem: String =
-      "this node lacks a quorum in \(Self.names(affected, of: "
-      + "status)), because it has lost \(lost.joined(separator: ", ")): "
-      + "see 'Quorum loss' in RECOVERY.md"
+      "this node lacks a quorum in \(Self.names(affected, of: status)), "
+      + "because it cannot reach \(lost.joined(separator: ", ")): see 'Quorum loss' in RECOVERY.md"
     // An unresponsive peer is detected seconds late, so backdate the outage to the last message from these peers.
     let start: Moment? = lostPeers.map { $0.silentSince ?? now }.max()
     tracker.observe(

@@ -50,8 +50,9 @@ struct SearchRefinement: Sendable {
       } else {
         let dates = filters.filter { $0.kind == .date }
         guard order == nil, let filter = dates.first(where: { $0.name == value.trimmingPrefix("-") }) else {
-          throw .notServed("'_sort' must be one of \(dates.map(\.name).joined(separator: "
-          + "", ")), prefixed with '-' for descending order")
+          throw .notServed(
+            "'_sort' must be one of \(dates.map(\.name).joined(separator: ", ")), "
+              + "prefixed with '-' for descending order")
         }
         order = (filter, value.hasPrefix("-"))
       }

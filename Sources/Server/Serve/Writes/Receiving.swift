@@ -133,7 +133,8 @@ extension FHIRWriter {
         let survivor: ResourceID? = try await store.active(record, timeout: call.timeout)
         guard !lookup.matches.contains(where: { $0.survivor == survivor }) else { continue }
         throw Problem.invalid(
-          "subject", "a subject's reference and identifier point to different patients: correct the one that is wrong")
+          "subject",
+          "a subject refers to one patient but has another patient's identifier: correct the one that is wrong")
       }
     }
   }

@@ -69,7 +69,7 @@ struct ReferenceResolver: Sendable {
     if holder == patient || holder == nil && !own.numbers.contains(where: { $0.scheme == number.scheme }) { return }
     let path = "\(submission.type).\(member)"
     throw Problem.invalid(
-      path, "the patient number in '\(path)' does not match the referenced patient: correct the one that is wrong")
+      path, "'\(path)' refers to one patient but has another patient's number: correct the one that is wrong")
   }
 
   func entries() async throws -> [SaveResources.Entry] {
