@@ -45,6 +45,7 @@ public struct RecordAllergy: EncounterOperation {
 public struct EndAllergy: EncounterOperation {
   public static let name = "endAllergy"
 
+  /// The reason why an allergy no longer applies.
   public enum Ending: String, Hashable, Sendable, CaseIterable, Encodable {
     /// The patient does not react any more.
     case resolved

@@ -11,6 +11,7 @@ public struct PublishSlots: EncounterOperation {
   public var schedule: Plan
   public var times: [SlotTimes]
 
+  /// The schedule to which the slots are added.
   public enum Plan: Hashable, Sendable, Encodable {
     /// A schedule that is already stored.
     case existing(ResourceID)

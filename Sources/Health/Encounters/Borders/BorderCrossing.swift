@@ -77,6 +77,7 @@ struct BorderCrossing: Sendable {
     var warnings: [EncounterWarning]
   }
 
+  /// The point at which the protocol starts: a new request, a resumed one, or a rollback.
   enum Beginning: Sendable {
     /// The original caller starts the request, with the mark step.
     case new

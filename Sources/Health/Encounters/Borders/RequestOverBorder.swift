@@ -2,8 +2,9 @@ package import QuartetBase
 import QuartetJSON
 package import QuartetModel
 
-/// A ``BorderCrossing`` that is driven one step at a time, in simulated clusters and in tests.
+/// A request that spans two nations, for the simulator and tests. It drives a ``BorderCrossing`` one step at a time.
 package struct RequestOverBorder: RequestOnItsWay {
+  /// The cross-nation operation to carry out.
   package enum Wish: Sendable {
     case mutualAid(MutualAid)
     case rebook(RebookAppointment)
@@ -18,6 +19,7 @@ package struct RequestOverBorder: RequestOnItsWay {
     }
   }
 
+  /// The point at which the protocol starts: a new request, a resumed one, or a rollback.
   package enum Beginning: Sendable {
     /// The original caller starts the request.
     case new

@@ -1,6 +1,7 @@
 /// Changes only an encounter's status: the caller is waiting, a clinician is attending, or observation begins or ends.
 public struct MoveEncounter: EncounterOperation {
   public static let name = "moveEncounter"
+  /// The status change to make.
   public enum Step: String, Hashable, Sendable, CaseIterable, Encodable {
     case arrive, attend, leave, comeBack
   }

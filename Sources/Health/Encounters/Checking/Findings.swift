@@ -24,6 +24,7 @@ struct Findings {
   var versions = 0
   var requests = 0
 
+  /// A patient or prescription number that should be reserved for the resource `owner`, but is not.
   struct Claim: Hashable {
     var registry: Nation
     var key: Key

@@ -2,6 +2,7 @@
 /// leading unit, and any others support it.
 public struct AllocateUnit: EncounterOperation {
   public static let name = "allocateUnit"
+  /// A unit's role on a task.
   public enum Part: String, Hashable, Sendable, CaseIterable, Encodable { case lead, support }
   public var task: ResourceID
   public var unit: Unit

@@ -4,7 +4,8 @@ import QuartetModel
 package import QuartetWire
 import Synchronization
 
-/// Stops a query from waiting for a partitioned nation, by falling back to a stale read from a single node.
+/// A partition detector for one query. It stops the query from waiting for a partitioned nation, by falling back to a
+/// stale read from a single node.
 ///
 /// When a linearizable read is slow, a stale read is sent in parallel. If every reachable node's state is older than an
 /// election takes, no leader is reachable: the nation counts as "away", and the stale answer is used. If some node's
