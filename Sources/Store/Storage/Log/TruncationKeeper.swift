@@ -27,7 +27,7 @@ struct TruncationKeeper {
       else { continue }
       func lose(through: LogIndex, _ reason: String) {
         losses.append(
-          "could not save the commands truncated from the log of '\(keyspace)' in entries \(from) to \(through): \(reason)"
+          "could not save a copy of truncated log entries \(from) to \(through) of '\(keyspace)': \(reason)"
         )
       }
       let commands = newestCommands(in: from...shape.last.index, of: table, lose)
