@@ -3,8 +3,8 @@ import QuartetNetwork
 
 /// The client side of a TLS session for HTTPS. It works on memory buffers, and the caller does the socket I/O.
 ///
-/// The reactor's built-in TLS cannot be used, because it accepts only the cluster's certificates. A FHIR server has one
-/// from a public CA, which this class verifies against the host name, as a browser does.
+/// The reactor's built-in TLS cannot be used, because it accepts only the cluster's certificates. A FHIR server may
+/// have one from a public CA, which this class verifies against the host name, as a browser does.
 final class ClientTLS {
   /// The CAs that the client trusts, and its own certificate.
   final class Context: @unchecked Sendable {

@@ -7,8 +7,8 @@ import Synchronization
 
 /// Handles Ctrl-C, SIGTERM and a lost terminal.
 ///
-/// Within ``deferring(_:)``, the first signal only sets ``isRequested``, so that the run can end its window and clean up.
-/// Any other signal prints the figures so far, stops the child processes and ends the program.
+/// Within ``deferring(_:)``, the first signal only sets ``isRequested``, so that the run can stop measuring and clean
+/// up. A second signal, or one at any other time, prints the results so far, stops the child processes and exits.
 enum Interruption {
   /// How long operations in flight may take after a signal. Then they are cancelled, and count as failed.
   private static let grace: Interval = .seconds(2)

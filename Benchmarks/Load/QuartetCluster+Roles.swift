@@ -33,7 +33,7 @@ extension QuartetCluster {
     return TLSFiles(certificate: "\(directory)/tls/b/booking/service.pem")
   }
 
-  /// Makes a token for the FHIR servers, which take no certificates over plain HTTP.
+  /// Creates a bearer token for the local FHIR servers. They use plain HTTP, so a client certificate cannot be used.
   func createToken() throws -> String {
     let words = ["token", "create", "load", "--role", "call-handling,dispatch", "--serve", "--supplier", "A"]
     let output = try Children.all.output(

@@ -1,6 +1,6 @@
 public import QuartetCLI
 
-/// The commands of `quartet-bench`. The parser and the help pages are those of `quartet`.
+/// The commands of `quartet-bench`. They use the same argument parser and help format as `quartet`.
 public enum BenchCommand: String, Sendable, CaseIterable {
   case run
   case capacity

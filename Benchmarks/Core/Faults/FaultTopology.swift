@@ -10,7 +10,7 @@ public enum FaultTopology {
     /// A keyspace whose preferred leaders all belong to this supplier.
     public var keyspace: String { nodes[0].nation }
 
-    /// The next supplier in the cycle A, B, C. When this supplier is faulty, a fault's title calls that one "B".
+    /// The next supplier in the cycle A, B, C. Fault descriptions call the faulty supplier A, and the next one B.
     public var next: Supplier {
       switch self {
       case .a: .b
@@ -19,7 +19,8 @@ public enum FaultTopology {
       }
     }
 
-    /// The previous supplier in the cycle A, B, C. When this supplier is faulty, a fault's title calls that one "C".
+    /// The previous supplier in the cycle A, B, C. Fault descriptions call the faulty supplier A, and the previous one
+    /// C.
     public var previous: Supplier { next.next }
   }
 

@@ -20,7 +20,8 @@ public enum Pause: Hashable, Comparable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// Runs without writes count as the longest, so that they can never improve the median.
+  /// Returns the median pause. A run in which writes never resumed counts as the longest, so it cannot improve the
+  /// median.
   public static func median(of pauses: [Pause]) -> Pause? {
     guard !pauses.isEmpty else { return nil }
     let sorted = pauses.sorted()

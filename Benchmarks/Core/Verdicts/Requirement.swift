@@ -45,7 +45,7 @@ public struct Requirement: Hashable, Sendable {
   private let kinds: [OperationKind]
   private let figure: Figure
   private let relation: Relation
-  /// Times are in nanoseconds.
+  /// The value that the figure is compared with. For latencies and gaps it is in nanoseconds.
   private let limit: Double
 
   static func rate(atLeast limit: Double) -> Requirement {
@@ -130,7 +130,7 @@ public struct Requirement: Hashable, Sendable {
   var isAboutLatency: Bool { if case .percentile = figure { true } else { false } }
   var isAboutRate: Bool { figure == .rate }
 
-  /// - Parameter latency: replaces the recorder's latencies.
+  /// Checks the threshold against a run's measurements. If `latency` is given, it replaces the recorded latencies.
   func result(of recorder: Recorder, latency: [OperationKind: Histogram]? = nil) -> Result {
     guard let (value, shown) = measure(recorder, latency: latency ?? recorder.latency) else {
       return Result(requirement: text, measured: "unknown, for lack of such operations", holds: false)

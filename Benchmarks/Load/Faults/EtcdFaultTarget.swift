@@ -4,7 +4,7 @@ import QuartetJSON
 import QuartetNetwork
 import QuartetSystem
 
-/// Etcd with mutual TLS on both of its ports.
+/// Sets up an etcd cluster for `quartet-bench faults`, with mutual TLS on its client and peer ports.
 struct EtcdFaultTarget: FaultTarget {
   let usesQuartetTimeouts: Bool
   let files: FaultRunDirectories

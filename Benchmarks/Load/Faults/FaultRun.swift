@@ -3,7 +3,8 @@ import QuartetBenchmarking
 import QuartetModel
 import QuartetNetwork
 
-/// One fault on one new cluster: start, probe, inject, heal and audit.
+/// A single run of `quartet-bench faults`. It starts a new cluster and a writing client, injects the fault, removes it,
+/// and checks for lost or duplicated writes.
 struct FaultRun {
   /// Thrown if the leader changes during the warm-up, as it can on a busy machine. The fault would then miss the
   /// leader.

@@ -2,7 +2,8 @@ import Glibc
 import QuartetBenchmarking
 import QuartetSystem
 
-/// `quartet-bench faults`: checks what it needs, and then runs every case.
+/// Implements `quartet-bench faults`. It checks for root and the required tools, and then runs each selected
+/// combination of fault, supplier and system.
 struct FaultsCommand {
   private static let setUpRetries = 2
 

@@ -12,7 +12,8 @@ protocol ProbeWriter: AnyObject {
   func put(_ key: Key, _ value: [UInt8], until deadline: Moment) throws -> Bool
 }
 
-/// Sends the same requests to Quartet and to etcd, and stays with the node that answered last.
+/// Writes over the etcd JSON API, so Quartet and etcd get the same requests. Each write goes first to the node that
+/// answered the previous one.
 final class HTTPProbeWriter: ProbeWriter {
   private let client: RetryingHTTPClient
   private var node: FaultTopology.Node
@@ -34,7 +35,7 @@ final class HTTPProbeWriter: ProbeWriter {
   }
 }
 
-/// Leaves the choice of nodes to Quartet's client library, as a service does.
+/// Writes through Quartet's client library, as a real service does. The library chooses the nodes.
 final class LibraryProbeWriter: ProbeWriter {
   private let keyspace: String
   private let tls: TLSFiles

@@ -1,7 +1,7 @@
 import QuartetBenchmarking
 import QuartetNetwork
 
-/// Quartet with its default settings.
+/// Sets up a Quartet cluster with default settings for `quartet-bench faults`.
 struct QuartetFaultTarget: FaultTarget {
   let program: String
   let keyspace: String

@@ -2,8 +2,10 @@
 extension Identifier: Codable {
   private enum Half: String, CodingKey { case high, low }
 
-  /// Reads the hexadecimal string. It also reads `{"high": …, "low": …}`, because Swift ignores a service's own
-  /// conformance in favour of this one, and the ids that such a service has stored must stay readable.
+  /// Decodes a hexadecimal string, or the form `{"high": …, "low": …}`.
+  ///
+  /// A service that declared its own `Codable` conformance may have stored ids in the second form. Swift ignores that
+  /// conformance in favour of this one, so this one must read those ids.
   public init(from decoder: any Decoder) throws {
     if let halves = try? decoder.container(keyedBy: Half.self), halves.contains(.high) {
       self.init(high: try halves.decode(UInt64.self, forKey: .high), low: try halves.decode(UInt64.self, forKey: .low))

@@ -7,7 +7,7 @@ package struct SIVCipher: Sendable {
   /// Initialises OpenSSL without its exit handler, which would free its tables while other threads may still use TLS.
   /// The option only takes effect on the first use of OpenSSL.
   package static let isPrepared: Bool = OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil) == 1
-  /// OpenSSL lets threads share a fetched cipher. It is nil if the library's configuration lacks it.
+  /// The cipher's implementation, or nil if OpenSSL's configuration lacks it. OpenSSL allows threads to share it.
   nonisolated(unsafe) private static let algorithm: OpaquePointer? =
     isPrepared ? EVP_CIPHER_fetch(nil, "AES-256-SIV", nil) : nil
 

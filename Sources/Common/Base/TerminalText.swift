@@ -1,6 +1,6 @@
 /// Escapes control characters, which could send commands to a terminal, forge a log line or reorder displayed text.
 ///
-/// Stored text comes from suppliers and from other nodes. Commands and logs pass everything that they print through here.
+/// Stored text comes from suppliers and from other nodes, so commands and logs escape it here before displaying it.
 package enum TerminalText {
   /// Returns the text with each control character escaped, as in `\n`, `\x1b` or `\u009b`, except those in `kept`.
   package static func escaped(_ text: String, keeping kept: [Unicode.Scalar] = []) -> String {

@@ -3,8 +3,8 @@ package import QuartetBase
 /// Distinguishes a listener that is busy with TLS handshakes from one that cannot accept connections at all. Both look
 /// the same to a waiting client.
 extension Reactor {
-  /// A handshake step takes milliseconds to compute, so one that has been on the handshake thread for this long was
-  /// queued.
+  /// A handshake step that has spent this long with the handshake thread must have been queued, because computing one
+  /// takes only milliseconds.
   private static let queuingTime: Interval = .milliseconds(100)
   /// The number of handshakes in progress from which the queue counts as long.
   ///
@@ -13,7 +13,8 @@ extension Reactor {
   private static let manyHandshakes: Int = 16
   private static let shortQueueTime: Interval = .milliseconds(500)
   private static let observationPeriod: Interval = .seconds(2)
-  /// The number of queued handshake steps from which `signalQueuing` sends new clients a sign of life.
+  /// With at least this many queued handshake steps, `signalQueuing` sends new clients a byte to show that the server
+  /// is alive.
   private static let longQueue: Int = 8
   /// The type of a TLS record with handshake messages (RFC 8446 §5.1).
   private static let handshakeRecord: UInt8 = 22

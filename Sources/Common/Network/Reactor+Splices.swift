@@ -73,7 +73,7 @@ extension Reactor {
     if bufferedOutput(of: partner) > Self.spliceBacklogMax { pauseReading(connection.id) }
   }
 
-  /// Passes on the last bytes of inner connections before the reactor stops.
+  /// Forwards the remaining bytes of spliced connections before the reactor stops.
   func flushSplices() {
     spliceBudget = Self.splicedBytesPerTurn
     for case let connection? in slots where connection.state == .open {

@@ -40,6 +40,7 @@ public struct Exporter<Store: KeyValueStore> {
     }
   }
 
+  /// The result of exporting one keyspace: the revision that was read, and the number of resources written.
   public struct Exported: Hashable, Sendable {
     public var keyspace: String
     public var revision: Revision

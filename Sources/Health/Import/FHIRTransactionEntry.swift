@@ -5,8 +5,8 @@ package import QuartetJSON
 package struct FHIRTransactionEntry: Sendable {
   package var resource: JSONValue
   package var fullURL: String?
-  /// The sender's name for the resource: the id in a PUT's URL, or the identifier in a condition. Nil for a condition
-  /// on an NHS, CHI or H&C number.
+  /// How the sender identifies the resource: by the id in a PUT's URL, or by the identifier in a search condition. Nil
+  /// if there is neither, or if the condition is on an NHS, CHI or H&C number.
   package var name: SourceID?
   /// The stored resource that ``name`` resolves to, if any.
   package var match: SenderLookup.Match?

@@ -18,7 +18,8 @@ struct ImportCatalogue {
     var type: String
     /// The resource's own id, or one derived from its bundle entry or its content.
     var id: String
-    /// The index in ``names`` of the name by which other resources refer to this one. Nil for a placeholder.
+    /// The index in ``names`` of the type and id by which other resources refer to this one. Nil if the id is local to
+    /// a bundle.
     @CompactOptionalIndex var name: Int?
     /// The source system in which this resource's id and references are valid, as an index into ``sources``.
     @CompactInt var source: Int
@@ -28,8 +29,8 @@ struct ImportCatalogue {
     @CompactOptionalIndex var entry: Int?
     @CompactInt var order: Int
     @CompactOptionalIndex var bundle: Int?
-    /// True if the bundle asks the server to create the resource (POST), so that its id is only valid within the
-    /// bundle.
+    /// True if the resource's id is local to its bundle, typically because the entry asks the server to create it
+    /// (POST).
     var isPlaceholder: Bool
     var isConditional: Bool
     /// The start and length of this resource's range in ``references``.
@@ -38,13 +39,13 @@ struct ImportCatalogue {
     /// Hashes of the resource: `content` ignores its references, and `whole` includes them.
     var content: Int
     var whole: Int
-    /// For a patient: an index into ``people``.
+    /// For a valid Patient resource, the index of its identifying details in ``people``.
     @CompactOptionalIndex var person: Int? = nil
     /// `statedHome` is the nation given by the resource's own id, tag or patient number. `impliedHome` is the nation
     /// given by a patient number in one of its references.
     var statedHome: Nation?
     var impliedHome: Nation?
-    /// The first node that has the same name, or nil if this is the first.
+    /// The index of the first node with the same source, type and id, or nil if this node is the first.
     @CompactOptionalIndex var first: Int? = nil
     /// The pass in which this resource is stored, so that it follows the resources it refers to. See ``setLevels()``.
     @CompactInt var level = 0
@@ -53,7 +54,7 @@ struct ImportCatalogue {
     var record: ResourceID?
     /// True if this patient was matched to an existing record, such as another source's, and does not replace it.
     var isLinked = false
-    /// The node of another patient or prescription item in this import, whose record this one shares.
+    /// The index of another imported patient or prescription item that is stored in the same record as this one.
     @CompactOptionalIndex var holder: Int? = nil
     /// The patient record that this resource's id maps to, if that record has since been merged into ``record``.
     var mergedRecord: ResourceID?
@@ -61,7 +62,8 @@ struct ImportCatalogue {
     var isSettled = false
     /// True if this prescription item was matched by its item number, and its id maps to a different record.
     var isIDTaken = false
-    /// The record exists already.
+    /// True if this resource does not create its record, because the record is stored already or another imported
+    /// patient creates it.
     var isThere = false
     /// True if the stored resource is the same except for references that an earlier import left unresolved. It is then
     /// replaced even without `--replace`.
@@ -70,8 +72,8 @@ struct ImportCatalogue {
     /// reported.
     @CompactOptionalIndex var refusal: Int? = nil
     var isTold = false
-    /// Set if this resource has no source, and a record of a different patient has the same id. Holds that record's id.
-    /// The import then stores a marker that the id is ambiguous.
+    /// Set if this resource was imported without `--source`, and its id collides with a record about a different
+    /// patient. Holds that record's id, which the import then marks as ambiguous.
     var disputed: ResourceID?
   }
 
@@ -94,7 +96,7 @@ struct ImportCatalogue {
   enum NameLookupResult: Hashable {
     case unknown
     case record(ResourceID)
-    /// Several nations have a resource of this id.
+    /// The id exists in each of these nations, so it is ambiguous.
     case namesakes([Nation])
     /// The match cannot be trusted, for example because another supplier may use the same id. Carries the reason.
     case unsafe(String)
@@ -106,7 +108,7 @@ struct ImportCatalogue {
       /// A patient given by an identifier or as a contained resource. The referring resource is stored even without a
       /// match.
       case described
-      /// The links `replaced-by` and `replaces` of a patient.
+      /// The targets of a Patient's `replaced-by` and `replaces` links, respectively.
       case successor, replaced
     }
     var role: Role
@@ -122,9 +124,9 @@ struct ImportCatalogue {
   /// The result of resolving a reference.
   enum Target: Hashable {
     case node(Int)
-    /// A name that no resource of the import has.
+    /// The target is outside the import. Carries its index in ``names``.
     case name(Int)
-    /// Several resources of the import have the name.
+    /// The reference is ambiguous, because it matches several resources in the import.
     case several
     case nothing
   }
@@ -208,11 +210,12 @@ struct ImportCatalogue {
     sources[source].hasPrefix("http") ? sources[source] : Self.sourceBase + sources[source]
   }
 
-  /// Records of a source with a URL may keep their ids, as long as the ids are free.
+  /// True if the source is named by a URL. Resources from such a source may keep their original ids, unless those are
+  /// taken or are plain numbers.
   func keepsIDs(_ source: Int) -> Bool { sources[source].hasPrefix("http") }
 
-  /// The key of a resource in the store's map of source ids. For a placeholder it is the position in its bundle,
-  /// because other bundles may use the same id.
+  /// Returns a resource's key in the cluster's map from source ids to records. A resource whose id is local to its
+  /// bundle is keyed by its position in that bundle, because other bundles may use the same id.
   func sourceID(of node: Node) -> SourceID {
     guard node.isPlaceholder, let bundle = node.bundle else {
       return SourceID(source: sources[node.source], type: node.type, id: node.id)
@@ -331,7 +334,8 @@ struct ImportCatalogue {
     }
   }
 
-  /// Registers a condition that finds a resource, such as one of its identifiers.
+  /// Records that the search condition `query`, such as `identifier=…`, matches `node`. A condition that matches
+  /// different resources is marked as ambiguous.
   mutating func setCondition(_ type: String, _ query: String, to node: Int) {
     let place = name(type, "?\(query)", of: 0)
     guard let first = names[place].node else {
@@ -393,7 +397,7 @@ struct ImportCatalogue {
     return target(of: Reference(role: .other, name: name), from: input)
   }
 
-  /// The patient of a resource.
+  /// Resolves a resource's reference to its patient. Returns nil if it has none.
   func patient(of node: Int) -> Target? { targets(of: node).first { $0.role == .patient }?.target }
 
   /// The search condition for a resource's patient, if the patient is given by identifier or as a contained resource.
@@ -425,7 +429,7 @@ struct ImportCatalogue {
     refuse(node, ImportRefusal(place(of: node), nodes[node].order, code, reason, path: nodes[node].type))
   }
 
-  /// Refuses a resource because it refers to a refused one. The reason names the first refused resource.
+  /// Rejects `node` if `other`, which it refers to, was rejected. The message quotes the original rejection.
   mutating func refuse(_ node: Int, becauseOf other: Int) {
     guard let refusal = refusal(of: other), let issue = refusal.issues.first else { return }
     if issue.code == Self.referredCode { return refuse(node, Self.referredCode, issue.reason) }
@@ -499,8 +503,8 @@ struct ImportCatalogue {
   private func before(_ node: Int) -> [Int] {
     var found: [Int] = []
     for case (let role, .node(var other)) in targets(of: node) where role != .replaced {
-      // Patients may refer to each other. If the target shares a record, depend on the patient that creates that
-      // record.
+      // If a patient refers to one who was matched to a third patient's record, order it after that third patient, who
+      // creates the record.
       if nodes[node].person != nil { other = nodes[other].holder ?? other }
       if other != node { found.append(other) }
     }

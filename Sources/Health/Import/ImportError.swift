@@ -1,7 +1,7 @@
 public import QuartetClient
 public import QuartetEncounters
 
-/// Why an import or an export stopped. For a fault of a single resource see ``ImportRefusal``.
+/// An error that stops a whole import or export. Problems with a single resource are reported as ``ImportRefusal``.
 public enum ImportError: Error, Hashable, Sendable, CustomStringConvertible {
   /// An input cannot be read. Carries the message for the user.
   case unreadable(String)

@@ -14,11 +14,13 @@ public protocol ImportStream: AnyObject {
   func next() throws(ImportError) -> [UInt8]?
 }
 
-/// Limits of inputs.
+/// Limits that protect the importer from oversized or mostly invalid inputs.
 public enum ImportLimits {
-  /// The largest line, entry or single resource. Stored resources are limited to far less.
+  /// The maximum size in bytes of one line, bundle entry or single-resource file. The limit for a stored resource is
+  /// far lower.
   public static let textBytesMax = 16 << 20
-  /// Beyond ``textBytesMax``, a gzip file may unpack to this many times its size. Real data reaches a tenth of that.
+  /// The maximum compression ratio of a gzip file, enforced once its output exceeds ``textBytesMax``. Real data reaches
+  /// a tenth of this ratio.
   public static let unpackingFactorMax = 200
   /// The import stops reading an input once its rejected or duplicate lines and entries exceed both this number and
   /// ``uselessPerUsable`` times the number of usable resources so far.

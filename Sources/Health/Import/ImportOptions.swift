@@ -13,8 +13,8 @@ public struct ImportOptions: Sendable {
   public var nation: Nation?
   /// Whether a resource that differs from the stored one replaces it, or is refused.
   public var replaces = false
-  /// Whether an invalid identifier, such as one with a wrong check digit, rejects its resource or only causes a
-  /// warning.
+  /// If true, a resource with an invalid identifier, such as a wrong check digit, is rejected. Otherwise it only causes
+  /// a warning.
   public var isStrict = false
   public var takesUnknownTypes = false
   /// Whether to ignore the checkpoint of an interrupted run, and start from the beginning.

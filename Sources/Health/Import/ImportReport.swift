@@ -1,6 +1,6 @@
 public import QuartetBase
 
-/// What an import has done.
+/// The counts, rejections and warnings of an import.
 public struct ImportReport: Sendable {
   public internal(set) var stored = 0
   public internal(set) var refused = 0
@@ -38,7 +38,7 @@ public struct ImportReport: Sendable {
     if refusals.count < Self.listedMax { refusals.append(refusal) }
   }
 
-  /// Counts refusals that are not listed, because a listed one mentions them.
+  /// Adds to the count of rejections without listing them. Use it when one listed rejection summarises several.
   mutating func refuse(unlisted count: Int) { refused += count }
 
   mutating func warn(unlisted count: Int) { warnings += count }

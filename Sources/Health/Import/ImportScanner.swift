@@ -19,7 +19,7 @@ struct ImportScanner {
     var texts: [Int] = []
     /// For each resource, its index in the catalogue; -1 if it has none.
     var nodes: [Int] = []
-    /// Resources that are identical to an earlier one of the input.
+    /// The positions in ``nodes`` of resources that exactly duplicate an earlier one in this input.
     var repeats: Set<Int> = []
   }
 
@@ -36,15 +36,15 @@ struct ImportScanner {
   private let now: Instant
   private var validator: ResourceValidator
   private let homes: HomeNationDetector
-  /// Warnings about valid resources. Those of refused resources are dropped later.
-  /// Only as many are kept as a report lists.
+  /// Warnings about valid resources, up to the number that a report lists. A warning is dropped later if its resource
+  /// is rejected.
   private(set) var warnings: [(node: Int, warning: ImportRefusal)] = []
   private(set) var unlistedWarnings: [(node: Int32, issues: Int32)] = []
-  /// Refusals in the current bundle. They are dropped if the whole bundle is refused.
+  /// Rejections that are not reported yet. If a whole bundle is rejected, one message replaces those of its entries.
   private var found: [ImportRefusal] = []
   /// The first resource of another FHIR version in the input, and the number of such resources.
   private var foreign: (first: ImportRefusal, count: Int)?
-  /// The size of the catalogue before the current resource.
+  /// The number of catalogue nodes before the current resource was added. A lower index therefore means a duplicate.
   private var newest = 0
   /// `usable` counts the valid, non-duplicate resources of all inputs. `useless` counts the lines and entries of the
   /// current input that yielded no such resource.
@@ -68,7 +68,7 @@ struct ImportScanner {
 
   static var tooLong: String { "it is longer than \(ImportLimits.textBytesMax >> 20) MiB" }
 
-  /// Returns the catalogue without keeping a copy.
+  /// Moves the catalogue out of the scanner, so that the caller can mutate it without a copy.
   mutating func end() -> ImportCatalogue {
     defer { catalogue = ImportCatalogue() }
     return catalogue
@@ -132,8 +132,8 @@ struct ImportScanner {
     return entries.map { catalogue.context(of: $0, map.source, 0, 0) }
   }
 
-  /// Reports empty files. One is only a warning, because a bulk export may have an empty file for an unused type. If
-  /// all are empty, the export has probably failed, so they are rejected.
+  /// Reports empty files. An empty file is normally just a warning, because a bulk export may have one for an unused
+  /// type. If all files are empty, the export has probably failed, so they are rejected.
   mutating func reportEmptyInputs() {
     let areAllEmpty = emptyInputs.count == catalogue.inputs.count
     for input in emptyInputs {
@@ -230,7 +230,8 @@ struct ImportScanner {
     settle()
   }
 
-  /// Reports the refusals that were found.
+  /// Reports the pending rejections. Those for a wrong FHIR version are only counted here, and summarised by
+  /// `endInput`.
   private mutating func settle() {
     for refusal in found {
       guard refusal.isOfAnotherVersion else {
@@ -260,7 +261,7 @@ struct ImportScanner {
 
   // MARK: Resources
 
-  /// Adds an entry of a bundle.
+  /// Adds a bundle entry to the catalogue. Returns its node index, or -1 if it has no resource to import.
   private mutating func take(
     _ entry: JSONValue, _ number: Int, _ place: ImportPlace, _ order: Int, _ map: InputMap, _ bundle: Int
   ) -> Int {

@@ -13,7 +13,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
   struct Batch: Sendable {
     var number: Int
     var nation: Nation
-    /// Whether resources that differ replace the stored ones.
+    /// True if an imported resource may overwrite a stored version that differs from it.
     var replaces: Bool
     var items: [ImportItem] = []
     var cost = 0
@@ -31,8 +31,8 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     }
 
     func hasRoom(for item: ImportItem) -> Bool {
-      // Warnings are matched to items by record id, so an addition to a patient must not share a batch with a different
-      // item for that record.
+      // Start a new batch if this item adds details to a patient record for which the batch already has a different
+      // item. Warnings name only the record, so they could not be attributed to the right item.
       if item.addition != nil, items.contains(where: { $0.record == item.record && $0.digest != item.digest }) {
         return false
       }

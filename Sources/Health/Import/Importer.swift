@@ -9,11 +9,12 @@ import QuartetModel
 ///
 /// 1. ``ImportScanner`` reads all inputs, because any resource may refer to any other.
 /// 2. ``RecordFinder`` decides which record each resource updates or creates, and refuses ambiguous ones.
-/// 3. The inputs are read again and stored, with many transactions at once. Targets of references come first: if the
-///    store refuses one, the resources that refer to it are refused too.
+/// 3. The inputs are read again and stored in concurrent transactions, with referenced resources first.
 ///
-/// An id is valid within its source only. The store keeps a map from sources' ids to records, so that the next import
-/// finds the same records. `SourceIDMappingRow` in Encounters explains the rows of this map.
+/// If the cluster rejects a resource and has no other version of it, the resources that refer to it are rejected too.
+///
+/// An id is unique only within its source system. The cluster keeps a map from sources' ids to records, so that the
+/// next import finds the same records. `SourceIDMappingRow` in Encounters explains the rows of this map.
 public struct Importer<Store: KeyValueStore> {
   typealias Writer = ImportWriter<Store>
   typealias Group = TaskGroup<Writer.BatchWriteResult>
@@ -113,7 +114,8 @@ public struct Importer<Store: KeyValueStore> {
 
   // MARK: Reporting
 
-  /// Reports the resources that are refused before anything is stored.
+  /// Reports the rejections that were found while matching resources to records, and warns about each resource in
+  /// `homeless`, whose nation is unknown.
   private mutating func tell(of homeless: [Int]) {
     let catalogue = links.catalogue
     for node in catalogue.nodes.indices where !catalogue.nodes[node].isTold {
@@ -132,7 +134,8 @@ public struct Importer<Store: KeyValueStore> {
     report.warn(ImportRefusal(links.catalogue.place(of: node), one.order, code, reason, path: one.type))
   }
 
-  /// Reports a resource that is identical to an earlier one of its input.
+  /// Counts an exact duplicate within an input as stored or rejected, according to what happened to its first
+  /// occurrence.
   private mutating func tell(ofRepeat node: Int, _ place: ImportPlace, _ order: Int) {
     let catalogue = links.catalogue
     guard var refusal = catalogue.refusal(of: node) else {
@@ -277,15 +280,18 @@ public struct Importer<Store: KeyValueStore> {
     if ResourceID(node.id)?.isMadeHere ?? true { return nil }
     // A bundle-local id needs no mapping: later bundles find this patient by their NHS, CHI or H&C number.
     if node.isPlaceholder, node.isLinked { return nil }
-    // The id already maps to a merged record, which in turn points to the surviving one.
+    // Keep the existing mapping: the id maps to a merged record, which in turn points to the surviving one.
     if node.mergedRecord != nil { return nil }
     if node.isIDTaken { return nil }
     guard node.source != 0 || node.id != record.text else { return nil }
     return SourceLink(links.catalogue.sourceID(of: node), to: record)
   }
 
-  /// Stores which ids are ambiguous because several suppliers used them without a source. Later references by such an
-  /// id alone are refused.
+  /// Writes an "ambiguous" marker for each resource id on which this import found a collision.
+  ///
+  /// Files that are imported without `--source` share one id space, so two suppliers may use the same id for different
+  /// patients. The marker stops later imports from resolving a reference by that id alone, which could pick the wrong
+  /// patient.
   private mutating func storeDisputes(_ group: inout Group) async throws(ImportError) {
     for place in links.catalogue.nodes.indices {
       let node = links.catalogue.nodes[place]

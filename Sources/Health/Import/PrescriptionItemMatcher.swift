@@ -50,7 +50,8 @@ struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
   private let store: EncounterStore<AnsweringKeyspace<Store>>
   private let timeout: Interval
 
-  /// Finds the nations that have no quorum. The matcher uses stale reads for those, as the lookup of ids does.
+  /// Creates a matcher. It first checks which nations have no quorum, and later uses stale reads for those, as the id
+  /// lookup does.
   init(_ encounters: EncounterStore<Store>, _ options: ImportOptions) async throws(ImportError) {
     let silent: [Nation]
     do throws(EncounterError) {

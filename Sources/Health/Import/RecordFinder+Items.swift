@@ -51,7 +51,8 @@ extension RecordFinder {
     for (owner, items) in zip(itemOwners, stored) {
       for (node, mention) in owner.mentions where mention.stage != nil {
         let one: ImportCatalogue.Node = catalogue.nodes[node]
-        // Match exported items by id alone, so that an export imports completely even if two items share a number.
+        // Skip items that may come from a Quartet export. They are matched by id alone, so that an export imports
+        // completely even if two items share a number.
         if ResourceID(one.id)?.isMadeHere == true || mention.hasID && one.bundle == nil && one.source == 0 { continue }
         let number: PrescriptionItemNumber = mention.numbers[0]
         let copies: [Matcher.Item] = items.filter { $0.number.matches(number) }
@@ -93,7 +94,8 @@ extension RecordFinder {
     return true
   }
 
-  /// See ``PrescriptionItemMatcher/complete(_:_:)``.
+  /// Marks open prescription items as dispensed where a dispense refers to them, and returns the warnings about items.
+  /// Call it after everything is stored.
   func completeItems(_ writer: ImportWriter<Store>) async throws(ImportError) -> [Matcher.ItemWarning] {
     guard !itemOwners.isEmpty else { return [] }
     let matcher: Matcher = try await Matcher(encounters, options)

@@ -16,7 +16,8 @@ extension RecordFinder {
   ) async throws(ImportError) {
     guard let person = identity(node) else { return }
     if let same = same(node, known) { return try await take(node, same) }
-    // An id without a source may exist in several nations, so only a record in the patient's own nation conflicts.
+    // Reject the patient if their id belongs to another person's record. An id without a source may exist in several
+    // nations, so for such an id only the record in the patient's own nation counts.
     let home = home(of: node) ?? Self.lastResort
     if let other = known.first(where: { isMapped || !mayBeRenamed(node) && $0.record.home == home }) {
       let earlier = PersonIdentity(patient: other.stored.body, at: now)
@@ -66,8 +67,8 @@ extension RecordFinder {
 
   private func isExported(_ node: Int) -> Bool { ResourceID(catalogue.nodes[node].id)?.isMadeHere ?? false }
 
-  /// True if two patients with the same number must stay separate, because both come from a Quartet export. The
-  /// exporting cluster had them as two records, and an export must import completely.
+  /// True if two patients with the same number must stay separate, because a Quartet export lists them as two records
+  /// and must import completely. The exception is an active patient who shares a verified number with the other.
   private func areKeptApart(_ node: Int, _ person: PersonIdentity, _ other: CandidatePatient) -> Bool {
     guard catalogue.nodes[node].source == 0,
       let listed = catalogue.knownName(R4.Patient.type, other.record.text, of: 0).flatMap({ catalogue.names[$0].node }),
@@ -81,7 +82,8 @@ extension RecordFinder {
     guard let person = identity(node) else { return nil }
     return known.first { one in
       let other = PersonIdentity(patient: one.stored.body, at: now)
-      // Equal ids may be a coincidence if only one of the two has a source, so require a certain match of the details.
+      // If the patient's id is local to a source or a bundle, and is not mapped to this record, the equal ids may be a
+      // coincidence. Then require that the personal details match beyond doubt.
       guard one.isMeant || !mayBeRenamed(node) else { return person.isCertainly(other) }
       return person.obstacle(toReplacing: other) == nil
     }
@@ -145,8 +147,8 @@ extension RecordFinder {
     }
   }
 
-  /// Skips a patient who is `replaced-by` another that maps to the same record in this cluster. That record must stay
-  /// active.
+  /// Skips writing a patient whose `replaced-by` link resolves to the patient's own record. The source's two patients
+  /// are one record in this cluster, and that record must stay active.
   mutating func settleMergesIntoThemselves(among patients: [Int]) {
     for node in patients where catalogue.nodes[node].isThere {
       guard let target = successor(of: node), catalogue.record(of: target) == catalogue.nodes[node].record else {

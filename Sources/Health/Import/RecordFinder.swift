@@ -10,7 +10,7 @@ import QuartetJSON
 /// 1. An id that Quartet generated, or that the same source used before, maps to the same record as before.
 /// 2. A patient with the same number as a record, or as another patient of the import, is that person, unless
 ///    `PersonIdentity` finds that their other details do not support the match.
-/// 3. An id without a source maps to the record with that id, unless the two differ too much.
+/// 3. An id without a source maps to the record with that id, unless that record seems to be another patient's.
 /// 4. Everything else is new.
 ///
 /// An electronic prescription (EPS) item is matched by its item number first, and only then by its id.
@@ -21,8 +21,9 @@ struct RecordFinder<Store: KeyValueStore> {
   let options: ImportOptions
   let now: Instant
   var catalogue: ImportCatalogue
-  /// Set for a FHIR transaction, whose ids the caller has already looked up: the matching record for each node. The ids
-  /// given to new records are then provisional.
+  /// For a FHIR transaction, the stored record that matches each node, as looked up by the caller. Nil for a bulk
+  /// import. If it is set, the ids chosen here for new records are provisional, and ``TransactionPlanner`` replaces
+  /// them.
   var namedRecords: [ResourceID?]?
   /// Maps each patient number to the node of the first imported patient who has it.
   var holders: [PatientNumber: Int] = [:]
@@ -52,7 +53,7 @@ struct RecordFinder<Store: KeyValueStore> {
     self.catalogue = catalogue
   }
 
-  /// Returns the catalogue without keeping a copy.
+  /// Moves the catalogue out of the finder, so that the caller can mutate it without a copy.
   mutating func end() -> ImportCatalogue {
     defer { catalogue = ImportCatalogue() }
     return catalogue
@@ -185,7 +186,7 @@ struct RecordFinder<Store: KeyValueStore> {
 
   private func sought(_ name: ImportCatalogue.Name) -> EncounterStore<Store>.IDLookupQuery? {
     if name.id.hasPrefix("?") {
-      // A conditional create derives the id from its condition.
+      // Look up the id that a conditional create with this search condition would have generated.
       let id = BundleLinks.id(of: .object([]), type: name.type, condition: String(name.id.dropFirst()))
       let renamed = SourceID(source: "", type: name.type, id: id)
       return ResourceID(id).map { EncounterStore<Store>.IDLookupQuery(name.type, $0, names: [renamed]) }
@@ -323,7 +324,8 @@ struct RecordFinder<Store: KeyValueStore> {
     }
   }
 
-  /// Whether a stored resource has an absolute reference to its patient. Earlier versions stored these unresolved.
+  /// True if a stored resource refers to its patient by an absolute URL. Earlier releases stored such references
+  /// unresolved.
   private func pointsElsewhere(_ stored: JSONValue) -> Bool {
     guard let text = stored.patientReferred, case .absolute = ReferenceText(text) else { return false }
     return true
@@ -377,7 +379,9 @@ struct RecordFinder<Store: KeyValueStore> {
     return meant.flatMap { homes.contains($0) ? ResourceID(catalogue.names[name].id, at: $0) : nil }
   }
 
-  /// Refuses a resource if one of its references is refused, ambiguous or unknown.
+  /// Rejects a resource that refers to a rejected one, or whose references are ambiguous. An unknown target is usually
+  /// tolerated, but may cause a rejection if it is the resource's patient or encounter, or is given by a search
+  /// condition.
   private mutating func validateReferences(of node: Int) {
     if catalogue.condition(describingPatientOf: node).map(contested.contains) == true {
       return refuse(
@@ -418,7 +422,7 @@ struct RecordFinder<Store: KeyValueStore> {
     }
   }
 
-  /// Whether the patient of a resource is known.
+  /// True if the resource's patient reference resolves to a record.
   private func hasPatient(_ node: Int) -> Bool {
     catalogue.targets(of: node).contains { $0.role == .patient && record(of: $0.target, for: node) != nil }
   }
@@ -431,7 +435,7 @@ struct RecordFinder<Store: KeyValueStore> {
     return one.isPlaceholder || one.source != 0
   }
 
-  /// Whether a record has the id that a new record for this resource would get.
+  /// True if the record's id is the resource's own id, or was generated from that id and its source.
   func isOwn(_ node: Int, _ record: ResourceID) -> Bool {
     let one = catalogue.nodes[node]
     guard record.text != one.id, let home = record.home else { return record.text == one.id }

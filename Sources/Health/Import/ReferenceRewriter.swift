@@ -6,7 +6,7 @@ import QuartetJSON
 /// Rewrites a resource's id and references to the ids that are used in the cluster. Nothing else is changed.
 struct ReferenceRewriter {
   var catalogue: ImportCatalogue
-  /// Warnings about references of the last resource that were not resolved.
+  /// Warnings about the references in the resource that was rewritten last.
   private(set) var notes: [ImportRefusal.Issue] = []
 
   /// Maps the current resource's identifier-only patient references to their resolved replacements.
@@ -128,7 +128,7 @@ struct ReferenceRewriter {
     }
   }
 
-  /// The record for a URI that names an entry of the same bundle.
+  /// Resolves a `urn:` URI that names an entry of the same bundle to `Type/id`. Returns nil for any other text.
   private func entry(_ text: String, _ context: ReferenceContext) -> String? {
     guard text.hasPrefix("urn:"), let bundle = context.bundle, let alias = catalogue.knownAlias(text, in: bundle) else {
       return nil
@@ -160,7 +160,8 @@ struct ReferenceRewriter {
     return "\(catalogue.base(of: context.source))/\(type)/\(id)"
   }
 
-  /// Turns a conditional reference without a match into a logical reference, which keeps the identifier.
+  /// Resolves a conditional reference (`Type?query`). If a query by identifier has no match, it becomes a logical
+  /// reference, which keeps the type and identifier.
   private mutating func conditional(
     _ members: [JSONMember], _ value: JSONValue, _ type: String, _ query: String, _ context: ReferenceContext
   ) -> [JSONMember] {

@@ -1,7 +1,7 @@
 import QuartetEncounters
 import QuartetJSON
 
-/// The references of a resource, and hashes of its content.
+/// Helpers that find the references in a resource and hash its content.
 enum References {
   /// The fields that refer to a resource's patient.
   static let patientMembers = PatientReference.members
@@ -76,8 +76,8 @@ enum References {
     }
   }
 
-  /// A hash of a resource's content without its id, valid in this process. With `isLinked` false it leaves out
-  /// references, because storing a resource changes them.
+  /// Hashes a resource's content, without its id. The hash is comparable only within this process. If `isLinked` is
+  /// false, references are left out too, because the import rewrites them.
   static func mark(of resource: JSONValue, isLinked: Bool) -> Int {
     var hasher = Hasher()
     for member in resource.compared.members ?? [] where member.name != "id" {

@@ -65,7 +65,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     return entry
   }
 
-  /// Resolves references to resources outside the transaction. No URL lets a sender look up another source's ids.
+  /// Resolves references to resources outside the transaction. Source ids are looked up as the sender's own, so a
+  /// sender cannot use a URL to look up another source's ids.
   private func findReferenced(
     in catalogue: inout ImportCatalogue, _ directory: EncounterStore<Store>, timeout: Interval
   )

@@ -1,6 +1,6 @@
 package import QuartetBase
 
-/// The time in which a certificate is valid.
+/// The validity period of a certificate or token.
 package struct Validity: Hashable, Sendable {
   package var from: WallTime
   package var until: WallTime

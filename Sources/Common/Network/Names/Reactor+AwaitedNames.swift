@@ -8,7 +8,7 @@ struct AwaitedName {
   let address: Address
   let backlog: Int32
   let report: ListenReport
-  /// When to ask the resolver.
+  /// The time of the next DNS lookup.
   var due = Moment.zero
 }
 

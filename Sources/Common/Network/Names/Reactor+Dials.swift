@@ -10,7 +10,7 @@ final class NameDial {
   let turn: Int
   /// The deadline for the DNS lookup. Nil once the lookup has finished or timed out.
   var lookupEnd: Moment?
-  /// When to try the next address, although the resolver or other attempts have not answered.
+  /// When to try the next address, even if the DNS lookup or earlier attempts are still pending.
   var nextAttempt: Moment
   var tried: Set<Address> = []
   var attempts: [(tag: UInt64, descriptor: Int32, address: Address)] = []

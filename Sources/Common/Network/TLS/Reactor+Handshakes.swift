@@ -5,9 +5,11 @@ import Synchronization
 /// Drives TLS handshakes, which turn a connected socket into an authenticated connection. The handler is not told that
 /// a connection is open until its handshake has succeeded.
 extension Reactor {
-  /// The limit on concurrent handshakes per listener. Further connections wait in the kernel's accept backlog, where
-  /// health probes would queue behind slow clients. But anybody can start a handshake, so the limit is only a small
-  /// fraction of the process's file descriptors.
+  /// The limit on concurrent handshakes per listener.
+  ///
+  /// It must not be too low, because further connections wait in the kernel's accept backlog, where health probes would
+  /// queue behind slow clients. It must not be too high, because unauthenticated clients could then use up the
+  /// process's file descriptors.
   static var defaultHandshakesMax: Int { min(max(Int(getdtablesize()) / 16, 256), 1_024) }
   /// At the handshake limit, a connection that has not sent a complete ClientHello within this time is closed to make
   /// room.
@@ -150,7 +152,7 @@ extension Reactor {
     }
   }
 
-  /// No handshake expires before this.
+  /// The next time at which to check for handshakes that have timed out.
   var handshakeDeadline: Moment {
     handshaking.first?.tls.map { max($0.handshakeBegun + handshakeTimeout, nextHandshakeCheck) } ?? .never
   }

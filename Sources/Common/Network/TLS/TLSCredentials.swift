@@ -82,8 +82,8 @@ public final class TLSCredentials: Sendable {
     return true
   }
 
-  /// Makes new handshakes present a certificate from any authority, such as one that browsers trust. Client
-  /// certificates are verified against the roots of `own`.
+  /// Replaces the certificate that new handshakes present. It may come from any CA, such as a public one that browsers
+  /// trust. Client certificates are verified against the roots of `own`.
   package func show(certificate: String, key: String, trustingAs own: TLSCredentials) throws(TLSError) {
     let (chain, secret) = (
       try Certificate.chain(in: try SmallFile(certificate)), try PrivateKey(try SmallFile(key, isSecret: true))

@@ -5,7 +5,7 @@ public struct TLSError: Error, Hashable, Sendable, CustomStringConvertible {
   public let isRefusal: Bool
   /// True if an authenticated peer reported that this side's certificate is revoked.
   package var isOwnRevoked = false
-  /// Set if this side refuses the other because of a revocation.
+  /// Which part of the peer's certificate chain is revoked, if that is why the peer was rejected.
   package var revokedPart: RevokedPart?
 
   package enum RevokedPart: Hashable, Sendable {

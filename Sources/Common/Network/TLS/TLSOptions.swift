@@ -1,7 +1,7 @@
 /// How a listener or a dialled connection uses TLS.
 public struct TLSOptions: Sendable {
   public var credentials: TLSCredentials
-  /// Whether a listener also accepts clients that show no certificate. One that is shown must be valid.
+  /// True if a listener also accepts clients without a certificate. If a client does present one, it must be valid.
   public var allowsAnonymous: Bool
   /// Whether these handshakes take priority in the handshake thread's queue.
   public var isUrgent: Bool
