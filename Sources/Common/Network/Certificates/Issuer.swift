@@ -37,8 +37,8 @@ package struct Issuer: Sendable {
   /// Issues the certificate of an intermediate authority, which is constrained to URIs with the given `host`.
   /// - Parameters:
   ///   - permitting: further name constraints, as `DNS:example.net` or `IP:10.1.0.0/255.255.0.0`.
-  ///   - previous: the certificate that is renewed. Its constraints are kept if `permitting` is empty, and its key
-  ///     identifier and subject if the key is the same and no request names them.
+  ///   - previous: the certificate being renewed. Its name constraints are kept if `permitting` is empty. If the key is
+  ///     unchanged, its key identifier and subject are kept too, unless a signing request supplies them.
   package func authority(
     of host: String, _ subject: Subject, _ validity: Validity, permitting: [String] = [],
     previous: Certificate? = nil, ofAdministrators: Bool = false
