@@ -37,7 +37,7 @@ public struct CancelPrescription: EncounterOperation {
         throw .refused(
           EncounterError(
             .invalidTransition,
-            "an item was partly dispensed, so the whole prescription cannot be cancelled: cancel the items individually",
+            "an item was partly dispensed, so the whole prescription cannot be cancelled: cancel items individually",
             about: [item.reference]))
       }
       var changed = item.resource

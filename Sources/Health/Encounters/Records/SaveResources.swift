@@ -188,7 +188,7 @@ package struct SaveResources: EncounterOperation {
     }
     if body["serviceProvider"] != nil, encounter.service == nil, !status.isTerminal {
       let text =
-        "the encounter is not in any service's list of open calls: give 'serviceProvider' an identifier with the system "
+        "the encounter is not in any service's list of open calls: give 'serviceProvider' an identifier with system "
         + Vocabulary.odsCode
       view.warnings.append(EncounterWarning(.notListed, text, about: ["\(R4.Encounter.type)/\(id)"]))
     }

@@ -171,7 +171,7 @@ package struct ArchiveStorage: Sendable {
     } catch {
       throw ArchiveError(
         .refused,
-        "files in '\(file.directory)' cannot be replaced (\(error.systemText)): use credentials with permission to delete"
+        "files in '\(file.directory)' cannot be replaced (\(error.systemText)): use credentials that allow deletion"
       )
     }
   }
