@@ -62,7 +62,7 @@ extension DecisionView {
         change.priority.map { "at least the priority \($0.code)" }, change.place.map { _ in "this address" },
       ]
       let text =
-        "the call's other tasks were also updated, "
+        "these other tasks of the call were also updated, "
         + "and now have \(facts.compactMap(\.self).joined(separator: " and "))"
       warnings.append(EncounterWarning(.alsoChanged, text, about: changed.map(\.reference)))
     }

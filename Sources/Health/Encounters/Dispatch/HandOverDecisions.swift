@@ -117,8 +117,7 @@ extension EncounterWarning {
     EncounterWarning(
       .notConfirmed,
       "the task was handed over, but '\(nation)' has not confirmed receiving it. "
-        + "Its dispatchers may have sent a unit, or may be unable to send one: ring "
-        + "them now. "
+        + "Its dispatchers may have sent a unit, or may be unable to send one: ring them now. "
         + "If you agree that your service sends the unit, open a new call and ask them to stand this task down",
       about: ["\(R4.Task.type)/\(task)"])
   }
@@ -137,8 +136,7 @@ extension DecisionView {
         EncounterError(
           .conflict,
           "\(intent.holder): the handover is not confirmed yet. "
-            + "Try again in a minute, or ring the sending service, which may "
-            + "have sent a unit. "
+            + "Try again in a minute, or ring the sending service, which may have sent a unit. "
             + "If you agree that your service sends the unit, open a new call, and have the old task stood "
             + "down in both nations",
           about: [loaded.reference]))
