@@ -31,7 +31,7 @@ enum Primitive: String, Sendable, CaseIterable {
   var form: String {
     switch self {
     case .boolean: "true or false"
-    case .integer: "a whole number of 32 bits"
+    case .integer: "a 32-bit integer"
     case .unsignedInt: "a whole number, 0 or more"
     case .positiveInt: "a whole number, 1 or more"
     case .decimal: "a number"

@@ -97,11 +97,11 @@ public struct ValidationIssue: Error, Hashable, Sendable, CustomStringConvertibl
     case .secondChoice(let other): return "conflicts with '\(other)': only one of them can be given"
     case .formTold(let words): return "is not \(words)"
     case .notACode(let codes): return "is not one of \(codes.joined(separator: " | "))"
-    case .extensionOfBothOrNone: return "has to have a value or extensions, and not both"
+    case .extensionOfBothOrNone: return "must have either a value or extensions, but not both"
     case .identifier(let fault): return "\(fault)"
     case .patientNumberOfUnknownSystem:
       let systems = PatientNumber.Scheme.allCases.map(\.system).joined(separator: ", ")
-      return "is unknown, so the patient is not found by this number. If it is a national one, use one of \(systems)"
+      return "is unknown, so the patient cannot be found by this number. For a national number, use one of \(systems)"
     }
   }
 

@@ -136,7 +136,8 @@ public struct Exporter<Store: KeyValueStore> {
   private func select(_ row: KeyValue, in keyspace: String) throws -> Selected? {
     let reference = String(decoding: row.key.bytes.dropFirst(2), as: UTF8.self)
     guard row.value?.isEncrypted != true else {
-      throw EncounterError(.wrongIndexKeys, "the values are encrypted: export from 'EncounterStore.store(of:)'")
+      throw EncounterError(
+        .wrongIndexKeys, "the values are encrypted: export the keyspace that 'EncounterStore.store(of:)' returns")
     }
     let bytes = row.value?.bytes ?? []
     guard let resource = try? JSONValue(parsing: bytes), let type = resource["resourceType"]?.string,

@@ -436,7 +436,7 @@ struct ImportCatalogue {
     let path = issue.path.isEmpty ? "" : "\(issue.path): "
     refuse(
       node, Self.referredCode,
-      "it refers to a resource that was refused at \(refusal.place.short): \(path)\(issue.reason)")
+      "this resource refers to a resource that was refused at \(refusal.place.short): \(path)\(issue.reason)")
   }
 
   static let referredCode = "referred"

@@ -90,7 +90,8 @@ public struct ImportRefusal: Hashable, Sendable {
     issues = found.map { Issue(code: $0.code, path: $0.path, reason: $0.reason) }
     if looksPartial {
       issues.append(
-        Issue(code: "partial", path: "", reason: "it may be the body of a PATCH, but a complete resource is required"))
+        Issue(code: "partial", path: "", reason: "this may be the body of a PATCH, but a complete resource is required")
+      )
     }
   }
 

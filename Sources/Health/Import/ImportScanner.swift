@@ -66,7 +66,7 @@ struct ImportScanner {
     homes = HomeNationDetector(nhs: options.nation == .wales ? .wales : .england)
   }
 
-  static var tooLong: String { "it is longer than \(ImportLimits.textBytesMax >> 20) MiB" }
+  static var tooLong: String { "the resource is longer than \(ImportLimits.textBytesMax >> 20) MiB" }
 
   /// Moves the catalogue out of the scanner, so that the caller can mutate it without a copy.
   mutating func end() -> ImportCatalogue {
@@ -109,7 +109,9 @@ struct ImportScanner {
       stop = ImportRefusal(place, map.texts.count + 1, "json", fault.reason)
     }
     if form == .bundle { endBundle(map.nodes[...], start, 1) }
-    if form != .bundle, map.texts.isEmpty { emptyInputs.append(ImportRefusal(start, 1, "emptyFile", "it is empty")) }
+    if form != .bundle, map.texts.isEmpty {
+      emptyInputs.append(ImportRefusal(start, 1, "emptyFile", "the file is empty"))
+    }
     endInput()
     if let stop {
       report.refuse(stop, isAlwaysListed: true)
@@ -145,7 +147,8 @@ struct ImportScanner {
   private mutating func stops(at place: ImportPlace, _ order: Int) -> Bool {
     guard useless > max(ImportLimits.uselessMax, usable * ImportLimits.uselessPerUsable) else { return false }
     let reason =
-      "\(useless) lines or entries were refused or repeated, and \(usable) were usable: the file is not read from here on"
+      "\(useless) lines or entries were refused or were duplicates, and only \(usable) were usable, "
+      + "so the rest of the file was skipped"
     stop = ImportRefusal(place, order, "tooManyRefused", reason)
     return true
   }
@@ -294,11 +297,12 @@ struct ImportScanner {
     let what =
       switch ReferenceText(url) {
       case .relative(let type, let id), .absolute(_, let type, let id):
-        (try? PatientNumber(id)) == nil ? "\(type)/\(id)" : "the \(type) whose id is a patient's number"
-      case .conditional(let type, _): "the \(type) that its condition finds"
-      case .contained, .urn, .elsewhere: "the resource at its url"
+        (try? PatientNumber(id)) == nil ? "\(type)/\(id)" : "the \(type) whose id is a patient number"
+      case .conditional(let type, _): "the \(type) that matches the entry's condition"
+      case .contained, .urn, .elsewhere: "the resource at the entry's URL"
       }
-    return "deletions are not imported, so \(what) stays: if it is wrong, import a version that says so, with --replace"
+    return "deletions are not imported, so \(what) was not deleted. "
+      + "If it is wrong, use --replace to import a version that is marked as wrong"
   }
 
   private mutating func take(_ entry: ImportEntry, _ map: InputMap, _ bundle: Int?) -> Int {
@@ -311,9 +315,9 @@ struct ImportScanner {
     if !verdict.isValid {
       refusal = ImportRefusal(entry.place, entry.order, verdict.errors, looksPartial: verdict.looksPartial)
       if verdict.isSTU3 {
-        refusal?.issues[0].reason += "; have it exported as R4, or converted"
+        refusal?.issues[0].reason += "; export it as R4, or convert it"
       } else if let sign = FHIRR5Detector.sign(in: resource) {
-        let reason = "this is R5, not R4 (4.0.1): only R5 has \(sign); have it exported as R4, or converted"
+        let reason = "this is R5, not R4 (4.0.1): only R5 has \(sign); export it as R4, or convert it"
         refusal = ImportRefusal(entry.place, entry.order, "r5", reason, path: entry.type)
       }
     } else {

@@ -115,7 +115,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
       }.map { ImportRefusal.Issue(code: $0.code.name, path: R4.Patient.type, reason: "\($0)") }
     } catch {
       if error.passes { throw error }
-      let reason = "the records are not merged: \(error.message)\(Self.about(error))"
+      let reason = "the patient records were not merged: \(error.message)\(Self.about(error))"
       return [ImportRefusal.Issue(code: error.code.name, path: R4.Patient.type, reason: reason)]
     }
   }

@@ -65,7 +65,8 @@ public struct Importer<Store: KeyValueStore> {
   /// Imports the inputs.
   /// - Throws: if the import has to stop. Stored resources remain, and running the same import again resumes it.
   public mutating func run(_ inputs: [any ImportInput]) async throws(ImportError) {
-    precondition([0, 1, inputs.count].contains(options.sources.count), "one source for all inputs, or one for each")
+    precondition(
+      [0, 1, inputs.count].contains(options.sources.count), "give either one source for all inputs, or one for each")
     var survey = ImportScanner(options, at: writer.clock(), report: report, onRefusal: onRefusal)
     for (place, input) in inputs.enumerated() {
       try survey.take(input, from: options.source(of: place))
@@ -124,7 +125,9 @@ public struct Importer<Store: KeyValueStore> {
       onRefusal(refusal)
     }
     for node in homeless {
-      warn(node, "noHome", "its nation cannot be determined, so it is stored in england: use --nation to choose one")
+      warn(
+        node, "noHome",
+        "the resource's nation cannot be determined, so it is stored in england: use --nation to choose one")
     }
   }
 
@@ -200,7 +203,7 @@ public struct Importer<Store: KeyValueStore> {
   ) throws(ImportError) -> [ImportEntry?] {
     guard let bytes = text.bytes,
       let json = try? JSONValue(parsing: bytes, limits: .input)
-    else { throw .unreadable("'\(input.name)' has changed while it was read: import it again") }
+    else { throw .unreadable("'\(input.name)' changed while it was being read: import it again") }
     let place = ImportPlace(source: input.name, line: text.line, entry: "")
     func entry(_ json: JSONValue, _ number: Int) -> ImportEntry? {
       json["resource"].map { ImportEntry($0, place, 0, entry: json, number: number) }
@@ -217,11 +220,13 @@ public struct Importer<Store: KeyValueStore> {
     let node = links.catalogue.nodes[place]
     guard node.refusal == nil else { return trail.refuse() }
     guard let entry, entry.type == node.type, let record = node.record, let nation = record.home else {
-      throw .unreadable("'\(links.catalogue.inputs[node.input])' has changed while it was read: import it again")
+      throw .unreadable("'\(links.catalogue.inputs[node.input])' changed while it was being read: import it again")
     }
     if trail.now.order <= start.order {
       // This resource is before the checkpoint, so an earlier run sent it. If it is missing, the cluster rejected it.
-      if !node.isThere { links.catalogue.refuse(place, "refusedBefore", "it was refused by an earlier run") }
+      if !node.isThere {
+        links.catalogue.refuse(place, "refusedBefore", "the resource was refused by an earlier run of this import")
+      }
       return
     }
     for case (_, .node(let other)) in links.catalogue.targets(of: place)
@@ -249,7 +254,7 @@ public struct Importer<Store: KeyValueStore> {
       let body = json.serialized()
       guard body.count <= Limits.valueBytesMax else {
         links.catalogue.refuse(
-          place, "tooLarge", "it has \(body.count) bytes; at most \(Limits.valueBytesMax) are stored")
+          place, "tooLarge", "the resource has \(body.count) bytes, which exceeds the limit of \(Limits.valueBytesMax)")
         return refuse(place)
       }
       if !links.notes.isEmpty { report.warn(ImportRefusal(item.place, item.order, links.notes)) }
@@ -269,7 +274,7 @@ public struct Importer<Store: KeyValueStore> {
     case R4.Schedule.type: return ListingGap(ofStored: json)?.reason
     case R4.Slot.type:
       let isOnRecord = links.catalogue.targets(of: node).contains { links.isOnRecord($0.target) }
-      return isOnRecord ? nil : "its schedule was not found, so it will not appear in any list of slots"
+      return isOnRecord ? nil : "the slot's schedule was not found, so the slot will not appear in any list of slots"
     default: return nil
     }
   }
@@ -321,7 +326,9 @@ public struct Importer<Store: KeyValueStore> {
       else { continue }
       for (role, target) in links.catalogue.targets(of: place) where role == .successor || role == .replaced {
         guard let other = links.catalogue.record(of: target) else {
-          warn(place, "notMerged", "not merged, because the linked patient was not found: import both, with --replace")
+          warn(
+            place, "notMerged",
+            "not merged, because the linked patient was not found: import both patients together, with --replace")
           continue
         }
         guard other != record else { continue }

@@ -53,7 +53,7 @@ struct InputReader {
     guard try !TextStream.unpacksTooFar(input) else {
       return .refused(
         code: "tooLarge",
-        reason: "it unpacks to more than \(ImportLimits.unpackingFactorMax) times its size, so it is not read: "
+        reason: "the file unpacks to more than \(ImportLimits.unpackingFactorMax) times its size, so it was skipped: "
           + "if you trust it, unpack it and import the result")
     }
     let stream = try TextStream(input)
@@ -74,7 +74,8 @@ struct InputReader {
       if scanner.count > max(ImportLimits.uselessMax, count / entryBytesMin) {
         return .refused(
           code: "tooManyRefused",
-          reason: "more than \(ImportLimits.uselessMax) entries are too short to hold resources, so it is not read")
+          reason:
+            "more than \(ImportLimits.uselessMax) entries are too short to hold resources, so the file was skipped")
       }
     }
     return .readable(scanner.header["resourceType"] == "Bundle" ? .bundle : .whole, bundleType: scanner.header["type"])

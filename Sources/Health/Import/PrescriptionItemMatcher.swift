@@ -97,18 +97,19 @@ struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
       for number in mention.numbers {
         let copies: [Item] = items.filter { $0.number.matches(number) }
         if copies.isEmpty, mention.stage == nil {
-          note("noItem", "its patient has no prescription item with this number yet")
+          note("noItem", "the patient has no prescription item with this dispense's item number yet")
         }
         for item in copies where item.stage == .open && seen.insert(item.record).inserted {
           let about: String = "\(R4.MedicationRequest.type)/\(item.record)"
           if copies.contains(where: { $0.stage != .open }) {
-            note("notStopped", "\(about) was not stopped, although another item with its number has ended")
+            note("notStopped", "\(about) was not stopped, although another item with the same item number has ended")
           }
           guard let dispense = given.first(where: { $0.number.matches(item.number) })?.dispense else { continue }
           if let issue = try await writer.mark(item.record, dispensedBy: dispense) {
             note(issue.code, issue.reason)
           } else if !notified.contains(where: number.matches) {
-            note("dispensed", "\(about) is open, but \(R4.MedicationDispense.type)/\(dispense) has dispensed it")
+            note(
+              "dispensed", "\(about) is open, but was already dispensed: see \(R4.MedicationDispense.type)/\(dispense)")
           }
         }
       }

@@ -99,7 +99,8 @@ extension RecordFinder {
   func completeItems(_ writer: ImportWriter<Store>) async throws(ImportError) -> [Matcher.ItemWarning] {
     guard !itemOwners.isEmpty else { return [] }
     let matcher: Matcher = try await Matcher(encounters, options)
-    let reason: String = "its patient has no prescription item with this number: it is stored, but nothing was stopped"
+    let reason: String =
+      "the patient has no prescription item with this number. This resource was stored, but nothing was stopped"
     let notes: [Matcher.ItemWarning] = try await ask(itemOwners, size: 1) { (part) async throws(EncounterError) in
       try await matcher.complete(part[0], writer)
     }

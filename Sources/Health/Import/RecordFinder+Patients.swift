@@ -23,7 +23,9 @@ extension RecordFinder {
       let earlier = PersonIdentity(patient: other.stored.body, at: now)
       if let obstacle = person.obstacle(toReplacing: earlier) {
         if !isMapped { catalogue.nodes[node].disputed = other.record }
-        var reason = "the record under this id has \(obstacle): it seems to be another person's, and was not changed"
+        var reason =
+          "the stored patient with this id has \(obstacle), and seems to be another person. "
+          + "That record was not changed"
         if !isMapped { reason += "; if the file is from another supplier, use --source" }
         if person.difference(from: earlier) == .number {
           reason += ". If the stored number is wrong, run 'quartet patient correct-number \(other.record) NUMBER' first"
@@ -45,10 +47,11 @@ extension RecordFinder {
     }
     if let other = joinable.last, let doubt = person.doubt(thatItIs: other.identity) {
       contested.formUnion(person.numbers.map { ImportCatalogue.condition($0) })
-      let place = other.node.map { "in this import already, at \(catalogue.place(of: $0).short)" }
+      let place = other.node.map { "the patient at \(catalogue.place(of: $0).short)" }
       return refuse(
         node, "anotherPerson",
-        "its number is \(place ?? "on record already, with Patient/\(other.record)"), and \(doubt): correct the one that is wrong"
+        "this patient has the same patient number as \(place ?? "Patient/\(other.record)"), but \(doubt): "
+          + "correct the record that is wrong"
       )
     }
     if let other = others.first(where: { !isExported(node) || $0.identity.isActive && person.isActive }) {
@@ -142,7 +145,9 @@ extension RecordFinder {
         node = next
       }
       if walks[node] == first {
-        refuse(node, "circle", "its 'replaced-by' links form a cycle: remove the link from the record to keep")
+        refuse(
+          node, "circle",
+          "the patients' 'replaced-by' links form a cycle: remove the link from the patient who should stay active")
       }
     }
   }

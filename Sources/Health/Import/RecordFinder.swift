@@ -206,7 +206,9 @@ struct RecordFinder<Store: KeyValueStore> {
     -> ImportCatalogue.NameLookupResult
   {
     if let record = sighting.linked.compactMap({ $0 }).first { return .record(record) }
-    if sighting.isDisputed { return .unsafe("several suppliers use this id: import both together, or use --source") }
+    if sighting.isDisputed {
+      return .unsafe("several suppliers use this id: import it together with this resource, or use --source")
+    }
     let id =
       name.id.hasPrefix("?")
       ? BundleLinks.id(of: .object([]), type: name.type, condition: String(name.id.dropFirst())) : name.id
@@ -215,7 +217,8 @@ struct RecordFinder<Store: KeyValueStore> {
     if name.source != 0, !id.isUnique { return .unknown }
     if name.source == 0, id.isBareNumber {
       return .unsafe(
-        "another supplier may use the same numeric id for somebody else: import both together, or use --source"
+        "another supplier may use the same numeric id for somebody else: "
+          + "import it together with this resource, or use --source"
       )
     }
     if sighting.homes.count > 1 { return .namesakes(sighting.homes) }
@@ -385,7 +388,8 @@ struct RecordFinder<Store: KeyValueStore> {
   private mutating func validateReferences(of node: Int) {
     if catalogue.condition(describingPatientOf: node).map(contested.contains) == true {
       return refuse(
-        node, "ambiguous", "it names its patient by a number that two people have: correct those patients first")
+        node, "ambiguous",
+        "two different people have the patient number that this resource refers to: correct their records first")
     }
     for (role, target) in catalogue.targets(of: node) where role != .described {
       switch target {
@@ -394,28 +398,29 @@ struct RecordFinder<Store: KeyValueStore> {
       case .several:
         refuse(
           node, "ambiguous",
-          "several resources of this import have the id that it refers to: give --source for each file")
+          "the referenced id belongs to several resources in this import: give --source for each file")
       case .name(let name):
         let named = catalogue.names[name]
-        let what = "the \(named.type) that it refers to"
+        let what = "the referenced \(named.type)"
         let tellsWhose = [R4.Patient.type, R4.Encounter.type].contains(named.type) && role != .other
         switch named.found {
         case .record: break
         case .namesakes where tellsWhose && record(of: target, for: node) == nil:
           refuse(
             node, "ambiguous",
-            "several nations have \(what): choose one with --nation, or add the patient's number to the reference")
+            "\(what) exists in several nations: choose one with --nation, or add the patient's number to the reference")
         case .unsafe(let reason) where tellsWhose:
           refuse(node, "unknownRecord", "\(what) is not in this import: \(reason)")
         case .unknown where tellsWhose && (named.source != 0 || named.id.hasPrefix("?")) && !hasPatient(node):
-          refuse(node, "unknownRecord", "\(what) is neither in this import nor on record")
+          refuse(node, "unknownRecord", "\(what) was not found in this import or in the cluster")
         case .unknown
         where named.id.hasPrefix("?") && ReferenceText.identifier(of: String(named.id.dropFirst())) == nil:
-          refuse(node, "unknownRecord", "\(what) by a condition is neither in this import nor on record")
+          refuse(
+            node, "unknownRecord", "no \(named.type) in this import or in the cluster matches a conditional reference")
         case .namesakes, .unsafe, .unknown: break
         }
       case .nothing where role == .patient:
-        refuse(node, "unknownRecord", "the patient that it refers to is not an entry of its bundle")
+        refuse(node, "unknownRecord", "the referenced patient is not an entry of this bundle")
       case .nothing: break
       }
       if catalogue.nodes[node].refusal != nil { return }
@@ -465,7 +470,7 @@ struct RecordFinder<Store: KeyValueStore> {
         if !mayBeRenamed(node) { catalogue.nodes[node].disputed = catalogue.nodes[first].record }
         return refuse(
           node, "anothersRecord",
-          "another \(one.type) has this id at \(place), for a different patient: give --source for each file")
+          "the \(one.type) at \(place) has the same id, but is for a different patient: give --source for each file")
       }
       catalogue.nodes[node].record = catalogue.nodes[first].record
       return hold(node)

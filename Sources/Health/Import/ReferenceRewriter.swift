@@ -30,7 +30,9 @@ struct ReferenceRewriter {
     for (_, value, condition) in described {
       guard let record = patient(with: condition, value == subject?.json ? subject : nil, from: context.input) else {
         note(
-          "noPatient", "its patient matches no stored patient, or several: it is stored outside any patient's record")
+          "noPatient",
+          "the patient reference does not match exactly one stored patient, "
+            + "so the resource is stored outside any patient's record")
         continue
       }
       guard value["reference"] == nil else { continue }
@@ -78,7 +80,8 @@ struct ReferenceRewriter {
       guard subject.number == nil, References.encounterMembers.allSatisfy({ resource[$0]?["reference"] == nil }) else {
         return
       }
-      return note("noPatient", "it has no patient id or patient number: it is stored outside any patient's record")
+      return note(
+        "noPatient", "the resource has no patient id or patient number, so it is stored outside any patient's record")
     }
     guard let beside = reference.beside,
       let named = catalogue.record(of: catalogue.target(of: reference, from: context.input)),
@@ -88,7 +91,8 @@ struct ReferenceRewriter {
     else { return }
     note(
       "twoPatients",
-      "it is stored for Patient/\(named), but the patient number in the reference belongs to Patient/\(numbered)")
+      "the resource is stored for Patient/\(named), "
+        + "but the patient number in its reference belongs to Patient/\(numbered)")
   }
 
   private mutating func written(_ value: JSONValue, _ context: ReferenceContext) -> JSONValue {
@@ -121,10 +125,13 @@ struct ReferenceRewriter {
       if !notes.contains(where: { $0.code == code }) { note(code, reason) }
     }
     if stored.hasPrefix("urn:") {
-      noteOnce("danglingReference", "a 'urn:' reference matches no imported entry, or several: it is stored unresolved")
+      noteOnce(
+        "danglingReference", "a 'urn:' reference does not match exactly one imported entry, so it is stored unresolved")
     } else if stored != given, ReferenceText.withoutVersion(given) != given {
       // The version is dropped because the cluster numbers versions itself, so the source's number would be wrong.
-      noteOnce("versionDropped", "a reference names a version at its source: it is stored without the version")
+      noteOnce(
+        "versionDropped",
+        "a versioned reference is stored without the version, because the source's version numbers are not kept")
     }
   }
 
@@ -173,7 +180,7 @@ struct ReferenceRewriter {
       ImportRefusal.Issue(
         code: "notOnRecord", path: "",
         reason:
-          "no \(type) on record has the identifier of a conditional reference: it is kept as a reference by identifier")
+          "a conditional reference matches no stored \(type), so it is kept as a reference by identifier")
     )
     var written = members.filter { $0.name != "reference" && $0.name != "type" && $0.name != "identifier" }
     written.insert(JSONMember("type", .string(type)), at: 0)

@@ -96,7 +96,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
       }
       guard let match = matches.first else { continue }
       guard matches.count == 1 || catalogue.names[place].type != R4.Patient.type else {
-        throw EncounterError(.conflict, "a reference matches several patients: name one by its stored id")
+        throw EncounterError(
+          .conflict, "a reference matches several patients: refer to the patient by the id that this server assigned")
       }
       if matches.count == 1 { catalogue.setFound(place, .record(match.survivor)) }
     }
@@ -111,13 +112,13 @@ package struct TransactionPlanner<Store: KeyValueStore> {
       // Reword the import's messages, because they recommend command-line flags that a FHIR client does not have.
       let (code, reason): (EncounterError.Code, String) =
         switch issue.code {
-        case "unknownRecord": (.notFound, "the \(unknownType(referredToBy: node)) is unknown")
-        case "ambiguous": (.invalid, "a reference matches several resources: name one by its fullUrl or id")
+        case "unknownRecord": (.notFound, "the referenced \(unknownType(referredToBy: node)) is unknown")
+        case "ambiguous": (.invalid, "a reference matches several resources: use the fullUrl or id of the intended one")
         case "anothersRecord":
           (
             .anothersRecord,
-            "the stored patient seems to be another person: use $correctNumber for a wrong number, or send this one "
-              + "under a new id and use $mergePatients"
+            "the stored patient seems to be another person. If the stored number is wrong, use $correctNumber. "
+              + "Otherwise send this patient under a new id, and use $mergePatients"
           )
         case "anotherPerson": (.anothersRecord, issue.reason)
         default: (.invalid, issue.reason)
@@ -171,7 +172,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
       if entry.record.home != nation { entry.action = .keep }
       if entry.action != .keep {
         guard !operation.entries.contains(where: { $0.action != .keep && $0.reference == entry.reference }) else {
-          throw EncounterError(.invalid, "entry \(node) writes the same resource as an earlier one: send one of them")
+          throw EncounterError(
+            .invalid, "entry \(node) writes the same resource as an earlier entry: send only one of them")
         }
         // Leave out the warning about dangling references, because the operation adds its own.
         operation.warnings += Set(links.notes.filter { $0.code != "danglingReference" }.map(\.reason)).sorted().map {
@@ -179,7 +181,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
         }
       }
       for type in Set(unknownTypes(referredToBy: node)).sorted() where entry.action != .keep {
-        let text: String = "it refers to an unknown \(type): once that is stored, send this again to connect the two"
+        let text: String =
+          "this resource refers to an unknown \(type): store the \(type), then resend this resource to link them"
         operation.warnings.append(EncounterWarning(.unresolved, text, about: [entry.reference]))
       }
       entry.isPut = given.replaces
@@ -251,7 +254,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
       let names: String = homes.map(\.description).sorted().joined(separator: " and ")
       throw EncounterError(
         .invalid,
-        "the transaction would write in \(names), and is atomic only within one nation: send one for each nation",
+        "the transaction would write in \(names), but a transaction is atomic only within one nation: "
+          + "send a separate one for each nation",
         path: "Bundle.entry")
     }
     return homes.first ?? record(of: 0).home ?? .england

@@ -17,7 +17,7 @@ enum UnsupportedFileFormat {
       // A complete array on the first line, followed by more lines, is just one bad NDJSON line. Keep reading the file.
       guard lines.count == 1 || first.last(where: { $0 > 0x20 }) != UInt8(ascii: "]") else { return nil }
       return
-        "this is a JSON array: put one resource on each line, or make it the entries of a Bundle of type collection"
+        "this is a JSON array: put one resource on each line, or wrap the resources in a Bundle of type collection"
     case UInt8(ascii: "{"): return nil
     default: break
     }
