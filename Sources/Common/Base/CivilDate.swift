@@ -71,7 +71,7 @@ package enum UTCText {
 
 /// Formats a non-negative number with leading zeros, so that it has at least `width` digits.
 package func padded(_ number: Int64, _ width: Int) -> String {
-  precondition(number >= 0, "a negative number in a key or a time")
+  precondition(number >= 0, "cannot zero-pad a negative number")
   let text = String(number)
   return String(repeating: "0", count: max(0, width - text.utf8.count)) + text
 }

@@ -132,7 +132,7 @@ extension StorageError {
   /// A file that had to be there is not.
   public static let missing = StorageError.io(code: 2, what: "a file that is not there")
   /// A file is longer than its reader allows.
-  public static let tooLarge = StorageError.io(code: 27, what: "a file longer than its reader allows")
+  public static let tooLarge = StorageError.io(code: 27, what: "a file that exceeds the size limit")
   /// Whether the error is that a file is not there.
   public var isMissing: Bool { self == .missing }
 }

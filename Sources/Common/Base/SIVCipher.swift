@@ -15,7 +15,7 @@ package struct SIVCipher: Sendable {
 
   /// Returns nil if this machine's OpenSSL does not offer the cipher, as in FIPS mode.
   package init?(key: [UInt8]) {
-    precondition(key.count == Self.keyBytes, "a key of \(key.count) bytes")
+    precondition(key.count == Self.keyBytes, "the key must have \(Self.keyBytes) bytes, not \(key.count)")
     guard Self.algorithm != nil else { return nil }
     self.key = key
   }
@@ -24,7 +24,7 @@ package struct SIVCipher: Sendable {
   ///
   /// OpenSSL 3.0 fails on an empty text, and has ignored empty associated data (CVE-2023-2975). So neither may be empty.
   package func encrypt(_ text: [UInt8], associated: [UInt8]) -> [UInt8] {
-    precondition(!text.isEmpty && !associated.isEmpty, "an empty input")
+    precondition(!text.isEmpty && !associated.isEmpty, "the cipher's inputs must not be empty")
     let context = EVP_CIPHER_CTX_new()
     defer { EVP_CIPHER_CTX_free(context) }
     var sealed = [UInt8](repeating: 0, count: Self.tagBytes + text.count)
@@ -44,7 +44,7 @@ package struct SIVCipher: Sendable {
   /// Returns the plaintext, or nil if authentication fails because the key, the ciphertext or the associated data is
   /// wrong.
   package func decrypt(_ sealed: [UInt8], associated: [UInt8]) -> [UInt8]? {
-    precondition(!associated.isEmpty, "an empty input")
+    precondition(!associated.isEmpty, "the cipher's inputs must not be empty")
     guard sealed.count > Self.tagBytes else { return nil }
     let context = EVP_CIPHER_CTX_new()
     defer { EVP_CIPHER_CTX_free(context) }

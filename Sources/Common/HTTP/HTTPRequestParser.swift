@@ -155,7 +155,7 @@ public struct HTTPRequestParser: Sendable {
   private mutating func skipEmptyLines(_ input: inout InputBuffer) throws(HTTPRefusal) {
     while let end = try lineEnd(input, atMost: 2), end == 2 {
       leadingLines += 1
-      guard leadingLines <= 4 else { throw HTTPRefusal(.badRequest, "only empty lines arrived") }
+      guard leadingLines <= 4 else { throw HTTPRefusal(.badRequest, "too many empty lines before the request line") }
       input.consume(2)
     }
     // A lone CR may yet become an empty line; anything else begins a request.
@@ -253,10 +253,10 @@ public struct HTTPRequestParser: Sendable {
 
   private mutating func readChunkEnd(_ input: inout InputBuffer) throws(HTTPRefusal) -> Bool {
     if !input.isEmpty, input[0] != UInt8(ascii: "\r") {
-      throw HTTPRefusal(.badRequest, "a chunk is longer than its size")
+      throw HTTPRefusal(.badRequest, "a chunk is longer than its declared size")
     }
     guard input.count >= 2 else { return false }
-    guard input[1] == UInt8(ascii: "\n") else { throw HTTPRefusal(.badRequest, "a chunk is longer than its size") }
+    guard input[1] == UInt8(ascii: "\n") else { throw HTTPRefusal(.badRequest, "a chunk is longer than its declared size") }
     input.consume(2)
     state = .chunkSize
     return true

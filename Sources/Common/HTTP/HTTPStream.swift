@@ -20,7 +20,7 @@ public final class HTTPStream: Sendable {
   public func send(_ bytes: [UInt8]) async -> Bool {
     await withCheckedContinuation { sender in
       let wake: (@Sendable () -> Void)? = state.withLock { state in
-        precondition(state.sender == nil && !bytes.isEmpty, "a stream takes one piece at a time, and no empty one")
+        precondition(state.sender == nil && !bytes.isEmpty, "chunks must be non-empty, and sent one at a time")
         guard !state.isClosed else {
           sender.resume(returning: false)
           return nil

@@ -101,9 +101,9 @@ struct RequestHead {
     let codings = request.headers.values(of: "transfer-encoding")
     if !codings.isEmpty {
       guard lengths.isEmpty else {
-        throw HTTPRefusal(.badRequest, "Content-Length and Transfer-Encoding exclude each other")
+        throw HTTPRefusal(.badRequest, "Content-Length and Transfer-Encoding cannot be used together")
       }
-      guard request.isHTTP11 else { throw HTTPRefusal(.badRequest, "HTTP/1.0 has no Transfer-Encoding") }
+      guard request.isHTTP11 else { throw HTTPRefusal(.badRequest, "HTTP/1.0 does not support Transfer-Encoding") }
       guard codings.count == 1 else { throw HTTPRefusal(.badRequest, "there is more than one Transfer-Encoding") }
       guard lowercaseASCII(codings[0]) == "chunked" else {
         throw HTTPRefusal(.notImplemented, "only 'Transfer-Encoding: chunked' is supported")

@@ -22,7 +22,7 @@ final class UnfinishedBodies {
     .serviceUnavailable, "this caller is sending too many requests at once; finish those first, and try again")
   private static let overAllowance = HTTPRefusal(
     .serviceUnavailable,
-    "callers without a valid certificate or token are sending too much; authenticate, and try again")
+    "callers without a valid certificate or token have too many uploads in progress; authenticate, and try again")
 
   private let limits: HTTPLimits
   private var held: [Sender: HTTPLimits.Bodies] = [:]

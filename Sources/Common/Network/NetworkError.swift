@@ -50,7 +50,7 @@ public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
 
   public var description: String {
     switch self {
-    case .local: "closed here"
+    case .local: "closed locally"
     case .ended: "ended by the peer"
     // TCP_USER_TIMEOUT also ends the link to a live peer whose window stays closed (tcp(7)).
     case .broken(ETIMEDOUT): "timed out: the peer's machine does not answer, or the peer has stopped reading"
@@ -59,7 +59,7 @@ public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
     case .connectFailed(let code): "could not connect: \(errnoText(code))"
     case .outputOverflow: "the peer reads too slowly"
     case .inputOverflow: "too much input is unread"
-    case .flushTimedOut: "the peer did not read to the end"
+    case .flushTimedOut: "timed out waiting for the peer to read the remaining data"
     case .stopped: "the reactor stopped"
     }
   }

@@ -9,10 +9,13 @@ package struct EncryptionRecipients: Sendable {
     for path in paths {
       let file = try SmallFile(path)
       guard (try? PrivateKey(file)) == nil else {
-        throw TLSError("'\(path)' holds a private key, which no node may have: leave only the certificate in it")
+        throw TLSError(
+          "'\(path)' holds a private key, which must not be stored on a node: keep only the certificate in this file")
       }
       for certificate in try Certificate.all(in: file) where !keyHashes.contains(certificate.keyHash) {
-        guard Self.parameters(for: certificate) != nil else { throw TLSError("'\(path)' needs an EC or RSA key") }
+        guard Self.parameters(for: certificate) != nil else {
+          throw TLSError("the certificate in '\(path)' must have an EC or RSA key")
+        }
         certificates.append(certificate)
       }
     }

@@ -50,7 +50,7 @@ package struct Issuer: Sendable {
       }
       if case .key = subject {
         let named = X509_set_subject_name(made.pointer, X509_get_subject_name(previous.pointer))
-        try OpenSSL.require(named == 1, "the subject cannot be copied")
+        try OpenSSL.require(named == 1, "cannot copy the subject from the previous certificate")
       }
     }
     var extensions = Self.signing(host: host, depth: 0, ofAdministrators: ofAdministrators)
@@ -113,17 +113,19 @@ package struct Issuer: Sendable {
         && BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(made.pointer)) != nil, "cannot generate a serial number")
     let from = ASN1_TIME_set(X509_getm_notBefore(made.pointer), Int(validity.from.milliseconds / 1_000))
     let until = ASN1_TIME_set(X509_getm_notAfter(made.pointer), Int(validity.until.milliseconds / 1_000))
-    try OpenSSL.require(from != nil && until != nil, "the dates cannot be set")
+    try OpenSSL.require(from != nil && until != nil, "cannot set the certificate's validity period")
     switch subject {
     case .key(let key):
       // RFC 5280 limits a common name to 64 characters.
       let named = X509_NAME_add_entry_by_txt(
         X509_get_subject_name(made.pointer), "CN", V_ASN1_UTF8STRING, String(title.prefix(64)), -1, -1, 0)
-      try OpenSSL.require(named == 1 && X509_set_pubkey(made.pointer, key.pointer) == 1, "the key cannot be used")
+      try OpenSSL.require(
+        named == 1 && X509_set_pubkey(made.pointer, key.pointer) == 1,
+        "cannot set the certificate's subject and public key")
     case .holder(let previous):
       let named = X509_set_subject_name(made.pointer, X509_get_subject_name(previous.pointer))
       let keyed = X509_set_pubkey(made.pointer, X509_get0_pubkey(previous.pointer))
-      try OpenSSL.require(named == 1 && keyed == 1, "the key cannot be used")
+      try OpenSSL.require(named == 1 && keyed == 1, "cannot set the certificate's subject and public key")
     case .request(let file):
       let request = OpenSSL.reading(file.bytes) { PEM_read_bio_X509_REQ($0, nil, OpenSSL.noPassword, nil) }
       defer { X509_REQ_free(request) }
@@ -131,7 +133,9 @@ package struct Issuer: Sendable {
         throw TLSError("'\(file.path)' holds no signing request in PEM form with a valid signature")
       }
       let named = X509_set_subject_name(made.pointer, X509_REQ_get_subject_name(request))
-      try OpenSSL.require(named == 1 && X509_set_pubkey(made.pointer, key) == 1, "the request cannot be used")
+      try OpenSSL.require(
+        named == 1 && X509_set_pubkey(made.pointer, key) == 1,
+        "cannot copy the subject and key from the signing request")
       let extensions = X509_REQ_get_extensions(request)
       defer { OPENSSL_sk_pop_free(extensions) { X509_EXTENSION_free(OpaquePointer($0)) } }
       try copyKeyIdentifier(from: extensions, to: made)
@@ -152,7 +156,8 @@ package struct Issuer: Sendable {
 
   func sign(_ made: Certificate, _ extensions: Extensions) throws(TLSError) {
     try OpenSSL.require(
-      X509_set_issuer_name(made.pointer, X509_get_subject_name(certificate.pointer)) == 1, "the issuer cannot be named")
+      X509_set_issuer_name(made.pointer, X509_get_subject_name(certificate.pointer)) == 1,
+      "cannot set the certificate's issuer")
     var context = X509V3_CTX()
     X509V3_set_ctx(&context, certificate.pointer, made.pointer, nil, nil, 0)
     let identifiers: Extensions = [

@@ -20,7 +20,7 @@ enum OpenSSL {
 
   /// Unwraps the result of a call that can only fail by running out of memory.
   static func allocated<Pointer>(_ pointer: Pointer?) -> Pointer {
-    guard let pointer else { preconditionFailure("OpenSSL has no memory") }
+    guard let pointer else { preconditionFailure("OpenSSL is out of memory") }
     return pointer
   }
 

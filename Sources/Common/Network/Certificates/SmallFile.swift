@@ -23,7 +23,9 @@ package struct SmallFile: Hashable, Sendable {
       throw TLSError("cannot read '\(path)': \(errnoText(errno))")
     }
     guard !isSecret || status.st_mode & 0o027 == 0 else {
-      throw TLSError("other users may read or change the key '\(path)': run 'chmod 600 \(path)', or 640 for its group")
+      throw TLSError(
+        "other users can read or change the key '\(path)': run 'chmod 600 \(path)', or use 640 if its group must read it"
+      )
     }
   }
 }

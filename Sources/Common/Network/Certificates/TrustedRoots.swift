@@ -92,7 +92,7 @@ package final class TrustedRoots: @unchecked Sendable {
     guard chain.count >= 3, chain[chain.count - 2].permittedHosts == [name.host] else {
       throw Refusal(
         code: X509_V_ERR_PERMITTED_VIOLATION,
-        reason: "\(chain[0].title) is not from an authority that the root has limited to \(name.host)")
+        reason: "\(chain[0].title) was not issued by an authority whose name constraint is limited to \(name.host)")
     }
     let parts = chain.map { TLSIdentity.Part(keyHash: $0.keyHash, validity: $0.validity) }
     var identity = TLSIdentity(
@@ -114,7 +114,8 @@ package final class TrustedRoots: @unchecked Sendable {
     switch code {
     case X509_V_ERR_CERT_HAS_EXPIRED, X509_V_ERR_CERT_NOT_YET_VALID:
       let faulty = X509_STORE_CTX_get_current_cert(context).map { Certificate(sharing: $0) } ?? own
-      let title = X509_STORE_CTX_get_error_depth(context) == 0 ? own.title : "\(faulty.title) above \(own.title)"
+      let title =
+        X509_STORE_CTX_get_error_depth(context) == 0 ? own.title : "\(faulty.title) in the chain of \(own.title)"
       let problem = faulty.validity.problem(at: Clock.wall()) ?? "is not valid now"
       // The alert certificate_expired also covers a certificate that is not valid yet (RFC 8446 §6.2).
       return Refusal(code: X509_V_ERR_CERT_HAS_EXPIRED, reason: "\(title) \(problem), by the clock of this machine")
@@ -123,7 +124,8 @@ package final class TrustedRoots: @unchecked Sendable {
       X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
       return Refusal(code: code, reason: missingIssuer(of: own, in: context))
     case X509_V_ERR_PERMITTED_VIOLATION, X509_V_ERR_EXCLUDED_VIOLATION:
-      return Refusal(code: code, reason: "\(own.title) has a name or an address that its authority may not issue")
+      return Refusal(
+        code: code, reason: "\(own.title) has a name or an address that its authority is not permitted to certify")
     default:
       let words = String(cString: X509_verify_cert_error_string(Int(code)))
       return Refusal(code: code, reason: "\(own.title) is not valid: \(words)")
@@ -141,6 +143,6 @@ package final class TrustedRoots: @unchecked Sendable {
         + "under that authority's certificate"
     }
     return "\(own.title) does not lead to a root that is trusted here: it belongs to another cluster, "
-      + "or its file lacks the authority, whose certificate must follow it"
+      + "or its file lacks the authority's certificate, which must come after it"
   }
 }

@@ -56,7 +56,7 @@ package struct Validity: Hashable, Sendable {
   /// Condenses expiry warnings into one line, because credentials that were issued together also expire together.
   package static func summary(of warnings: [String]) -> String? {
     guard let first = warnings.first else { return nil }
-    return warnings.count > 1 ? "\(first), and \(warnings.count - 1) more within \(warningDays) days" : first
+    return warnings.count > 1 ? "\(first), and \(warnings.count - 1) more expiring within \(warningDays) days" : first
   }
 
   /// Returns the warning for the certificate in `chain` that expires soonest, among those that have one. The chain runs

@@ -15,9 +15,10 @@ public enum AddressProblem: Error, Hashable, Sendable, CustomStringConvertible {
     case .unknownName(let name): "the host name \(name) does not resolve"
     case .resolverFailed(let name, let reason): "the host name \(name) does not resolve (\(reason))"
     case .notLoopback(let host, let resolved):
-      "without a certificate only loopback addresses are used, and \(host) "
+      "without a certificate only loopback addresses are allowed, and \(host) "
         + (resolved.map { "resolves to \($0)" } ?? "is not one")
-    case .cannotBind(let name, let resolved, let error): "\(name) resolves to \(resolved), where \(error)"
+    case .cannotBind(let name, let resolved, let error):
+      "\(name) resolves to \(resolved), which cannot be bound: \(error)"
     }
   }
 }

@@ -57,7 +57,7 @@ final class Handshakes {
   deinit { waiting.signal.close() }
 
   func compute(_ connection: ConnectionID, _ link: TLSLink, received: [UInt8]) {
-    precondition(!link.isAway, "\(connection) has a step under way")
+    precondition(!link.isAway, "\(connection) already has a handshake step in progress")
     link.isAway = true
     link.handedOver = Clock.now()
     let step = Step(connection: connection, link: link, received: received)

@@ -82,7 +82,7 @@ extension Reactor {
       return noteFailure(
         connection, TLSError("the handshake stalled and was broken off: check the MTU and packet loss"))
     }
-    let hint = link.hasReceived ? "" : "; it may run without TLS"
+    let hint = link.hasReceived ? "" : "; it may be running without TLS"
     noteFailure(connection, TLSError("the other side broke off the handshake\(hint)"))
   }
 
@@ -166,7 +166,7 @@ extension Reactor {
       // that is disconnected would only dial again.
       let timeout = handshakeTimeout * (link.listener != nil ? 4 : link.options.hasOwnTimeout ? 12 : 1)
       guard link.handshakeDeadline(timeout: timeout) <= now else { continue }
-      cutOff(connection, TLSError("the handshake was not complete within \(timeout)"))
+      cutOff(connection, TLSError("the handshake did not complete within \(timeout)"))
     }
   }
 
@@ -177,7 +177,7 @@ extension Reactor {
     guard connection.tls == nil, let peer = connection.dialled, connection.input.count == alert.count,
       connection.input.take(alert.count) == alert
     else { return }
-    let error = TLSError("the other side demands TLS, and no certificate is set here", isRefusal: true)
+    let error = TLSError("the other side requires TLS, but no certificate is configured here", isRefusal: true)
     failureNews.append((connection.id, peer, nil, error))
   }
 

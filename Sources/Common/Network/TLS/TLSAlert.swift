@@ -16,11 +16,12 @@ enum TLSAlert {
       }
       why = problems.first ?? "it is expired or not yet valid by the other side's clock; compare the clocks"
     case SSL3_AD_CERTIFICATE_REVOKED: why = "it or its authority is revoked"
-    case TLS1_AD_UNKNOWN_CA: why = "it belongs to another cluster, or its file lacks the authority"
-    case SSL3_AD_UNSUPPORTED_CERTIFICATE: why = "another kind, name, nation or supplier is expected there"
-    case SSL3_AD_CERTIFICATE_UNKNOWN: why = "it has a name or a form that its authority may not issue"
+    case TLS1_AD_UNKNOWN_CA: why = "it belongs to another cluster, or its file lacks the authority's certificate"
+    case SSL3_AD_UNSUPPORTED_CERTIFICATE: why = "the holder's kind, name, nation or supplier is not the expected one"
+    case SSL3_AD_CERTIFICATE_UNKNOWN:
+      why = "its authority is not permitted to issue a certificate with this name or form"
     case SSL3_AD_BAD_CERTIFICATE, TLS1_AD_DECRYPT_ERROR, TLS13_AD_CERTIFICATE_REQUIRED:
-      why = "it cannot be verified there"
+      why = "certificate verification failed"
     default: return TLSError("the other side ended TLS: \(String(cString: SSL_alert_desc_string_long(alert)))")
     }
     return TLSError("the other side refuses \(chain[0].title): \(why)", isRefusal: true)

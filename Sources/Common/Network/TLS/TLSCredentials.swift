@@ -33,7 +33,8 @@ public final class TLSCredentials: Sendable {
     func load() throws(TLSError) -> (context: TLSContext, name: TLSName) {
       let chain = try Certificate.chain(in: certificate)
       guard let name = chain[0].name else {
-        throw TLSError("the first certificate in '\(certificate.path)' does not name one node, service or person")
+        throw TLSError(
+          "the first certificate in '\(certificate.path)' must identify exactly one node, service or person")
       }
       let own = try PrivateKey(key)
       guard own.belongs(to: chain[0]) else {

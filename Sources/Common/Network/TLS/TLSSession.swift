@@ -47,7 +47,7 @@ final class TLSSession {
     guard !bytes.isEmpty else { return }
     if firstByte == nil { firstByte = bytes[0] }
     let taken = BIO_write(incoming, bytes.baseAddress, Int32(bytes.count))
-    precondition(taken == bytes.count, "OpenSSL has no memory")
+    precondition(taken == bytes.count, "OpenSSL is out of memory")
   }
 
   /// Moves pending outgoing TLS records to the end of `bytes`. Any other method may produce output, even if it throws.
@@ -83,7 +83,7 @@ final class TLSSession {
       let count = input.fill(minimum: 2_048) { Int(SSL_read(pointer, $0.baseAddress, Int32(clamping: $0.count))) }
       plainBytes += max(count, 0)
       guard keyUpdates <= Self.keyUpdatesMax + plainBytes >> 20 else {
-        throw TLSError("the other side asks for new keys too often")
+        throw TLSError("the other side sent too many TLS key updates")
       }
       if count > 0 { continue }
       switch SSL_get_error(pointer, Int32(count)) {
@@ -126,7 +126,7 @@ final class TLSSession {
     }
     switch code {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-      return TLSError("the other side shows no certificate", isRefusal: true)
+      return TLSError("the other side presented no certificate", isRefusal: true)
     case SSL_R_UNSUPPORTED_PROTOCOL: return TLSError("the other side does not speak TLS 1.3", isRefusal: true)
     default: return TLSError("the other side sent data that is not valid TLS: \(words)")
     }
@@ -173,7 +173,7 @@ final class TLSSession {
         throw .init(code: X509_V_ERR_CERT_REVOKED, reason: error.description)
       }
       guard isServer || name.kind == .node else {
-        throw .init(code: X509_V_ERR_INVALID_PURPOSE, reason: "the certificate is of \(name), not of a node")
+        throw .init(code: X509_V_ERR_INVALID_PURPOSE, reason: "the certificate was issued to \(name), not to a node")
       }
       if let reason = options.objection(name) { throw .init(code: X509_V_ERR_INVALID_PURPOSE, reason: reason) }
       identity = other
