@@ -68,7 +68,7 @@ public struct Comparison: Sendable {
     if value["throughput"] != nil, value["all"] != nil { return [value] }
     if let runs = value["ours"]?["runs"]?.array, !runs.isEmpty { return runs }
     if let steps = value["steps"]?.array, let step = steps.last(where: { !SavedRun($0).isBad }) ?? steps.first { return [step] }
-    throw UsageError("a file is not a report: give the --json output of run, capacity or versus")
+    throw UsageError("one of the files is not a report: give the --json output of run, capacity or versus")
   }
 
   public var json: JSONValue {
@@ -101,7 +101,7 @@ public struct Comparison: Sendable {
       func text(_ value: Double) -> String { value < 1_000 ? fixed(value, 1) : grouped(value) }
       table.add([row.name, text(row.before), text(row.after), ratio.map { "\(fixed($0, 2)) ×" } ?? "-", verdict])
     }
-    let head = conditions + [""] + table.lines + unknown.map { "unknown in one or both: \($0)" }
+    let head = conditions + [""] + table.lines + unknown.map { "missing from one or both reports: \($0)" }
     return head + differences.map { "warning: the runs differ in \($0)" } + warnings.map { "warning: \($0)" }
   }
 }

@@ -45,7 +45,7 @@ public struct FailoverReport: Sendable {
     var list: [String] = []
     if !machine.isQuiet {
       list.append(
-        "the machine was not quiet: other processes used \(fixed(machine.others, 2)) of \(machine.cores) cores; "
+        "the machine was busy: other processes used \(fixed(machine.others, 2)) of \(machine.cores) cores; "
           + "these figures are unreliable")
     }
     return list
@@ -131,7 +131,7 @@ public struct FailoverReport: Sendable {
     switch kind {
     case .quiet: "nothing happened"
     case .kill: "leader killed with -9"
-    case .restart: "it came back"
+    case .restart: "node restarted"
     case .transfer: "planned transfer"
     }
   }
@@ -168,7 +168,7 @@ public struct FailoverReport: Sendable {
     if let check {
       lines.append(
         "history: \(check.operations) operations, \(check.unknown) of unknown outcome: "
-          + (check.findings.isEmpty ? "nothing lost, nothing twice" : "\(check.findings.count) FINDINGS"))
+          + (check.findings.isEmpty ? "no lost or duplicated writes" : "\(check.findings.count) FINDINGS"))
       lines += check.findings.prefix(20).map { "  \($0)" }
     }
     return lines + warnings.map { "warning: \($0)" }

@@ -62,7 +62,7 @@ public struct GatewayAnswer: Hashable, Sendable {
       for item in deleted["prev_kvs"]?.array ?? [] { previous.append(try row(item)) }
       return .delete(count: Int(clamping: deleted["deleted"]?.protobufInt64 ?? 0), previous: previous)
     }
-    throw Malformed("a response is of no known kind")
+    throw Malformed("a response has an unknown type")
   }
 
   private static func range(_ json: JSONValue) throws(Malformed) -> RangeResult {

@@ -12,7 +12,7 @@ extension RunReport {
     let security: String =
       switch (clientsUseTLS, options.usesTLS) {
       case (true, _): options.transport == .fhir ? "TLS" : "mutual TLS"
-      case (false, true): "TLS only behind the FHIR servers"
+      case (false, true): "TLS in the cluster, but not to the FHIR servers"
       case (false, false): "no TLS"
       }
     return "\(counted(options.clients, "client")) on \(counted(connections, "connection")), \(security)"
@@ -76,10 +76,11 @@ extension RunReport {
     let gap: (start: Interval, length: Interval) = recorder.longestGap
     let gapLine: String =
       "longest gap without a success \(gap.length.milliseconds) ms, at \(fixed(gap.start.seconds, 1)) s"
-      + (options.isWinter || options.keyspaces > 1 ? "; one nation's pause shows in max instead" : "")
+      + (options.isWinter || options.keyspaces > 1 ? "; for a pause in just one nation, see the max latency" : "")
     let late: Int = recorder.allLatencies.count - recorder.total
     let lateLines: [String] =
-      late * 20 > recorder.total ? ["\(late) operations succeeded after the end, and count only for latency"] : []
+      late * 20 > recorder.total
+      ? ["\(late) operations succeeded after the run ended, and count towards latency but not throughput"] : []
     return Array(
       [useLines, [gapLine], lateLines, fault?.lines ?? [], failureLines, historyLines, leftovers.lines, goalLines]
         .joined())
@@ -92,23 +93,23 @@ extension RunReport {
       }
     }
     return retries == 0
-      ? lines : lines + ["requests were sent again \(counted(retries, "time")), after a 503 or no answer"]
+      ? lines : lines + ["requests were retried \(counted(retries, "time")), after a 503 or no answer"]
   }
 
   private var historyLines: [String] {
     guard let check else {
       return recorder.payload > 0 && options.target != .postgres
-        ? ["writes were not read back: --history FILE checks them"] : []
+        ? ["writes were not read back: use --history FILE to verify them"] : []
     }
     let summary: String =
       "history: \(check.operations) operations on \(check.keys) keys, \(check.unknown) of unknown outcome: "
-      + (check.findings.isEmpty ? "nothing lost, nothing twice, linearizable" : "\(check.findings.count) FINDINGS")
+      + (check.findings.isEmpty ? "no lost or duplicated writes, linearizable" : "\(check.findings.count) FINDINGS")
     return [summary] + check.findings.prefix(20).map { "  \($0)" }
   }
 
   private var goalLines: [String] {
     guard options.isWinter else { return [] }
-    return ["the workload's goals (times of successes; only thresholds set the exit code):"]
+    return ["the workload's goals (latencies cover successful operations; goals do not affect the exit code):"]
       + passLines.map { "\($0.passed.map { $0 ? "pass" : "FAIL" } ?? "unknown"): \($0.line)" }
   }
 
@@ -141,11 +142,11 @@ extension RunReport {
     ]
     if let fhir = server.fhir {
       lines.append(
-        "FHIR servers: CPU \(cpu(fhir.cpuMicroseconds)) per operation; the largest needed \(bytes(fhir.peakMemory))")
+        "FHIR servers: CPU \(cpu(fhir.cpuMicroseconds)) per operation; highest peak memory \(bytes(fhir.peakMemory))")
     }
     if let syncsPerOperation {
       lines.append(
-        "fsyncs \(fixed(syncsPerOperation, 3)) per operation (all nodes); a second, by node: "
+        "fsyncs \(fixed(syncsPerOperation, 3)) per operation (all nodes); per second on each node: "
           + server.syncsPerSecond.map { grouped($0) }.joined(separator: ", "))
     }
     return lines

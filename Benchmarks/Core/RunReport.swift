@@ -117,7 +117,7 @@ public struct RunReport: Sendable {
     if !unreachable.isEmpty { list.append("no answer before the run from \(unreachable.joined(separator: ", "))") }
     if !machine.isQuiet, server.isMeasured {
       list.append(
-        "the machine was not quiet: other processes used \(fixed(machine.others, 2)) of \(machine.cores) cores; "
+        "the machine was busy: other processes used \(fixed(machine.others, 2)) of \(machine.cores) cores; "
           + "these figures cannot be compared")
     }
     if let generatorLimit { list.append(generatorLimit.explanation) }

@@ -64,12 +64,12 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .stalledClients: "clients that do not read"
     case .compaction: "compaction all the time"
     case .overload: "three times the load"
-    case .largeStore: "every key there"
+    case .largeStore: "with all keys stored"
     case .upkeep: "after a replacement"
     case .oldQueue: "an old queue"
     case .watchers: "1,000 watchers"
     case .backup: "with backups"
-    case .stolenKey: "beside a stolen key"
+    case .stolenKey: "under attack"
     case .recordedReads: "each read recorded"
     case .archive, .archiveGrowth: "while archiving"
     case .reconnect: "while clients connect"
@@ -147,7 +147,7 @@ public struct StrainReport: Sendable {
 
   public var warnings: [String] {
     let loud = (quiet + strained).count { !$0.machine.isQuiet }
-    return loud == 0 ? [] : ["the machine was not quiet in \(loud) of \(quiet.count + strained.count) windows"]
+    return loud == 0 ? [] : ["other processes kept the machine busy in \(loud) of \(quiet.count + strained.count) windows"]
   }
 
   public var json: JSONValue {

@@ -68,7 +68,7 @@ public struct Thresholds: Hashable, Sendable {
 
   /// A sentence for each part that got worse, and for each that is not there any more.
   public func complaints(about run: [Part]) -> [String] {
-    guard let now = Thresholds(run) else { return ["the run has no yardstick"] }
+    guard let now = Thresholds(run) else { return ["the run lacks the calibration benchmark 'yardstick'"] }
     return parts.keys.sorted().compactMap { name -> String? in
       guard let before = parts[name] else { return nil }
       guard let after = now.parts[name] else { return "\(name): is not measured any more" }

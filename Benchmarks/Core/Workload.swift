@@ -37,7 +37,7 @@ public struct Workload: Hashable, Sendable {
     ("get-stale", "Read one key from one node, up to 10 s old."),
     ("range", "Read 100 neighbouring keys."),
     ("transaction", "Compare, write one key and read another, in one request."),
-    ("cas", "Read a key, and write it if unchanged. Losing that race is no failure."),
+    ("cas", "Read a key, and write it if unchanged. A conflict is not a failure."),
     ("mixed-50", "50 % gets and 50 % puts."),
     ("mixed-95", "95 % gets and 5 % puts."),
     ("ycsb-a", "50 % gets and 50 % puts, mostly of a few hot keys."),

@@ -97,7 +97,7 @@ struct ArchiveStrain {
   /// of one state file before the compaction.
   @discardableResult
   private mutating func addOldCalls() async throws -> Int64 {
-    System.say("taking \(grouped(Double(options.keys))) calls")
+    System.say("storing \(grouped(Double(options.keys))) calls")
     _ = try await load(options.keys) { [patients] desk, number in
       try await desk.workOnCall(of: patients[number % patients.count], sendsMessage: false)
     }
@@ -145,7 +145,7 @@ struct ArchiveStrain {
       defer { before = used }
       return before.flatMap { used - $0 < 300_000 ? true : nil }
     }
-    guard isIdle != nil else { throw Problem("the nodes stay busy after the compaction") }
+    guard isIdle != nil else { throw Problem("the nodes did not become idle after the compaction") }
   }
 
   private func windows(of desks: CallsDriver, on fileSystem: String) async throws -> [RunReport] {

@@ -30,7 +30,7 @@ enum BenchKeys {
       _ = try await keyspace.transaction(
         Transaction(compares: [Compare(key: key, relation: .notEqual, target: .version(0))], success: [change]))
     } catch {
-      let hint: String = error.code == .unauthorised ? ". 'quartet-bench run --help' shows a load tester's role" : ""
+      let hint: String = error.code == .unauthorised ? ". See 'quartet-bench run --help' for the required role" : ""
       throw Problem(
         "cannot \(cleans ? "write and delete" : "write") under \(root) in \(keyspace.name): \(error)\(hint)")
     }

@@ -36,10 +36,10 @@ final class ClientTLS {
   /// Begins the handshake.
   init(_ context: Context, host: String) {
     session = SSL_new(context.pointer)
-    precondition(session != nil && incoming != nil && outgoing != nil, "OpenSSL has no memory")
+    precondition(session != nil && incoming != nil && outgoing != nil, "OpenSSL is out of memory")
     SSL_set_bio(session, incoming, outgoing)
     if X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host) != 1 {
-      guard SSL_set1_host(session, host) == 1 else { preconditionFailure("OpenSSL refuses a checked host name") }
+      guard SSL_set1_host(session, host) == 1 else { preconditionFailure("OpenSSL rejected a validated host name") }
       host.withCString { name in
         _ = SSL_ctrl(
           session, SSL_CTRL_SET_TLSEXT_HOSTNAME, Int(TLSEXT_NAMETYPE_host_name), UnsafeMutablePointer(mutating: name))
@@ -67,7 +67,8 @@ final class ClientTLS {
     let verdict: Int = SSL_get_verify_result(session)
     guard verdict == X509_V_OK else {
       let cause = String(cString: X509_verify_cert_error_string(verdict))
-      throw Problem("its certificate is refused (\(cause)): check the host name, and --fhir-ca for a FHIR server")
+      throw Problem(
+        "the server's certificate was rejected (\(cause)): check the host name, and --fhir-ca for a FHIR server")
     }
     throw Problem(
       "TLS failed (\(ERR_reason_error_string(ERR_get_error()).map { String(cString: $0) } ?? "no reason given"))")

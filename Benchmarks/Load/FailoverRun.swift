@@ -23,7 +23,7 @@ struct FailoverRun {
       switch options.target {
       case .quartet: try await QuartetSubject(options)
       case .etcd: try await EtcdSubject(options)
-      case .postgres: throw UsageError("PostgreSQL has no failover of its own")
+      case .postgres: throw UsageError("PostgreSQL has no built-in failover")
       }
     defer { subject.stop() }
     var run = FailoverRun(options: options, subject: subject)

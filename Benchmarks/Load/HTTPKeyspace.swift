@@ -29,7 +29,7 @@ final class HTTPPool: Sendable {
     if isOpen() { return }
     let causes = failedServers.map { "cannot connect to \($0): \($1)" }.sorted()
     close()
-    throw Problem(causes.first ?? "the servers do not take \(connections) connections: lower --connections")
+    throw Problem(causes.first ?? "the servers did not accept \(connections) connections: lower --connections")
   }
 
   private init(starting servers: [ServerURL], _ tls: ClientTLS.Context?, _ connections: Int) throws {
@@ -87,7 +87,7 @@ struct HTTPKeyspace: KeyValueStore {
   func readStale(
     _ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions
   ) async throws(QuartetError) -> StaleReply<ReadResult.Value> {
-    guard bound.notBefore == .zero else { throw unsupported("a stale read that is not before a revision") }
+    guard bound.notBefore == .zero else { throw unsupported("stale reads with a minimum revision") }
     let (result, answer) = try await range(query, maxAge: bound.maxAge, options)
     guard let age = answer.age else { throw malformed("the answer to a stale read has no age", .notApplied) }
     return StaleReply(.range(result), origin: origin(answer), age: age)
@@ -96,11 +96,11 @@ struct HTTPKeyspace: KeyValueStore {
   func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
     precondition(options.request == .zero, "a write over HTTP with a name of its own")
     guard case .transaction(let transaction) = command, let request = GatewayRequest(transaction, in: name) else {
-      throw unsupported("anything but a transaction whose compares are of numbers")
+      throw unsupported("writes other than transactions with numeric comparisons")
     }
     let answer = try await perform(request, options.timeout)
     guard case .transaction(let result) = answer.content else {
-      throw malformed("the result is of another kind than the command", .applied)
+      throw malformed("the result's type does not match the command", .applied)
     }
     return Reply(.transaction(result), origin: origin(answer))
   }
@@ -108,10 +108,10 @@ struct HTTPKeyspace: KeyValueStore {
   private func range(
     _ query: ReadRequest.Query, maxAge: Interval?, _ options: ReadOptions
   ) async throws(QuartetError) -> (RangeResult, GatewayAnswer) {
-    guard case .range(let query) = query else { throw unsupported("anything but a range") }
+    guard case .range(let query) = query else { throw unsupported("reads other than range queries") }
     let answer = try await perform(GatewayRequest(query, in: name, maxAge: maxAge), options.timeout)
     guard case .range(let result) = answer.content else {
-      throw malformed("the answer is of another kind than the question", .notApplied)
+      throw malformed("the response's type does not match the query", .notApplied)
     }
     return (result, answer)
   }

@@ -29,7 +29,7 @@ enum Interruption {
       requested.store(true, ordering: .releasing)
       System.say("\ninterrupted")
       if isDeferred.load(ordering: .acquiring) {
-        System.say("ending the run; Ctrl-C again skips the clean-up")
+        System.say("ending the run; press Ctrl-C again to skip the clean-up")
         // Wait for a second signal, but ignore any within 200 ms: timeout(1) and sudo may deliver the first one twice.
         let first: Moment = Clock.now()
         repeat { _ = signals.wait() } while Clock.now() - first < .milliseconds(200)

@@ -102,7 +102,7 @@ struct LoadTest: Sendable {
     for position in cluster.nodes.indices { cluster.nodes[position].pid = 0 }
     if options.kill != nil {
       throw CommandFailure.usage(
-        "--kill cannot reach this cluster's processes. Cause the fault yourself, as with "
+        "--kill cannot reach this cluster's processes. Inject the fault yourself, for example with "
           + "--fault-command 'ssh NODE systemctl stop quartet'")
     }
     if options.countsSyncs { throw CommandFailure.usage("--syncs needs a cluster whose processes run on this machine") }
@@ -169,7 +169,7 @@ struct LoadTest: Sendable {
     var problems: [String] = []
     if !cluster.isOwn {
       // Close the calls that stay in the cluster, because open calls are never archived.
-      if !load.ledger.ids.isEmpty { System.say("closing the open calls, and reading all back") }
+      if !load.ledger.ids.isEmpty { System.say("closing the open calls, and checking that all calls were stored") }
       do { try await load.closeCalls() } catch { problems.append("not all calls could be closed: \(error)") }
     }
     var leftovers: Leftovers = leftovers

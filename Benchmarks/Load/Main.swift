@@ -28,7 +28,7 @@ struct Main {
     let loads = command == .run || command == .capacity
     let access = loads && options.usesRunningCluster || command == .clean ? try ClusterAccess(parsed) : nil
     if access == nil {
-      if loads, options.target == .quartet { System.say("starting a cluster on this machine; --cluster FILE measures a running one") }
+      if loads, options.target == .quartet { System.say("starting a cluster on this machine; use --cluster FILE to measure a running one") }
       // These belong to a running cluster, and the processes of a new one would inherit them.
       for name in ["CLUSTER", "INDEX_KEYS", "TLS_CERTIFICATE", "TLS_KEY", "TLS_ROOT"] { unsetenv("QUARTET_\(name)") }
     }

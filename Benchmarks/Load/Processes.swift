@@ -71,7 +71,7 @@ enum System {
   }
 
   static func absolute(_ path: String) throws -> String {
-    guard let resolved = realpath(path, nil) else { throw Problem("there is no \(path)") }
+    guard let resolved = realpath(path, nil) else { throw Problem("cannot find \(path)") }
     defer { free(resolved) }
     return String(cString: resolved)
   }
@@ -95,7 +95,7 @@ enum System {
       }
     }
     guard !["tmpfs", "ramfs", "devtmpfs"].contains(best.type) else {
-      throw Problem("\(directory) is on \(best.type), which is memory: give --data DIR on a real disk")
+      throw Problem("\(directory) is on \(best.type), an in-memory file system: give --data DIR on a real disk")
     }
     return best.type
   }

@@ -188,7 +188,7 @@ struct QuartetCluster {
   /// A node that runs and does not lead.
   func bystander(of leader: String) throws -> Node {
     guard let other = nodes.last(where: { $0.name != leader && $0.pid > 0 }) else {
-      throw Problem("there is no node but the leader")
+      throw Problem("the cluster has no node other than the leader")
     }
     return other
   }

@@ -83,7 +83,7 @@ struct Versus: Report {
       lines.append("fsyncs per operation, all nodes: \(fixed(ours, 3)) and \(fixed(theirs, 3))")
     }
     let loud = (ours + theirs).count { !$0.machine.isQuiet }
-    if loud > 0 { lines.append("warning: the machine was not quiet in \(loud) of \(ours.count * 2) runs") }
+    if loud > 0 { lines.append("warning: other processes kept the machine busy in \(loud) of \(ours.count * 2) runs") }
     return lines
   }
 }

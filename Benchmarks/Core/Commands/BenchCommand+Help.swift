@@ -11,7 +11,7 @@ extension BenchCommand {
       Exit codes:
 
       \(list([
-        ("0", "Every threshold holds."),
+        ("0", "All thresholds were met."),
         ("1", "An operation failed, a threshold was missed, or a check found a lost write."),
         ("64", "Invalid or refused command line."),
         ("69", "The run, its fault or its clean-up could not be completed."),
@@ -32,7 +32,8 @@ extension BenchCommand {
   private static let overFHIR: String = "--fhir https://fhir-1.example.org --token-file token --synthetic-calls"
 
   private static let thresholds: String = """
-    A threshold is a figure, one of < <= = >= > and a limit. The figures are p50, p99, p99.9 or any other percentile, \
+    A threshold compares a figure with a limit, as in p99<250ms, using <, <=, =, >= or >. \
+    The figures are p50, p99, p99.9 or any other percentile, \
     max, gap (the longest time in which no nation had a success), rate (successes a second) and failed (a count, \
     or a percentage such as 0.1%). To judge some operations only, write writes.p99, reads.p99 or dispatch.p99. \
     Latency counts from an operation's scheduled start, and covers successes only. So failed=0 applies unless \
@@ -40,8 +41,10 @@ extension BenchCommand {
     """
 
   private static let access: String = """
-    A running cluster always needs its cluster file and, with TLS, a certificate. Clinical workloads (calls, and \
-    winter-weekend over FHIR) leave synthetic calls in it for good, so prefer a staging cluster. The others write plain \
+    To test a running cluster, you need its cluster file and, with TLS, a certificate. \
+    Clinical workloads (calls, and \
+    winter-weekend over FHIR) leave synthetic calls in it permanently, so prefer a staging cluster. \
+    The other workloads write plain \
     keys under bench/. An administrator prepares a load tester like this:
 
       quartet cert service load --authority pki/care
@@ -79,20 +82,20 @@ extension BenchCommand {
         examples: [
           .init(
             "quartet-bench run --cluster cluster.json --rate 500 --require 'p99<250ms,failed=0' --clean",
-            "Puts on a running cluster."),
+            "Measure puts on a running cluster."),
           .init(
             "quartet-bench run \(Self.overFHIR) \\\n"
               + "    --seconds 1m --report fault.html \\\n"
               + "    --fault-command 'for n in england-1 scotland-1; do ssh $n systemctl kill -s STOP quartet; done'",
-            "The national peak while a supplier's nodes freeze. Undo it with -s CONT. A plain stop would transfer leadership "
-              + "first, and hide the cost."),
+            "Run the national peak load, and freeze one supplier's nodes. Resume them afterwards with -s CONT. "
+              + "A graceful stop would transfer leadership first, and so hide the cost of a failure."),
         ])
     case .capacity:
       CommandSpec(
         rawValue, "Raise the load in steps, and report the last rate that met the thresholds",
         discussion: """
           It starts a cluster on this machine, unless --cluster or --fhir names a running one. The last step overloads \
-          that cluster, unless --up-to ends the search before. The first step is --scale 1, the national peak, or \
+          that cluster, unless --up-to ends the search earlier. The first step is --scale 1, the national peak, or \
           --rate 500. If it fails, the exit code is 1. To measure without a supplier, stop its nodes first.
 
           Each step must serve 90 % of its rate. Unless you set a latency threshold, it must also meet p99<250ms, and for \
@@ -116,21 +119,25 @@ extension BenchCommand {
       CommandSpec(
         rawValue, "Remove the plain keys that earlier runs left in a cluster",
         discussion: """
-          It removes the keys under bench/NUMBER-NUMBER/ in the four nations, also those of a run in progress. Their \
-          history stays until the next compaction. Without --cluster, the cluster file is found as 'quartet' finds it.
+          It removes the keys under bench/NUMBER-NUMBER/ in the four nations, including those of a run in progress. Their \
+          history stays until the next compaction. Without --cluster, it uses the same cluster file as 'quartet'.
           """,
-        examples: [.init("quartet-bench clean --cluster cluster.json", "After a run without --clean.")])
+        examples: [.init("quartet-bench clean --cluster cluster.json", "Clean up after a run without --clean.")])
     case .report:
       CommandSpec(
         rawValue, "Make an HTML report from JSON reports",
         arguments: [ArgumentSpec("FILE", "The --json output of run, capacity, versus or strain.", .any)],
-        examples: [.init("quartet-bench report capacity.json fault.json --report winter.html", "Both on one page.")])
+        examples: [
+          .init(
+            "quartet-bench report capacity.json fault.json --report winter.html", "Combine two reports on one page.")
+        ])
     case .compare:
       CommandSpec(
         rawValue, "Show two JSON reports side by side",
         arguments: [
-          ArgumentSpec("BEFORE", "The --json output of run, versus, or capacity, whose last good step is used."),
-          ArgumentSpec("AFTER", "Another such file."),
+          ArgumentSpec(
+            "BEFORE", "The --json output of run, versus or capacity. For capacity, the last passing step is used."),
+          ArgumentSpec("AFTER", "The report to compare it with."),
         ],
         examples: [.init("quartet-bench compare before.json after.json", "What has an upgrade changed?")])
     case .versus:
@@ -144,10 +151,13 @@ extension BenchCommand {
           \(Self.workloads(without: ["calls", "winter-weekend"]))
           """,
         arguments: [ArgumentSpec("PEER", "etcd or postgres.", .one, .word(["etcd", "postgres"]))],
-        examples: [.init("quartet-bench versus etcd --tls --clients 256 --connections 64", "As in the README.")])
+        examples: [
+          .init(
+            "quartet-bench versus etcd --tls --clients 256 --connections 64", "Reproduce the comparison in the README.")
+        ])
     case .failover:
       CommandSpec(
-        rawValue, "Kill and move the leader of a local cluster, and time the pauses",
+        rawValue, "Measure write pauses when a local cluster's leader is killed or transferred",
         discussion: """
           The load is puts. After a kill, the goals are a pause of at most 800 ms, and a wait of at most 1 s for \
           requests in flight. A leadership transfer may pause writes for 50 ms.
@@ -168,7 +178,11 @@ extension BenchCommand {
 
           \(Self.list(FaultSystem.allCases.map { ($0.rawValue, $0.summary) }))
           """,
-        examples: [.init("quartet-bench faults --faults mtu --systems quartet,etcd", "One fault at each supplier.")])
+        examples: [
+          .init(
+            "quartet-bench faults --faults mtu --systems quartet,etcd", "Inject the MTU fault at each supplier in turn."
+          )
+        ])
     case .strain:
       CommandSpec(
         rawValue, "Compare a local cluster's performance with and without a fault or extra load",
@@ -182,7 +196,7 @@ extension BenchCommand {
     case .micro:
       CommandSpec(
         rawValue, "Run the microbenchmarks: codec, Raft, log, apply, snapshot and digest",
-        examples: [.init("quartet-bench micro", "Fail if a part has become slower.")])
+        examples: [.init("quartet-bench micro", "Fail if a component is slower than its saved baseline.")])
     case .version:
       CommandSpec(
         rawValue, "Print the program's version and whether it is optimised",

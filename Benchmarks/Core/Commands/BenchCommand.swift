@@ -34,7 +34,9 @@ public enum BenchCommand: String, Sendable, CaseIterable {
     case .help(let path, let spec):
       return .help(HelpPage(program: root.name, path: path, spec: spec).text)
     case .run(let parsed):
-      guard let command = BenchCommand(rawValue: parsed.spec.name) else { preconditionFailure("an unlisted command") }
+      guard let command = BenchCommand(rawValue: parsed.spec.name) else {
+        preconditionFailure("the parser returned an unknown command")
+      }
       return .perform(command, parsed)
     }
   }

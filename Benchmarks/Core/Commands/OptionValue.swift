@@ -11,7 +11,7 @@ enum OptionValue {
     _ name: String, _ value: String
   ) throws(UsageError) -> Choice {
     let word: String = try word(name, value, of: Choice.allCases.map(\.rawValue))
-    guard let choice = Choice(rawValue: word) else { preconditionFailure("\(word) is no case") }
+    guard let choice = Choice(rawValue: word) else { preconditionFailure("\(word) is not a valid choice") }
     return choice
   }
 
@@ -57,7 +57,7 @@ enum OptionValue {
     guard value.contains(where: \.isLetter) else { return try number(name, value, in: range) }
     let (count, rest) = try interval(name, value).nanoseconds.quotientAndRemainder(dividingBy: unit.nanoseconds)
     guard rest == 0, range.contains(Int(count)) else {
-      throw UsageError("\(name) needs \(range.lowerBound) to \(range.upperBound) whole \(unitName)")
+      throw UsageError("\(name) must be a whole number of \(unitName) from \(range.lowerBound) to \(range.upperBound)")
     }
     return Int(count)
   }

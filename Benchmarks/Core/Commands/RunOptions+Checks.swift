@@ -45,10 +45,10 @@ extension RunOptions {
       throw UsageError("FHIR needs --workload winter-weekend, and does not support --history, --hot or --backlog")
     }
     if transport == .http, target != .quartet {
-      throw UsageError("--protocol is for Quartet: \(target.rawValue) is driven by a protocol of its own")
+      throw UsageError("--protocol applies only to Quartet: \(target.rawValue) always uses its own protocol")
     }
     if let offeredRate, offeredRate * surge > Self.rateMax {
-      throw UsageError("the load may be at most \(grouped(Self.rateMax)) operations a second")
+      throw UsageError("the load must not exceed \(grouped(Self.rateMax)) operations a second")
     }
   }
 
@@ -56,17 +56,17 @@ extension RunOptions {
     guard [3, 5, 7].contains(nodes) else { throw UsageError("--nodes must be 3, 5 or 7") }
     if usesRunningCluster, target != .quartet { throw UsageError("--cluster works only with Quartet: remove --target") }
     if usesRunningCluster, encrypts || usesRoles {
-      throw UsageError("--encrypt and --roles set up a new cluster. A running one keeps its settings: leave them out")
+      throw UsageError("--encrypt and --roles apply only to a new cluster: omit them when testing a running one")
     }
     let credentials: Set<String> = ["--tls-certificate", "--tls-key", "--tls-root", "--index-keys", "--token-file"]
     if !usesRunningCluster, let option = given.intersection(credentials).min() {
-      throw UsageError("\(option) is for a running cluster: add --cluster FILE")
+      throw UsageError("\(option) applies only to a running cluster: add --cluster FILE")
     }
     if transport != .fhir, !fhirServers.isEmpty {
       throw UsageError("--fhir cannot be combined with another --protocol")
     }
     if transport != .fhir, let option = given.intersection(["--token-file", "--fhir-ca"]).min() {
-      throw UsageError("\(option) is for FHIR: add --fhir URL")
+      throw UsageError("\(option) applies only to FHIR: add --fhir URL")
     }
     if encrypts, !isClinical { throw UsageError("--encrypt needs --workload calls or --protocol fhir") }
     if usesRoles, target != .quartet { throw UsageError("--roles works only with Quartet: remove --target") }
@@ -103,7 +103,7 @@ extension RunOptions {
 
   private func checkFailover() throws(UsageError) {
     guard target != .postgres else {
-      throw UsageError("PostgreSQL has no failover of its own: 'failover' takes the targets quartet and etcd")
+      throw UsageError("PostgreSQL has no built-in failover: use --target quartet or etcd")
     }
     guard workload == "put", keyspaces == 1, transport == .native, kill == nil, cluster == nil, report == nil else {
       throw UsageError(

@@ -93,7 +93,7 @@ extension RunOptions {
     case "--up-to": upTo = try OptionValue.quantity(name, value)
     // These are handled elsewhere: ClusterAccess reads the files, and Reporter handles --json.
     case "--tls-certificate", "--tls-key", "--tls-root", "--index-keys", "--json": break
-    default: preconditionFailure("the option \(name) is described, but not read")
+    default: preconditionFailure("the option \(name) is declared, but not handled")
     }
   }
 }

@@ -30,7 +30,7 @@ public struct ServerURL: Hashable, Sendable, CustomStringConvertible {
     address = HostAndPort(authority) == nil ? "\(authority):\(usesTLS ? 443 : 80)" : authority
     guard let endpoint = HostAndPort(address) else { throw malformed }
     guard usesTLS || endpoint.isLoopback else {
-      throw UsageError("--fhir needs https:// for another machine, so that tokens stay secret")
+      throw UsageError("--fhir needs https:// for a remote server, so that tokens are not sent in plaintext")
     }
     let path: ArraySlice<Substring> = parts.dropFirst(2)
     let hasBase: Bool = path.suffix(2).map { $0.lowercased() } == ["fhir", "r4"]

@@ -18,13 +18,15 @@ public struct FaultOptions: Hashable, Sendable {
   static let specs: [OptionSpec] = [
     .init("--faults", "NAME,…", "The faults to run. Default all."),
     .init("--systems", "NAME,…", "The systems to measure. Default all."),
-    .init("--suppliers", "A,B,C", "The suppliers that get each single fault. Default all. Two faults always run at A."),
+    .init(
+      "--suppliers", "A,B,C", "The suppliers at which to inject each fault. Default all. Double faults always run at A."
+    ),
     .init("--runs", "N", "Runs for each fault, supplier and system. Default 1."),
-    .init("--seconds", "TIME", "How long a fault lasts, unless a write is still waiting. Default 6s."),
+    .init("--seconds", "TIME", "How long each fault lasts. It is extended while a write is still waiting. Default 6s."),
     .init("--patience", "TIME", "How long a write may wait before the result is \"no writes\". Default 15s."),
-    .init("--quartet", "PROGRAM", "The program to measure. Default: the quartet beside this program."),
+    .init("--quartet", "PROGRAM", "The program to measure. Default: 'quartet' in the directory of quartet-bench."),
     .init("--data", "DIR", "Where the nodes keep their data during a run. Default .quartet-bench."),
-    .init("--logs", "DIR", "Keep the nodes' logs there, in one directory for each run."),
+    .init("--logs", "DIR", "Keep the nodes' logs in DIR, with a subdirectory for each run."),
   ]
 
   public init(_ command: ParsedCommand) throws(UsageError) {
@@ -39,7 +41,7 @@ public struct FaultOptions: Hashable, Sendable {
       case "--quartet": quartet = value
       case "--data": data = value
       case "--logs": logs = value
-      default: preconditionFailure("the option \(name) is described, but not read")
+      default: preconditionFailure("the option \(name) is declared, but not handled")
       }
     }
   }

@@ -43,7 +43,7 @@ public struct FaultReport: Sendable {
     var table = Columns(["longest pause: median (maximum)"] + options.systems.map(\.rawValue))
     for fault in options.faults { table.add([fault.title] + cells(for: [fault])) }
     if !singleFaults.isEmpty { table.add(["all runs with one fault"] + cells(for: singleFaults)) }
-    let conditions: [String] = ["5 nodes, one caller with connections of its own, mutual TLS", ""]
+    let conditions: [String] = ["5 nodes, one client with dedicated connections, mutual TLS", ""]
     return conditions + table.lines + [""] + options.systems.map(auditLine) + failures.map { "NOT MEASURED: \($0)" }
   }
 

@@ -19,10 +19,11 @@ public struct ReportPage: Sendable {
       } else if !nested.isEmpty {
         runs += nested.map(SavedRun.init)
       } else {
-        throw UsageError("a file has no run to draw: give the --json output of run, capacity, versus or strain")
+        throw UsageError(
+          "one of the files contains no benchmark run: give the --json output of run, capacity, versus or strain")
       }
     }
-    guard !reports.isEmpty else { throw UsageError("there is no run to draw") }
+    guard !reports.isEmpty else { throw UsageError("no reports were given") }
   }
 
   /// The chart of `--chart`. It is nil if no run had a fault.

@@ -69,10 +69,11 @@ public struct CapacityReport: Sendable {
   private var notes: [String] {
     var notes: [String] = []
     if let lastGood {
-      notes.append("met at \(lastGood.loadSummary): \(lastGood.results.map(\.description).joined(separator: "; "))")
+      notes.append(
+        "thresholds met at \(lastGood.loadSummary): \(lastGood.results.map(\.description).joined(separator: "; "))")
     }
     if let firstBad {
-      notes.append("missed at \(firstBad.loadSummary): \(firstBad.shortfalls.joined(separator: "; "))")
+      notes.append("thresholds missed at \(firstBad.loadSummary): \(firstBad.shortfalls.joined(separator: "; "))")
       notes += firstBad.failureLines
       if lastGood == nil {
         notes.append("to find the cluster's capacity, lower \(options.isWinter ? "--scale" : "--rate")")

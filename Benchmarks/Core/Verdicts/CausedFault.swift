@@ -35,7 +35,7 @@ public struct CausedFault: Hashable, Sendable {
     if let end { line += ", until \(fixed(end.seconds, 1)) s" }
     if case .command(let text) = cause { line += ": \(text)" }
     guard let effects, !effects.isEmpty else { return [line] }
-    return [line, "seen after that: " + effects.joined(separator: "; ")]
+    return [line, "observed after the fault: " + effects.joined(separator: "; ")]
   }
 
   /// Returns a warning if the fault command succeeded, but the run may not have measured its effect.

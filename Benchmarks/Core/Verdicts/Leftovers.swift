@@ -27,14 +27,14 @@ public struct Leftovers: Hashable, Sendable {
 
   var losses: [String] {
     guard let calls, let found = calls.found, found < calls.acknowledged else { return [] }
-    return ["the cluster lacks \(calls.acknowledged - found) acknowledged calls"]
+    return ["\(calls.acknowledged - found) acknowledged calls are missing from the cluster"]
   }
 
   public var lines: [String] {
     var lines: [String] = []
     if let calls, calls.acknowledged + calls.unknown > 0 {
       lines.append(
-        "calls, with set-up and warm-up: \(calls.acknowledged) acknowledged, "
+        "calls, including set-up and warm-up: \(calls.acknowledged) acknowledged, "
           + (calls.found.map { "\($0) read back" } ?? "not read back") + ", \(calls.unknown) of unknown outcome")
       if calls.stay {
         lines.append("these synthetic calls stay in the cluster; \(calls.open.count) are still open")
@@ -42,7 +42,8 @@ public struct Leftovers: Hashable, Sendable {
       if calls.stay, !calls.open.isEmpty {
         let ids: String = calls.open.sorted().prefix(20).joined(separator: " ") + (calls.open.count > 20 ? " …" : "")
         lines.append(
-          "they are in no real service's queue. 'quartet encounter cancel --help' says how to end them: \(ids)")
+          "the open calls are not in any real service's queue. To end them, see 'quartet encounter cancel --help'. "
+            + "Their ids: \(ids)")
       }
     }
     if let removedKeys { lines.append("removed this run's \(grouped(Double(removedKeys))) keys") }

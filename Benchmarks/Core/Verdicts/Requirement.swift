@@ -133,7 +133,7 @@ public struct Requirement: Hashable, Sendable {
   /// Checks the threshold against a run's measurements. If `latency` is given, it replaces the recorded latencies.
   func result(of recorder: Recorder, latency: [OperationKind: Histogram]? = nil) -> Result {
     guard let (value, shown) = measure(recorder, latency: latency ?? recorder.latency) else {
-      return Result(requirement: text, measured: "unknown, for lack of such operations", holds: false)
+      return Result(requirement: text, measured: "unknown, as no such operation succeeded", holds: false)
     }
     return Result(requirement: text, measured: shown, holds: relation.holds(value, limit))
   }

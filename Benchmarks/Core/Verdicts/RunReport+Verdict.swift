@@ -15,12 +15,13 @@ public enum GeneratorLimit: String, Sendable {
 
   var explanation: String {
     switch self {
-    case .processor: "the load generator was the limit: it ran out of processor time. Use a faster machine, or several"
+    case .processor:
+      "the load generator was the bottleneck: it ran out of processor time. Use a faster machine, or several"
     case .clients:
-      "the load generator was the limit: operations waited for a free client, and were fast enough once sent. "
+      "the load generator was the bottleneck: operations waited for a free client, and were fast enough once sent. "
         + "Raise --clients"
     case .machine:
-      "the load generator may have been the limit: other processes took the rest of its machine's processor time. "
+      "the load generator may have been the bottleneck: other processes used up its machine's CPU. "
         + "Run it on a machine of its own"
     }
   }
@@ -35,7 +36,7 @@ extension RunReport {
   var shortfalls: [String] {
     var reasons: [String] = results.filter { !$0.holds }.map(\.description)
     if recorder.total == 0 { reasons.append("no operation succeeded") }
-    if check?.findings.isEmpty == false { reasons.append("the history violates a guarantee") }
+    if check?.findings.isEmpty == false { reasons.append("the history check found a consistency violation") }
     return reasons + leftovers.losses
   }
 
@@ -51,10 +52,12 @@ extension RunReport {
   private var caveats: [String] {
     var caveats: [String] = faultDoubts
     if !options.requirements.contains(where: \.isAboutLatency) {
-      caveats.append("latency has no threshold, and the longest was \(recorder.allLatencies.text(atPercentile: 100))")
+      caveats.append(
+        "no latency threshold was set, and the slowest operation took \(recorder.allLatencies.text(atPercentile: 100))")
     }
     let missed: [String] = options.isWinter ? passLines.filter { $0.passed == false }.map(\.line) : []
-    return missed.isEmpty ? caveats : caveats + ["it missed the workload's goals: \(missed.joined(separator: "; "))"]
+    return missed.isEmpty
+      ? caveats : caveats + ["the run missed the workload's goals: \(missed.joined(separator: "; "))"]
   }
 
   var faultDoubts: [String] { fault?.doubts(windowLength: recorder.window.length) ?? [] }

@@ -19,7 +19,7 @@ struct ClinicalWorkloadCheck {
     let seals: [Nation: Value] = try await seals()
     if seals.count < Nation.allCases.count, cluster.tls != nil, !cluster.isDevelopment {
       throw UsageError(
-        "the cluster has no key fingerprint yet, so the first call would bind it permanently to that call's keys. "
+        "the cluster has no key fingerprint yet, so this test would permanently bind it to the index keys in use. "
           + "An administrator must run 'quartet encounters seal' first")
     }
     let hasOwnKeys: Bool = seals.contains { !IndexKeys.isDevelopmentSeal($0.value, of: $0.key) }
@@ -29,10 +29,11 @@ struct ClinicalWorkloadCheck {
     if hasOwnKeys || keys != nil, !options.allowsSyntheticCalls {
       throw UsageError(
         "the cluster has its own key file, so it may hold real patients. This workload stores synthetic calls, which "
-          + "stay there: add --synthetic-calls to allow that")
+          + "are never removed: add --synthetic-calls to allow that")
     }
     if needsKeys, hasOwnKeys, keys == nil {
-      throw UsageError("the cluster has its own key file: give --index-keys FILE, or use --fhir URL, which needs none")
+      throw UsageError(
+        "the cluster has its own key file: give --index-keys FILE, or use --fhir URL, which needs no key file")
     }
     return keys ?? .development
   }
@@ -43,7 +44,7 @@ struct ClinicalWorkloadCheck {
       do {
         seals[nation] = try await client.keyspace("\(nation)").get(IndexKeys.sealKey).value?.value
       } catch {
-        let hint: String = error.code == .unauthorised ? ". 'quartet-bench run --help' shows a load tester's role" : ""
+        let hint: String = error.code == .unauthorised ? ". See 'quartet-bench run --help' for the required role" : ""
         throw Problem("cannot read the key fingerprint of \(nation): \(error)\(hint)")
       }
     }

@@ -89,7 +89,7 @@ final class FHIRClient: Sendable {
   private static func failure(of answer: HTTPAnswer) -> Failure {
     let details: JSONValue? = (try? JSONValue(parsing: answer.body))?["issue"]?[0]?["details"]
     let hint: String =
-      [401, 403].contains(answer.status) ? ". --token-file needs the roles call-handling and dispatch" : ""
+      [401, 403].contains(answer.status) ? ". The tokens in --token-file need the roles call-handling and dispatch" : ""
     return Failure(
       status: answer.status, reason: "\(answer.status) \(details?["coding"]?[0]?["code"]?.string ?? "")",
       detail: (details?["text"]?.string ?? "") + hint, mayBeApplied: answer.status >= 500)

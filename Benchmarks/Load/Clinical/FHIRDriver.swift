@@ -85,7 +85,7 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
   func count(_ ids: [String]) async throws -> Int {
     let request = FHIRRequest(path: "Encounter?_summary=count&_id=\(ids.joined(separator: ","))")
     guard let total = try JSONValue(parsing: try await servers.client.send(request))["total"]?.int64 else {
-      throw Problem("a search's answer has no total")
+      throw Problem("the FHIR search response has no 'total'")
     }
     return Int(total)
   }

@@ -27,7 +27,7 @@ struct FHIRServers: Sendable {
         probes.append((server, try await HTTPPool(servers: [server], tls: tls, connections: 1)))
       } catch {
         guard options.fhirServers.isEmpty else {
-          throw Problem("\(error). To measure without it, leave out its --fhir")
+          throw Problem("\(error). To run without this server, remove its --fhir option")
         }
         skipped.append(server)
       }
@@ -51,7 +51,7 @@ struct FHIRServers: Sendable {
       text = TypedText.decode(try LocalFiles.contents(of: path, limit: 1 << 20))
     } catch {
       // The error does not quote the path, because users may pass the token itself by mistake.
-      throw Problem("cannot read the file of --token-file: \(SystemText.error(error.code))")
+      throw Problem("cannot read the file given by --token-file: \(SystemText.error(error.code))")
     }
     let lines: [[Substring]] = text.split(whereSeparator: \.isNewline).map { $0.split(whereSeparator: \.isWhitespace) }
     let tokens: [String] = lines.joined().map(String.init)

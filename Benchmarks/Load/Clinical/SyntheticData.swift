@@ -16,7 +16,7 @@ enum SyntheticData {
 
   static func service(_ number: Int, of nation: Nation) -> Service {
     guard let service = Service(nation, "ZZBENCH\(100 + number % WinterWeekend.queues)") else {
-      preconditionFailure("a synthetic service's code is refused")
+      preconditionFailure("the synthetic service code is invalid")
     }
     return service
   }

@@ -44,7 +44,7 @@ final class FaultCluster {
       let hasStarted = Polling.block(until: Clock.now() + Self.patience, every: .milliseconds(10)) {
         target.mayStartNext(after: node)
       }
-      guard hasStarted else { throw Problem("\(node.name) did not start; --logs DIR keeps its log") }
+      guard hasStarted else { throw Problem("\(node.name) did not start; rerun with --logs DIR to keep its log") }
     }
     try target.bootstrap()
     try moveLeadership(to: leader)
@@ -102,12 +102,12 @@ final class FaultCluster {
   }
 
   private func moveLeadership(to successor: FaultTopology.Node) throws {
-    var obstacle = "nobody leads"
+    var obstacle = "there is no leader"
     let hasMoved = Polling.block(until: Clock.now() + Self.patience, every: .milliseconds(50)) {
       do {
         guard let leader = try FaultTopology.rotation(from: successor).first(where: isLeader) else { return false }
         if leader == successor { return true }
-        obstacle = "\(leader.name) leads"
+        obstacle = "\(leader.name) is still the leader"
         try target.transferLeadership(from: leader, to: successor)
       } catch {
         obstacle = "\(error)"

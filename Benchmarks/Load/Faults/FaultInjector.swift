@@ -83,6 +83,8 @@ final class FaultInjector {
     System.block(until: start + Self.expiryTolerance)
     let client = try cluster.makeClient()
     let answer = try? client.post("maintenance/status", [:], to: [leader], until: Clock.now() + .seconds(1))
-    guard answer == nil else { throw Problem("\(leader.name) did not load the certificate that was to expire") }
+    guard answer == nil else {
+      throw Problem("\(leader.name) did not load the short-lived certificate, so the expiry fault had no effect")
+    }
   }
 }

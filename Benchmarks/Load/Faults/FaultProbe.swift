@@ -31,7 +31,9 @@ final class FaultProbe: Sendable {
   /// Stops, and waits for the write that is under way, so that the last pause is measured in full.
   func finish() throws -> Record {
     stop()
-    guard let result = outcome.takeFirst() else { preconditionFailure("the queue is never closed") }
+    guard let result = outcome.takeFirst() else {
+      preconditionFailure("the probe's result queue was closed unexpectedly")
+    }
     return try result.get()
   }
 

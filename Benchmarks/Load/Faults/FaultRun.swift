@@ -40,7 +40,7 @@ struct FaultRun {
     System.block(until: injector.start + options.duration)
     let record = try probe.finish()
     let times = record.acknowledged.map(\.time)
-    guard !times.isEmpty else { throw Problem("the probe could not write even before the fault") }
+    guard !times.isEmpty else { throw Problem("the test client could not write even before the fault") }
     let pause = Pause(acknowledgements: times, faultBegan: injector.start, gaveUp: record.gaveUp)
 
     // Remove the fault before reading the keys back, because a cluster that cannot write may not serve reads either.

@@ -12,12 +12,12 @@ struct FaultsCommand {
   private let directory: String
 
   init(_ options: FaultOptions) throws {
-    guard geteuid() == 0 else { throw Problem("'faults' makes network namespaces, so it must run as root") }
+    guard geteuid() == 0 else { throw Problem("'faults' creates network namespaces, so it must run as root") }
     try Self.requireTools(for: options)
     self.options = options
     quartet = try LocalFiles.absolute(options.quartet ?? System.ownDirectory + "/quartet")
     if options.systems.contains(where: \.isQuartet), !Self.isProgram(quartet) {
-      throw Problem("there is no program \(quartet): build the product quartet, or give --quartet PROGRAM")
+      throw Problem("cannot find the executable \(quartet): build quartet, or give --quartet PROGRAM")
     }
     if let logs = options.logs { try LocalFiles.makeDirectory(logs) }
     directory = "\(try Run.dataRoot(at: options.data).path)/faults-\(getpid())"
@@ -51,7 +51,7 @@ struct FaultsCommand {
       do {
         return try await measureOnce(subject, number: number)
       } catch let error as FaultRun.LeaderMoved {
-        System.say("run \(number) starts again: \(error)")
+        System.say("retrying run \(number): \(error)")
       }
     }
     return try await measureOnce(subject, number: number)
