@@ -46,7 +46,7 @@ final class GzipStream: ImportStream {
     }
     // If the input ends inside a gzip member, the file is truncated. zlib reads a member's trailer only after it has
     // output all the data, so no output can still be buffered here.
-    guard count == part.count || !isInMember else { throw damage("unexpected end of file") }
+    guard count == part.count || !isInMember else { throw corruptionError("unexpected end of file") }
     return count == 0 ? nil : Array(part[..<count])
   }
 
@@ -72,7 +72,7 @@ final class GzipStream: ImportStream {
       }
     }
     guard result == Z_OK || result == Z_STREAM_END else {
-      throw damage(state.pointee.msg.map { String(cString: $0) } ?? "zlib error \(result)")
+      throw corruptionError(state.pointee.msg.map { String(cString: $0) } ?? "zlib error \(result)")
     }
     let used = available - Int(state.pointee.avail_in)
     self.position += used
@@ -81,7 +81,7 @@ final class GzipStream: ImportStream {
     return room - Int(state.pointee.avail_out)
   }
 
-  private func damage(_ what: String) -> ImportError {
+  private func corruptionError(_ what: String) -> ImportError {
     .unreadable("cannot read '\(name)': it is a corrupt gzip file (\(what))")
   }
 }

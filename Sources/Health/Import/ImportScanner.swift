@@ -97,7 +97,7 @@ struct ImportScanner {
     (useless, stop, isUTF16) = (0, nil, reader.isUTF16)
     while stop == nil, let text = try reader.next() {
       let place = ImportPlace(source: input.name, line: text.line, entry: text.entry.map { "entry[\($0)]" } ?? "")
-      guard !stops(at: place, map.texts.count + 1) else { break }
+      guard !shouldStop(at: place, map.texts.count + 1) else { break }
       let before = map.nodes.count
       map.texts.append(before)
       report.read += 1
@@ -144,7 +144,7 @@ struct ImportScanner {
   }
 
   /// Returns true, and records why, if so many items were rejected or duplicated that reading should stop at `place`.
-  private mutating func stops(at place: ImportPlace, _ order: Int) -> Bool {
+  private mutating func shouldStop(at place: ImportPlace, _ order: Int) -> Bool {
     guard useless > max(ImportLimits.uselessMax, usable * ImportLimits.uselessPerUsable) else { return false }
     let reason =
       "\(useless) lines or entries were refused or were duplicates, and only \(usable) were usable, "
@@ -166,7 +166,7 @@ struct ImportScanner {
       place.line += error.line - 1
       let problem = isUTF16 && error.reason == .badUTF8 ? "the string is not valid UTF-16" : error.problem
       found.append(ImportRefusal(place, order, "json", "\(problem) (column \(error.column))"))
-      if map.form != .bundle { settle() }
+      if map.form != .bundle { reportPendingRefusals() }
       return
     }
     if let bundle = map.bundle {
@@ -176,14 +176,14 @@ struct ImportScanner {
     }
     guard json["resourceType"]?.string == "Bundle" else {
       add(take(ImportEntry(json, place, order), map, nil), place, order, &map)
-      return settle()
+      return reportPendingRefusals()
     }
     if let refusal = Self.refusal(ofBundle: json["type"]?.string, place, order) { return refuse(refusal) }
     catalogue.bundles.append(ImportCatalogue.Bundle(digest: own))
     let first = map.nodes.count
     for (number, entry) in (json["entry"]?.array ?? []).enumerated() {
       place.entry = "entry[\(number)]"
-      if stops(at: place, order) { break }
+      if shouldStop(at: place, order) { break }
       add(take(entry, number, place, order, map, catalogue.bundles.count - 1), place, order, &map)
     }
     place.entry = ""
@@ -230,12 +230,12 @@ struct ImportScanner {
       found = []
       refuse(refusal)
     }
-    settle()
+    reportPendingRefusals()
   }
 
   /// Reports the pending rejections. Those for a wrong FHIR version are only counted here, and summarised by
   /// `endInput`.
-  private mutating func settle() {
+  private mutating func reportPendingRefusals() {
     for refusal in found {
       guard refusal.isOfAnotherVersion else {
         refuse(refusal)
@@ -248,7 +248,7 @@ struct ImportScanner {
 
   /// Reports resources of another FHIR version in one line.
   private mutating func endInput() {
-    settle()
+    reportPendingRefusals()
     guard let (found, count) = foreign else { return }
     foreign = nil
     var first = found
@@ -376,7 +376,7 @@ struct ImportScanner {
     let place = catalogue.add(node, person, references)
     if let bundle, let home = node.statedHome ?? node.impliedHome { catalogue.bundles[bundle].homes.insert(home) }
     if let mention { catalogue.mentions[place] = mention }
-    call(place, entry, bundle)
+    registerAliases(place, entry, bundle)
     return place
   }
 
@@ -387,7 +387,7 @@ struct ImportScanner {
   }
 
   /// Registers the URLs, ids and search conditions by which other resources can refer to this one.
-  private mutating func call(_ node: Int, _ entry: ImportEntry, _ bundle: Int?) {
+  private mutating func registerAliases(_ node: Int, _ entry: ImportEntry, _ bundle: Int?) {
     if let bundle {
       if let url = entry.fullURL {
         catalogue.setAlias(ReferenceText.withoutVersion(url), in: bundle, to: node)

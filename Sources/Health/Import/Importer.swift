@@ -83,7 +83,7 @@ public struct Importer<Store: KeyValueStore> {
     links.catalogue = finder.end()
     // Sort again, so that resources that share a record are stored after the one that creates it.
     if links.catalogue.nodes.contains(where: { $0.holder != nil }) { _ = links.catalogue.setLevels() }
-    tell(of: finder.homeless)
+    reportMatchingProblems(homeless: finder.homeless)
     for (node, other) in finder.sharing {
       warn(
         node, "shared-number", "Patient/\(other) has the same patient number: merge the two if they are the same person"
@@ -109,7 +109,7 @@ public struct Importer<Store: KeyValueStore> {
     self = state
     if let failed { throw failed }
     for note in try await finder.completeItems(writer) { warn(note.node, note.code, note.reason) }
-    for (node, place, order) in survey.repeats { tell(ofRepeat: node, place, order) }
+    for (node, place, order) in survey.repeats { reportDuplicate(of: node, place, order) }
     onProgress(report)
   }
 
@@ -117,7 +117,7 @@ public struct Importer<Store: KeyValueStore> {
 
   /// Reports the rejections that were found while matching resources to records, and warns about each resource in
   /// `homeless`, whose nation is unknown.
-  private mutating func tell(of homeless: [Int]) {
+  private mutating func reportMatchingProblems(homeless: [Int]) {
     let catalogue = links.catalogue
     for node in catalogue.nodes.indices where !catalogue.nodes[node].isTold {
       guard let refusal = catalogue.refusal(of: node) else { continue }
@@ -139,7 +139,7 @@ public struct Importer<Store: KeyValueStore> {
 
   /// Counts an exact duplicate within an input as stored or rejected, according to what happened to its first
   /// occurrence.
-  private mutating func tell(ofRepeat node: Int, _ place: ImportPlace, _ order: Int) {
+  private mutating func reportDuplicate(of node: Int, _ place: ImportPlace, _ order: Int) {
     let catalogue = links.catalogue
     guard var refusal = catalogue.refusal(of: node) else {
       return report.store(catalogue.nodes[node].type, at: catalogue.nodes[node].record?.home)
@@ -192,7 +192,7 @@ public struct Importer<Store: KeyValueStore> {
         if trail.isAtMark { try await flush(&group) }
         trail.step()
         try await store(resource, map.nodes[entry], map, from: start, &group)
-        try await mark()
+        try await checkpointIfDue()
       }
     }
   }
@@ -378,7 +378,7 @@ public struct Importer<Store: KeyValueStore> {
     // resource twice, but a new run of the same files replaces it again.
     if options.replaces {
       salt = Identifier(high: salt.high ^ run.high, low: salt.low ^ run.low)
-      try await keep(mark)
+      try await saveCheckpoint(mark)
     }
     return mark
   }
@@ -400,15 +400,15 @@ public struct Importer<Store: KeyValueStore> {
   }
 
   /// Saves a checkpoint, at most once per `markInterval`.
-  private mutating func mark() async throws(ImportError) {
+  private mutating func checkpointIfDue() async throws(ImportError) {
     if let failure { throw failure }
     guard lastMark.duration(to: .now) >= .milliseconds(options.markInterval.milliseconds), let mark = trail.settled()
     else { return }
     lastMark = .now
-    try await keep(mark)
+    try await saveCheckpoint(mark)
   }
 
-  private func keep(_ mark: ImportCheckpointTracker.ResumeCheckpoint) async throws(ImportError) {
+  private func saveCheckpoint(_ mark: ImportCheckpointTracker.ResumeCheckpoint) async throws(ImportError) {
     try await ImportError.asking { () async throws(QuartetError) in
       _ = try await system.put(markKey, mark.bytes(run: run), options: WriteOptions(timeout: options.timeout))
     }
@@ -432,7 +432,7 @@ public struct Importer<Store: KeyValueStore> {
 
   private mutating func send(_ place: BatchKey, _ group: inout Group) async throws(ImportError) {
     guard let batch = filling.removeValue(forKey: place) else { return }
-    while underWay >= options.inFlightMax, let done = await group.next() { absorb(done) }
+    while underWay >= options.inFlightMax, let done = await group.next() { handleBatchResult(done) }
     if let failure { throw failure }
     underWay += 1
     let writer = writer
@@ -446,10 +446,10 @@ public struct Importer<Store: KeyValueStore> {
   }
 
   private mutating func drain(_ group: inout Group) async {
-    while let done = await group.next() { absorb(done) }
+    while let done = await group.next() { handleBatchResult(done) }
   }
 
-  private mutating func absorb(_ done: Writer.BatchWriteResult) {
+  private mutating func handleBatchResult(_ done: Writer.BatchWriteResult) {
     underWay -= 1
     if let error = done.failure {
       // Leave the failed batch open, so that no checkpoint passes it and the next run retries it.

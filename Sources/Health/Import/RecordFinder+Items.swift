@@ -44,7 +44,7 @@ extension RecordFinder {
     guard !catalogue.mentions.isEmpty else { return }
     itemOwners = owners(in: order)
     let matcher: Matcher = try await Matcher(encounters, options)
-    let stored: [[Matcher.Item]] = try await ask(itemOwners, size: 1) { (part) async throws(EncounterError) in
+    let stored: [[Matcher.Item]] = try await queryInChunks(itemOwners, size: 1) { (part) async throws(EncounterError) in
       [try await matcher.items(of: part[0])]
     }
     let messages: Set<Int> = Set(catalogue.nodes.lazy.filter { $0.type == "MessageHeader" }.compactMap(\.bundle))
@@ -101,7 +101,8 @@ extension RecordFinder {
     let matcher: Matcher = try await Matcher(encounters, options)
     let reason: String =
       "the patient has no prescription item with this number. This resource was stored, but nothing was stopped"
-    let notes: [Matcher.ItemWarning] = try await ask(itemOwners, size: 1) { (part) async throws(EncounterError) in
+    let notes: [Matcher.ItemWarning] = try await queryInChunks(itemOwners, size: 1) {
+      (part) async throws(EncounterError) in
       try await matcher.complete(part[0], writer)
     }
     return unmatched.map { Matcher.ItemWarning(node: $0, code: "noItem", reason: reason) } + notes

@@ -15,7 +15,7 @@ extension RecordFinder {
     _ node: Int, _ known: [CandidateRecord], isMapped: Bool, _ people: [PersonOnRecord]
   ) async throws(ImportError) {
     guard let person = identity(node) else { return }
-    if let same = same(node, known) { return try await take(node, same) }
+    if let same = recordOfSamePerson(node, known) { return try await take(node, same) }
     // Reject the patient if their id belongs to another person's record. An id without a source may exist in several
     // nations, so for such an id only the record in the patient's own nation counts.
     let home = home(of: node) ?? Self.lastResort
@@ -81,7 +81,7 @@ extension RecordFinder {
   }
 
   /// Returns the record of the same person among the stored records that the patient's id may refer to.
-  func same(_ node: Int, _ known: [CandidateRecord]) -> CandidateRecord? {
+  func recordOfSamePerson(_ node: Int, _ known: [CandidateRecord]) -> CandidateRecord? {
     guard let person = identity(node) else { return nil }
     return known.first { one in
       let other = PersonIdentity(patient: one.stored.body, at: now)
@@ -97,7 +97,7 @@ extension RecordFinder {
     var record = known.record
     if let patient = R4.Patient(json: known.stored.body), patient.replacedBy != nil {
       let (encounters, timeout) = (encounters, options.timeout)
-      let active = try await ask([record]) { (part) async throws(EncounterError) in
+      let active = try await queryInChunks([record]) { (part) async throws(EncounterError) in
         [try await encounters.active(part[0], timeout: timeout)]
       }
       record = (active.first ?? nil) ?? record
@@ -113,7 +113,7 @@ extension RecordFinder {
     let isCopy = catalogue.nodes[node].isPlaceholder && marks[0] != content
     catalogue.nodes[node].isLinked = record != known.record || !isOwn(node, record) || isCopy
     catalogue.nodes[node].isThere = true
-    hold(node)
+    registerPatientNumbers(node)
   }
 
   private mutating func link(_ node: Int, to other: CandidatePatient) {
@@ -121,10 +121,10 @@ extension RecordFinder {
     catalogue.nodes[node].holder = other.node
     catalogue.nodes[node].isLinked = true
     catalogue.nodes[node].isThere = true
-    hold(node)
+    registerPatientNumbers(node)
   }
 
-  mutating func hold(_ node: Int) {
+  mutating func registerPatientNumbers(_ node: Int) {
     // Do not match later patients against a replaced or merged one, whose details may differ from the surviving
     // record's.
     guard let person = identity(node), successor(of: node) == nil, catalogue.nodes[node].mergedRecord == nil else {

@@ -63,7 +63,7 @@ struct RecordFinder<Store: KeyValueStore> {
   mutating func find(in order: [Int]) async throws(ImportError) {
     let (encounters, timeout) = (encounters, options.timeout)
     if namedRecords == nil {
-      hidesNumbers = try await ask([()]) { (_) async throws(EncounterError) in
+      hidesNumbers = try await queryInChunks([()]) { (_) async throws(EncounterError) in
         [try await encounters.isEncrypted(timeout: timeout)]
       }.contains(true)
       try await findNames()
@@ -84,7 +84,7 @@ struct RecordFinder<Store: KeyValueStore> {
 
   /// Runs a query over `inputs` in chunks of `size`, several at a time and with retries. Returns the results in input
   /// order.
-  func ask<Input: Sendable, Output: Sendable>(
+  func queryInChunks<Input: Sendable, Output: Sendable>(
     _ inputs: [Input], size: Int = partSize,
     _ question: @escaping @Sendable ([Input]) async throws(EncounterError) -> [Output]
   ) async throws(ImportError) -> [Output] {
@@ -129,7 +129,7 @@ struct RecordFinder<Store: KeyValueStore> {
     of sought: [EncounterStore<Store>.IDLookupQuery]
   ) async throws(ImportError) -> [EncounterStore<Store>.IDLookupResult] {
     let (encounters, timeout) = (encounters, options.timeout)
-    return try await ask(sought) { (part) async throws(EncounterError) in
+    return try await queryInChunks(sought) { (part) async throws(EncounterError) in
       try await encounters.sightings(of: part, timeout: timeout)
     }
   }
@@ -143,7 +143,8 @@ struct RecordFinder<Store: KeyValueStore> {
     for nation in Nation.allCases {
       let places = records.indices.filter { records[$0].id.home == nation }
       guard !places.isEmpty else { continue }
-      let answers = try await ask(places.map { records[$0] }, size: 20) { (part) async throws(EncounterError) in
+      let answers = try await queryInChunks(places.map { records[$0] }, size: 20) {
+        (part) async throws(EncounterError) in
         try await encounters.stored(part, at: nation, timeout: timeout)
       }
       for (place, answer) in zip(places, answers) { found[place] = answer }
@@ -179,7 +180,7 @@ struct RecordFinder<Store: KeyValueStore> {
 
   private func people(with numbers: [PatientNumber]) async throws(ImportError) -> [[PersonOnRecord]] {
     let (encounters, timeout) = (encounters, options.timeout)
-    return try await ask(numbers, size: 1) { (part) async throws(EncounterError) in
+    return try await queryInChunks(numbers, size: 1) { (part) async throws(EncounterError) in
       [try await encounters.people(with: part[0], releases: true, timeout: timeout)]
     }
   }
@@ -249,7 +250,7 @@ struct RecordFinder<Store: KeyValueStore> {
         guard let body else { continue }
         known[node, default: []].append(CandidateRecord(record: record, stored: body, isMeant: isMeant))
       }
-      let people = try await people(of: part.filter { same($0, known[$0] ?? []) == nil })
+      let people = try await people(of: part.filter { recordOfSamePerson($0, known[$0] ?? []) == nil })
       for (node, sighting) in zip(part, sightings) {
         let isMapped = sighting.linked.contains { $0 != nil }
         if catalogue.nodes[node].person != nil {
@@ -473,7 +474,7 @@ struct RecordFinder<Store: KeyValueStore> {
           "the \(one.type) at \(place) has the same id, but is for a different patient: give --source for each file")
       }
       catalogue.nodes[node].record = catalogue.nodes[first].record
-      return hold(node)
+      return registerPatientNumbers(node)
     }
     let source = catalogue.sourceID(of: one)
     guard var id = own == nil ? ResourceID(home: home, source) : ResourceID(one.id, at: home) else {
@@ -486,7 +487,7 @@ struct RecordFinder<Store: KeyValueStore> {
     }
     if let name { catalogue.setHolder(name, node, at: home) }
     catalogue.nodes[node].record = id
-    hold(node)
+    registerPatientNumbers(node)
   }
 
   private func isSameInImport(_ first: Int, _ other: Int) -> Bool {

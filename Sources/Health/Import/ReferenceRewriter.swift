@@ -39,8 +39,8 @@ struct ReferenceRewriter {
       linked[value] = .object(
         [JSONMember("reference", .string("\(R4.Patient.type)/\(record)"))] + (value.members ?? []))
     }
-    if let subject, described.isEmpty { judge(subject, of: resource, context) }
-    var stored = written(resource, context)
+    if let subject, described.isEmpty { checkSubject(subject, of: resource, context) }
+    var stored = rewritten(resource, context)
     guard var members = stored.members, resource["id"]?.string != record.text else { return stored }
     if let place = members.firstIndex(where: { $0.name == "id" }) {
       members[place].value = .string(record.text)
@@ -75,7 +75,7 @@ struct ReferenceRewriter {
 
   /// Warns if a resource's subject identifies no patient, or if its `reference` and `identifier` point to different
   /// patients.
-  private mutating func judge(_ subject: PatientReference, of resource: JSONValue, _ context: ReferenceContext) {
+  private mutating func checkSubject(_ subject: PatientReference, of resource: JSONValue, _ context: ReferenceContext) {
     guard let reference = catalogue.reference(subject.json, .patient, context) else {
       guard subject.number == nil, References.encounterMembers.allSatisfy({ resource[$0]?["reference"] == nil }) else {
         return
@@ -95,9 +95,9 @@ struct ReferenceRewriter {
         + "but the patient number in its reference belongs to Patient/\(numbered)")
   }
 
-  private mutating func written(_ value: JSONValue, _ context: ReferenceContext) -> JSONValue {
+  private mutating func rewritten(_ value: JSONValue, _ context: ReferenceContext) -> JSONValue {
     switch value {
-    case .array(let elements): return .array(elements.map { written($0, context) })
+    case .array(let elements): return .array(elements.map { rewritten($0, context) })
     case .object(let members):
       if !linked.isEmpty, value["identifier"] != nil, let resolved = linked[value] { return resolved }
       if let text = value["reference"]?.string, case .conditional(let type, let query) = ReferenceText(text) {
@@ -105,7 +105,7 @@ struct ReferenceRewriter {
       }
       return .object(
         members.map { member in
-          guard let text = member.value.string else { return JSONMember(member.name, written(member.value, context)) }
+          guard let text = member.value.string else { return JSONMember(member.name, rewritten(member.value, context)) }
           if member.name == "reference" {
             let stored = self.text(for: value, text, context)
             noteLosses(from: text, to: stored)

@@ -60,7 +60,7 @@ public struct TLSName: Hashable, Sendable, CustomStringConvertible {
   package func mismatch(node: String, nation: String, supplier: String) -> String? {
     let label = Self.label(ofSupplier: supplier)
     if kind == .node, name == node, self.nation?.description == nation, self.supplier == label { return nil }
-    return "the certificate was issued to \(self), not to node \(node) (\(nation), supplier \(label))"
+    return "the certificate belongs to \(self), not to node \(node) (\(nation), supplier \(label))"
   }
 
   /// Checks a text that passed ``isHost(_:)`` against the stricter domain name rules of RFC 5280 and Java. Returns the

@@ -173,7 +173,7 @@ final class TLSSession {
         throw .init(code: X509_V_ERR_CERT_REVOKED, reason: error.description)
       }
       guard isServer || name.kind == .node else {
-        throw .init(code: X509_V_ERR_INVALID_PURPOSE, reason: "the certificate was issued to \(name), not to a node")
+        throw .init(code: X509_V_ERR_INVALID_PURPOSE, reason: "the certificate belongs to \(name), not to a node")
       }
       if let reason = options.objection(name) { throw .init(code: X509_V_ERR_INVALID_PURPOSE, reason: reason) }
       identity = other
