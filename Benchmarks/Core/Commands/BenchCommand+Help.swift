@@ -32,20 +32,18 @@ extension BenchCommand {
   private static let overFHIR: String = "--fhir https://fhir-1.example.org --token-file token --synthetic-calls"
 
   private static let thresholds: String = """
-    A threshold compares a figure with a limit, as in p99<250ms, using <, <=, =, >= or >. \
-    The figures are p50, p99, p99.9 or any other percentile, \
-    max, gap (the longest time in which no nation had a success), rate (successes a second) and failed (a count, \
-    or a percentage such as 0.1%). To judge some operations only, write writes.p99, reads.p99 or dispatch.p99. \
+    A threshold compares a figure with a limit, as in p99<250ms, using <, <=, =, >= or >. The figures are p50, p99, \
+    p99.9 or any other percentile, max, gap (the longest time in which no nation had a success), rate (successes a \
+    second) and failed (a count, or a percentage such as 0.1%). To restrict a threshold to some operations, add a \
+    prefix, as in writes.p99, reads.p99 or dispatch.p99. \
     Latency counts from an operation's scheduled start, and covers successes only. So failed=0 applies unless \
     you set another limit on failed.
     """
 
   private static let access: String = """
-    To test a running cluster, you need its cluster file and, with TLS, a certificate. \
-    Clinical workloads (calls, and \
+    To test a running cluster, you need its cluster file and, with TLS, a certificate. Clinical workloads (calls, and \
     winter-weekend over FHIR) leave synthetic calls in it permanently, so prefer a staging cluster. \
-    The other workloads write plain \
-    keys under bench/. An administrator prepares a load tester like this:
+    The other workloads write plain keys under bench/. An administrator prepares a load tester like this:
 
       quartet cert service load --authority pki/care
       quartet role set load-test 'delete:*:bench/' 'read:*:meta/index-keys' --kib-per-second 1000000
