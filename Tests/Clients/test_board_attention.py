@@ -73,7 +73,7 @@ class Attention(DeskTest):
         self.take(page, "C2", place="Canal Walk", number="9434765919")
         expect(row(page, "Allergies").locator(".bad", has_text="Latex")).to_be_in_viewport()
         expect(row(page, "Past calls").locator(".bad", has_text="a loose dog")).to_be_in_viewport()
-        expect(row(page, "Medicines")).to_contain_text("may not read")
+        expect(row(page, "Medicines")).to_contain_text("lack permission to read")
         page = self.open(self.token("records")[1])
         self.open_call(page, "Canal Walk")
         expect(row(page, "Medicines")).to_contain_text("Codeine 30mg")

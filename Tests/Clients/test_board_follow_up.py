@@ -157,10 +157,10 @@ class FollowUp(DeskTest):
         page = self.open()
         self.open_call(page, "Mill Lane")
         self.answer(page, "Amend", location="Canal Walk")
-        expect(row(page, "Warnings")).to_contain_text("have its crew told")
+        expect(row(page, "Warnings")).to_contain_text("its crew is told of this change")
         self.answer(page, "Divert A1", reason="another call")
         expect(row(page, "So far")).to_contain_text("A1 was taken off")
-        expect(page.locator("#call-facts")).not_to_contain_text("have its crew told")
+        expect(page.locator("#call-facts")).not_to_contain_text("its crew is told of this change")
 
     def test_a_red_call_is_red(self):
         self.service = self.service.replace("england", "wales")

@@ -45,12 +45,12 @@ extension ClusterScenarios {
 
     private func firstGrants(_ lab: LabCluster, _ stolen: Keyspace) async throws {
       try await stolen.put("before/grants", "x")
-      #expect(try await lab.does("cluster", "status").contains("there is no grant"))
+      #expect(try await lab.does("cluster", "status").contains("no roles are granted"))
       try await lab.refuses("grant", "b/service/booking", "booking", saying: "the first grant must")
       try await lab.does("grant", "health/person/operator", "administrator", "B/Service/Booking", "booking")
       try await lab.refuses("grant", "health/person/operator", "administrator", "--undo", saying: "lock you out")
       try await lab.refuses("kv", "delete", "c/grant/", "--prefix", "--keyspace", "system", saying: "lock you out")
-      #expect(try await !lab.does("cluster", "status").contains("there is no grant"))
+      #expect(try await !lab.does("cluster", "status").contains("no roles are granted"))
     }
 
     private func refusals(_ lab: LabCluster, _ stolen: Keyspace) async throws {
@@ -65,7 +65,7 @@ extension ClusterScenarios {
         await expectRefusal { try await stale.get(Self.secret, options: there) }
         await expectRefusal { try await stolen.history(Self.secret, options: there) }
         await expectRefusal { try await stolen.outcome(of: request, options: there) }
-        #expect(lab.log(node).contains("refused: b/service/booking may not read"))
+        #expect(lab.log(node).contains("refused a request: b/service/booking may not read"))
         #expect(!lab.log(node).contains("9434765919"))
       }
       await expectRefusal { try await stolen.put(Self.secret, "x") }
@@ -265,7 +265,7 @@ extension ClusterScenarios {
         try? await lab.does("cluster", "drill", "supplier", "B", "--plan")
       }
       #expect(try await lab.does("cluster", "drill", "supplier", "b", "--for", "1s").contains("Proven"))
-      #expect(lab.log("wales-1").contains("no majority answers"))
+      #expect(lab.log("wales-1").contains("no response from a majority"))
       let status = try await lab.does("cluster", "status")
       #expect(status.contains("drill: A never, B 20"), "\(status)")
       try await lab.kill("northern-ireland-1")
@@ -315,7 +315,7 @@ extension ClusterScenarios {
       try await refuses("a key or an authority from before")
       for name in names { try pki.issue("b", "node/\(lab.node(name).nation)/\(name)") }
       try await restart(isBlank: false)
-      try await refuses("holds data of a cluster")
+      try await refuses("already holds cluster data")
       try await restart(isBlank: true)
       try await lab.refuses("cluster", "add", lab.node("wales-1").client, saying: "readmit")
       func readmit(_ node: String) async throws -> String {

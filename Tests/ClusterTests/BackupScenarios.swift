@@ -226,7 +226,7 @@ extension ClusterScenarios {
       let cluster = try #require(await lab.status("england-1")).cluster.hex
       let verdict = try await lab.does(
         "backup", "verify", "\(place)/backups/\(cluster)", "--key", place + "/backup.key")
-      #expect(verdict.contains("A trial has restored"))
+      #expect(verdict.contains("The test restore recovered"))
     }
 
     @Test("Storage that is away or hangs disturbs no node, and compaction by rule waits for it")
@@ -265,13 +265,13 @@ extension ClusterScenarios {
         try await lab.does("backup", "verify", repository, "--key", place + "/backup.key")
         let pruned = try await lab.quartet("backup", "prune", repository, "--keep", "1ms")
         #expect(pruned.code == 0 && pruned.text.contains("Removed ") && !pruned.text.contains("Removed 0"))
-        #expect(pruned.text.contains("The cut-off is 2") && pruned.errors.contains("keeps less than a day"))
+        #expect(pruned.text.contains("The cut-off is 2") && pruned.errors.contains("is less than a day"))
         try await lab.does("backup", "verify", repository, "--key", place + "/backup.key")
         // Opening a pipe without a writer blocks, as a call to a dead file server does.
         try LabFiles.run("sh", "-c", "cd \(place) && mkfifo pipe && mv pipe backup.pem")
         try await wales.put("k", "4")
         #expect(
-          try await lab.quartet("backup", "create", "--timeout", "1s").errors.contains("its storage does not answer"))
+          try await lab.quartet("backup", "create", "--timeout", "1s").errors.contains("storage is not responding"))
         try await lab.put(200, in: "wales") { (Key("more/\($0)"), [1]) }
         #expect(try await lab.stop("wales-1") == 0)
       }

@@ -21,7 +21,7 @@ extension ClusterScenarios {
         lab.setEnvironment([:])
         _ = try await eventually("england-1 says that its clock is wrong") { () -> Bool? in
           let text = try await lab.quartet("cluster", "status").text
-          return text.contains("its clock is 3600 s fast") ? true : nil
+          return text.contains("the node's clock is 3600 s fast") ? true : nil
         }
 
         func time(of node: String) async throws -> Int64 {

@@ -153,7 +153,7 @@ extension ClusterScenarios {
         #expect(answer.hasPrefix("HTTP/1.1 200") && !answer.contains("operations fail"), "\(answer)")
       }
       try write(data: ["clear", "a"], to: keys)
-      try await untilLog(of: server, has: "uses the changed key file")
+      try await untilLog(of: server, has: "reloaded the key file")
       try await lab.does("encounters", "encrypt", "--index-keys", keys)
       try await expectReady()
       try write(data: ["b"], to: keys)

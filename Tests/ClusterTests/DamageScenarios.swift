@@ -103,7 +103,7 @@ extension ClusterScenarios {
           return result.code == 75 ? nil : result
         }
         // It may have found the damage before it was asked, and been rebuilt: then it is named as that.
-        #expect(result.code == 1 || result.text.contains("rebuilt from other replicas"), "\(result.text)")
+        #expect(result.code == 1 || result.text.contains("These replicas were rebuilt"), "\(result.text)")
         let conclusion = result.text.split(separator: "\n").last.map(String.init) ?? ""
         #expect(conclusion.contains(victim), "\(result.text)")
         for node in lab.nodes where node.name != victim { #expect(!conclusion.contains(node.name), "\(result.text)") }

@@ -82,7 +82,8 @@ extension ClusterScenarios {
         }
         for wrong in [untrusted, fhir.replacing("127.0.0.1", with: "localhost")] {
           #expect(
-            try await tester.run("run \(wrong) --synthetic-calls", code: 69).errors.contains("certificate is refused"))
+            try await tester.run("run \(wrong) --synthetic-calls", code: 69).errors.contains("certificate was rejected")
+          )
         }
 
         // Do not check the exit code of `capacity`, because it depends on the machine's speed.

@@ -91,7 +91,7 @@ extension ClusterScenarios {
 
       // From here on every write needs england and the moved node. SIGHUP must not stop either.
       nodes[0].signal(SIGHUP)
-      try await hosts.until("england.log", has: "ignores SIGHUP")
+      try await hosts.until("england.log", has: "ignoring SIGHUP")
       nodes[1].signal(SIGTERM)
       #expect(try await nodes[1].end() == 0)
       try await untilMoreWrites(hosts)
@@ -114,7 +114,7 @@ extension ClusterScenarios {
       try hosts.setHosts(["england.test": "127.33.0.1", "scotland.test": "0.0.0.0", "wales.test": "0.0.0.0"])
       try await hosts.run("sed -i '/^.tls/,$d' england.conf; printf '[storage]\\nreserve = 1MiB' >> england.conf")
       _ = try start("england", hosts)
-      let refusal = "only loopback addresses are used, and wales.test resolves to 0.0.0.0"
+      let refusal = "only loopback addresses are allowed, and wales.test resolves to 0.0.0.0"
       try await hosts.until("england.log", has: refusal)
       #expect(try await hosts.run("$quartet cluster init --nodes wales.test:1 || true").contains(refusal))
     }

@@ -18,7 +18,7 @@ extension ClusterScenarios {
         try await lab.stop(Self.victim)
         try LabFiles.remove(lab.data(Self.victim))
         try lab.start(Self.victim)
-        try await expectRefusal(lab, containing: ["but it runs on a different one"])
+        try await expectRefusal(lab, containing: ["but is running on a different one"])
         try await write(lab, 20)
       }
     }
@@ -33,7 +33,7 @@ extension ClusterScenarios {
           try LabFiles.copy(earlier.data(Self.victim), to: lab.data(Self.victim))
           try lab.start(Self.victim)
           _ = try await eventually("the old disk knows that it is superseded") {
-            await lab.status(Self.victim)?.notServing.contains("a newer cluster has replaced") == true ? true : nil
+            await lab.status(Self.victim)?.notServing.contains("a newer cluster was found") == true ? true : nil
           }
           for node in lab.nodes where node.name != Self.victim {
             _ = try await eventually("\(node.name) is refused") { lab.log(node.name).contains("refusal is ignored") ? true : nil }

@@ -43,8 +43,9 @@ extension ClusterScenarios {
         }
         try lab.pause("scotland-1")
         try await until(
-          #""message":"lost its peer england-1 (supplier A)"#, "lost its peer scotland-1 (supplier B)",
-          "lacks a quorum in all keyspaces", "knows no leader of keyspace wales"
+          #""message":"lost contact with peer england-1 (supplier A)"#,
+          "lost contact with peer scotland-1 (supplier B)",
+          "lacks a quorum in all keyspaces", "no known leader for keyspace wales"
         ) { lab.log("wales-1") }
         try await until(#"peer_responding{peer="scotland-1",peer_supplier="B"} 0"#) { try await metrics(http) }
         let warnings = try #require(await lab.status("wales-1")?.detail?.warnings).joined()
@@ -53,10 +54,12 @@ extension ClusterScenarios {
         try await until("serve_ready 0", #"nation_available{nation="wales"} 0"#) { try await metrics(address) }
 
         try lab.resume("scotland-1")
-        try await until("scotland-1 (supplier B) again after", "has a quorum again after") { lab.log("wales-1") }
+        try await until("regained contact with peer scotland-1 (supplier B) after", "has a quorum again after") {
+          lab.log("wales-1")
+        }
         try await until("did not run for") { lab.log("scotland-1") }
         try await until("is ready again after") { LabFiles.text(of: serverLog) }
-        #expect(lab.log("wales-1").ranges(of: "lost its peer england-1").count == 1)
+        #expect(lab.log("wales-1").ranges(of: "lost contact with peer england-1").count == 1)
 
         #expect(!LabFiles.text(of: serverLog).contains("cannot reach any node"))
         try await lab.kill(["scotland-1", "wales-1"])

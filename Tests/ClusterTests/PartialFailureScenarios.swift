@@ -28,7 +28,7 @@ extension ClusterScenarios {
           #expect(try await send(request(target), to: relay, as: person).received.isEmpty)
         }
         _ = try await send(request(leader.name), to: relay, as: nil)
-        #expect(!lab.log("wales-1").contains(" relays "))
+        #expect(!lab.log("wales-1").contains(" relaying "))
         #expect(try await !send(ConnectionPreamble(role: .tunnel).encoded, to: leader.peer, as: person).failure.isEmpty)
         #expect(try await send(ConnectionPreamble(role: .probe).encoded + [1], to: relay, as: person).received.isEmpty)
 
@@ -36,9 +36,10 @@ extension ClusterScenarios {
         let answer = try await eventually("the leader answers through the relay") {
           try await send(request(leader.name), to: relay, as: person).received.first
         }
-        #expect(answer == 0x15 && lab.log("wales-1").contains(" relays health/person/operator"))
+        #expect(answer == 0x15 && lab.log("wales-1").contains(" relaying for health/person/operator"))
         #expect(
-          try await lab.does("cluster", "status").contains("\(leader.name): some clients reach it only through relays"))
+          try await lab.does("cluster", "status").contains(
+            "\(leader.name): some clients reach this node only through relays"))
       }
     }
 

@@ -58,12 +58,12 @@ extension ClusterScenarios {
       try await placed { lab, file in
         #expect(await voters(lab) == ["england-1", "england-2"] + home)
         #expect(await voters(lab, of: "wales").count == 9)
-        #expect(try await lab.does("cluster", "apply", file).contains("Nothing new"))
+        #expect(try await lab.does("cluster", "apply", file).contains("Nothing to change"))
         try await untilStatus(lab, says: "Goals: supplier is met, nation is met except for northern-ireland")
         try await lab.refuses(
-          "cluster", "apply", topology(lab, "survives = \"supplier+node\""), saying: "Lower 'survives'")
+          "cluster", "apply", topology(lab, "survives = \"supplier+node\""), saying: "Relax 'survives'")
         let england = try topology(lab, "ruled-at-home = \"england, \(Self.ruled)\"")
-        #expect(try await lab.does("cluster", "apply", england, "--plan").contains("harms the other three"))
+        #expect(try await lab.does("cluster", "apply", england, "--plan").contains("other three nations at risk"))
         #expect(try await lab.does("cluster", "drill", "nation", Self.ruled, "--for", "1s").contains("keeps writing"))
         try await untilStatus(lab, says: "Last partition drill: northern-ireland 2")
 
@@ -71,7 +71,7 @@ extension ClusterScenarios {
         try await lab.untilCaughtUp()
         for name in abroad { try lab.pause(name) }
         try await desk.work(localNumber: "3200000015")
-        try await untilStatus(lab, says: "it seems to be partitioned. It goes on writing")
+        try await untilStatus(lab, says: "it seems to be partitioned. It still accepts writes")
         let inside = try await lab.quartet("cluster", "status", "--json").text.filter { !$0.isWhitespace }
         #expect(inside.contains("\"cut_off\":true") && inside.contains("northern-irelandtakeswrites."), "\(inside)")
         try lab.pause(home[1])
@@ -90,7 +90,7 @@ extension ClusterScenarios {
 
     private func isolateDuringCut(_ lab: LabCluster) async throws {
       for name in home { try lab.pause(name) }
-      try await untilStatus(lab, says: "Restore nothing until you know")
+      try await untilStatus(lab, says: "Do not restore until you know")
       let partly = try await lab.quartet("cluster", "isolate", "supplier", "D", "--reason", "ransomware")
       #expect(partly.code == 75 && partly.text.contains("everywhere but in northern-ireland"), "\(partly.errors)")
       #expect(partly.errors.contains("only a restore can") && partly.errors.contains("also stops the nation's writes"))
@@ -108,7 +108,7 @@ extension ClusterScenarios {
         await voters(lab) == ["england-2", home[0], home[2]] ? true : nil
       }
       try await untilStatus(lab, says: "has a local quorum, with 2 of 3 voters. In a partition it keeps writing")
-      try await lab.refuses("cluster", "remove", home[2], saying: "it needs two nodes there")
+      try await lab.refuses("cluster", "remove", home[2], saying: "it needs two nodes in that nation")
     }
 
     @Test("During a cut, learners that are to vote go on serving, and isolations leave the nation its majority")
@@ -117,14 +117,14 @@ extension ClusterScenarios {
         try await lab.does("cluster", "apply", topology(lab, "ruled-at-home = \"\(Self.ruled)+node\""))
         try await lab.untilCaughtUp()
         for name in home { try lab.pause(name) }
-        try await untilStatus(lab, says: "Restore nothing until you know")
+        try await untilStatus(lab, says: "Do not restore until you know")
         #expect(try await lab.quartet("cluster", "isolate", "supplier", "C", "--reason", "practice").code == 75)
         for node in lab.nodes where node.supplier != "C" && !home.contains(node.name) {
           #expect(await lab.status(node.name)?.notServing == "", "\(node.name)")
         }
         try await lab.refuses("cluster", "isolate", "supplier", "D", "--reason", "practice", saying: "1 of 3 voters")
         for name in home { try lab.resume(name) }
-        try await untilStatus(lab, says: "choose its voters again")
+        try await untilStatus(lab, says: "reassign the voters")
       }
     }
 

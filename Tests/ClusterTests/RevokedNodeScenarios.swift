@@ -17,7 +17,7 @@ extension ClusterScenarios {
         try await lab.untilCaughtUp()
         try await lab.does("cert", "revoke", pki.files("c").certificate, "--reason", "a drill")
         try await untilStatus(lab) { $0.contains("supplier C is revoked") && $0.contains("any 1 node") }
-        try await lab.refuses("cluster", "replace", Self.victim, saying: "is the revoked")
+        try await lab.refuses("cluster", "replace", Self.victim, saying: "is still the revoked")
 
         let revoked = try await startBlank(lab, "northern-ireland-2", supplier: "C")
         try await lab.refuses("cluster", "add", revoked.client, saying: "is revoked")

@@ -54,7 +54,7 @@ extension ClusterScenarios {
       let cases = [
         (try pki.issue("a", "service/late", Validity(fromDay: -9, days: -1)), "service late", "expired at"),
         (try pki.issue("a", "service/early", Validity(fromDay: 2, days: 9)), "service early", "not valid before"),
-        (try pki.issue("a", "service/forged", signer: "b"), "service forged", "may not issue"),
+        (try pki.issue("a", "service/forged", signer: "b"), "service forged", "authority is not permitted to"),
         (foreign, "service foreign", "another cluster"),
       ]
       try await lab.whileWriting {
@@ -66,7 +66,7 @@ extension ClusterScenarios {
           }
           for port in ["client", "peer", "HTTP"] { try await lab.logs(node.name, port, who, why) }
         }
-        #expect(try await lab.refusal(of: nil, at: node.name).contains("demands TLS"))
+        #expect(try await lab.refusal(of: nil, at: node.name).contains("requires TLS"))
         try await lab.logs(node.name, "does not speak TLS")
         for (port, address) in [("client", node.client), ("peer", node.peer), ("HTTP", node.http)] {
           _ = try await RawConnection(to: address, as: nil, sending: [22, 3, 1, 1, 0, 1], hangsUp: true).end()
@@ -81,8 +81,8 @@ extension ClusterScenarios {
     /// A peer must present the certificate of the member that it claims to be, on incoming and outgoing connections.
     private func peers(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       let node = lab.node("england-1")
-      #expect(try await RawConnection(to: node.peer, as: pki.person).end().failure.contains("another kind"))
-      try await lab.logs(node.name, "person operator", "not of a node")
+      #expect(try await RawConnection(to: node.peer, as: pki.person).end().failure.contains("holder's kind"))
+      try await lab.logs(node.name, "person operator", "not to a node")
 
       let status = try #require(await lab.status("wales-1"))
       let hello = PeerHello(
@@ -107,8 +107,8 @@ extension ClusterScenarios {
       try lab.start("wales-1")
       try await lab.whileWriting {
         for direction in ["connection from", "link to"] {
-          try await lab.logs(node.name, direction, "(wales, supplier c), not of node wales-1 (wales, supplier b)")
-          try await lab.logs("wales-1", direction, "another kind, name, nation or supplier")
+          try await lab.logs(node.name, direction, "(wales, supplier c), not to node wales-1 (wales, supplier b)")
+          try await lab.logs("wales-1", direction, "holder's kind, name, nation or supplier")
         }
       }
       let peer = try await eventually("the status") {
@@ -251,7 +251,7 @@ extension ClusterScenarios {
         try await lab.kill("wales-1")
         try lab.start("wales-1")
         _ = try await eventually("wales-1 does not take the refusals for silence") {
-          await lab.status("wales-1")?.notServing.contains("takes no part while it is refused by england-1") == true
+          await lab.status("wales-1")?.notServing.contains("cannot rejoin while it is refused by england-1") == true
             ? true : nil
         }
         #expect(try await lab.refusal(of: pki.issue("b", "person/new"), at: "england-1").contains("revoked"))

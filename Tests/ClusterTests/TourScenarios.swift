@@ -23,7 +23,7 @@ extension ClusterScenarios {
       var rest = LabFiles.text(of: log)[...]
       try #require(code == 0, "\(rest)")
       for expected in [
-        "requested", "node england-1 is killed", "node england-2 is killed", "A1 is on it", "accepted",
+        "requested", "node england-1 was killed", "node england-2 was killed", "A1 is allocated", "accepted",
         "All 5 keyspaces take writes", "england-2 is unreachable", "node england-2 runs", "A1 clear", "aGVsbG8=",
       ] {
         rest = rest[try #require(rest.firstRange(of: expected), "'\(expected)' is missing in: \(rest)").upperBound...]
@@ -45,7 +45,7 @@ extension ClusterScenarios {
       #expect(try await dev.run("dev", "kill", "--supplier", "Z").errors.contains("there are A, B, C"))
       #expect(try await dev.run("dev", "kill").code == 64)
       #expect(try await dev.run("dev", "kill", "wales-1", "--json").text.contains("\"wales-1\""))
-      #expect(try await dev.run("dev", "kill", "wales-1").text == "node wales-1 does not run\n")
+      #expect(try await dev.run("dev", "kill", "wales-1").text == "node wales-1 is not running\n")
       // The second node of the supplier cannot start without its settings.
       try LabFiles.remove(dev.directory + "/data/wales-1.conf")
       let partly = try await dev.run("dev", "restart", "--supplier", "b")

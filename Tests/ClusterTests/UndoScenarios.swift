@@ -117,10 +117,10 @@ extension ClusterScenarios {
       let listed = try await lab.quartet(words: words).text
       #expect(listed.contains("those operations: 1 standDown") && listed.contains(deed), "\(listed)")
       let chosen = try await lab.quartet(words: words + ["--operations", "all"]).text
-      #expect(chosen.contains("Put back: england@") && chosen.contains(deed), "\(chosen)")
+      #expect(chosen.contains("Revert: england@") && chosen.contains(deed), "\(chosen)")
       _ = try await sendUnit()
       let left = try await lab.quartet(words: words + ["--operations", "all"]).text
-      #expect(left.contains("changed since: u/RX7/Z1\n  This stays in force: standDown: "), "\(left)")
+      #expect(left.contains("changed since: u/RX7/Z1\n  This operation remains in effect: standDown: "), "\(left)")
       #expect(
         left.contains("\(deed), and written again since") && left.contains("No ambulance will be sent"), "\(left)")
     }
@@ -196,7 +196,7 @@ extension ClusterScenarios {
           "Done: 1 keys"))
       #expect(try await diff() == [])
       try await lab.refuses(
-        "kv", "revert", "--keyspace", "system", "--after", "1", "--through", "2", saying: "never reverted")
+        "kv", "revert", "--keyspace", "system", "--after", "1", "--through", "2", saying: "cannot be reverted")
       try await lab.refuses("diff", "scotland@1", "scotland@99999999", saying: "the newest revision")
       try await store.compact(last)
       try await lab.refuses(

@@ -53,7 +53,7 @@ class DeploymentTest(unittest.TestCase):
         def clocks_agree():
             # Ignore the exit code: status fails if certificates have expired, and the caller checks for that.
             status = self.shell("quartet cluster status || true")
-            assert "its clock is" not in status, status
+            assert "its clock is" not in status and "node's clock is" not in status, status
 
         eventually("cluster time follows", clocks_agree)
 

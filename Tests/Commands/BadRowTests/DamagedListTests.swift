@@ -41,7 +41,7 @@ struct DamagedListTests {
     let item = try #require(try await queue().first)
     #expect(item.task == task && item.isDamaged && item.rank == 0 && item.clockStart == Region.morning)
     #expect(try await region.board()["tasks"]?[0]?["damaged"] == true)
-    #expect(try await region.command("dispatch", "list", "england/RX6").output.contains("damaged"))
+    #expect(try await region.command("dispatch", "list", "england/RX6").output.contains("corrupt"))
   }
 
   @Test("Rows with odd keys take no place in a queue, and a rebuild removes them")

@@ -61,7 +61,7 @@ import Testing
       ("dispatch list z17k2", "'Z17K2' needs its nation, as in england/Z17K2"),
       ("dispatch list Smith", "NATION/ODS must be a nation and an ODS code, such as england/X26 or northern-ireland/ZT001"),
       ("kv get a --encounters 5", "'quartet kv get' has no option --encounters"),
-      ("kv", "which command? There are get, put, delete, range, txn, history, watch, outcome, revert, compact"),
+      ("kv", "a command is required. Choose one of get, put, delete, range, txn, history, watch, outcome, revert, compact"),
     ])
   func refusals(line: String, message: String) {
     #expect {
@@ -163,10 +163,10 @@ import Testing
   func wrongValues() async throws {
     #expect(try await run("kv", "get", "a", "--timeout", "5").errors.contains("takes a duration such as"))
     #expect(try await run("kv", "get", "a", "--consistency", "weak").errors.contains("linearizable or stale"))
-    #expect(try await run("kv", "get", "a", "--max-age", "1s").errors.contains("goes with --consistency stale"))
+    #expect(try await run("kv", "get", "a", "--max-age", "1s").errors.contains("needs --consistency stale"))
     #expect(try await run("kv", "put", "a").errors.contains("give the value"))
     #expect(try await run("kv", "delete", "", "--prefix").errors.contains("--all"))
-    #expect(try await run("dev", "restart").errors.contains("which node?"))
+    #expect(try await run("dev", "restart").errors.contains("needs a NODE"))
   }
 
   @Test("A cluster file that is named and not there is an error of its own, whatever else could be found")

@@ -89,7 +89,7 @@ struct AsideCommandTests {
       dataKey == nil
       ? node.run("export", "england-330", "--data", directory.path, "--out", out)
       : node.run("export", "england-330", "--data", directory.path, "--out", out, "--index-keys", keys)
-    #expect(done.exit == .ok && done.errors.contains("stay encrypted") == (dataKey != "6"))
+    #expect(done.exit == .ok && done.errors.contains("still encrypted") == (dataKey != "6"))
     #expect(
       String(decoding: try LocalFiles.contents(of: directory.path + "/out"), as: UTF8.self).contains("Leeds")
         == (dataKey == "6"))

@@ -83,7 +83,7 @@ struct AsideTruncatedTests {
     #expect(
       run("list", "--all").output == """
         \(id): 3 commands of 'northern-ireland' (2 to 4), perhaps never acknowledged, \
-        proposed until 1970-01-01T00:00:00Z, not exported
+        last proposed at 1970-01-01T00:00:00Z, not exported
 
         """)
     let json = run("list", "--all", "--json").output

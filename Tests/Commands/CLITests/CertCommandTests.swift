@@ -212,7 +212,8 @@ import Testing
     let before = try paths.map { try LocalFiles.contents(of: $0) }
     try await cert("root --cluster other.example --out @", ends: .notApplied)
     try await cert("node wales-1 --nation england --authority @/a", ends: .notApplied)
-    #expect(try await cert(Self.makeNode + " --address 10.1.128.1", ends: .notApplied).contains("may not issue"))
+    #expect(
+      try await cert(Self.makeNode + " --address 10.1.128.1", ends: .notApplied).contains("not permitted to certify"))
     try await cert(Self.makeNode + " --address b.example --new-key", ends: .notApplied)
     try await cert(Self.makeNode + " --address URI:x", ends: .usage)
     try await cert("person ../x --authority @/a", ends: .usage)

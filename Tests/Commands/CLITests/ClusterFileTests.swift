@@ -59,7 +59,7 @@ import Testing
   @Test(
     "What is neither is refused with the reason",
     arguments: [
-      ("{", "no JSON"), ("{}", "no \"nodes\""), ("{\"nodes\":[]}", "no \"nodes\""),
+      ("{", "not valid JSON"), ("{}", "no \"nodes\""), ("{\"nodes\":[]}", "no \"nodes\""),
       ("{\"nodes\":[{\"name\":\"a\"}]}", "node 0 has no \"nation\""), ("hello", "neither"), ("", "neither"),
     ])
   func refused(text: String, reason: String) {

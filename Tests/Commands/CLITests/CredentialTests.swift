@@ -36,7 +36,7 @@ struct CredentialTests {
     let warnings = view(holders, holders).certificateWarnings
     #expect(warnings.count == 1)
     #expect(warnings.first?.hasPrefix("the certificate of a/person/y expires in") == true)
-    #expect(warnings.first?.contains(", and 1 more within 30 days") == true)
+    #expect(warnings.first?.contains(", and 1 more expiring within 30 days") == true)
   }
 
   @Test("A renewal or a revocation counts if one node knows of it, and a holder that is gone does not warn")

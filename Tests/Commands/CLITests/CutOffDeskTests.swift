@@ -41,7 +41,7 @@ import Testing
     silence(.wales)
     let (words, recorder) = (["encounter", "list", "--open", "england/X26"], Recorder())
     #expect(try await shift.run(words, recorder) == .ok)
-    #expect(recorder.output.contains(call) && recorder.errors.contains("'wales' does not answer"))
+    #expect(recorder.output.contains(call) && recorder.errors.contains("'wales' did not answer"))
     #expect(try await shift.json(words: words)["silent"] == ["wales"])
   }
 
@@ -51,7 +51,7 @@ import Testing
     #expect(try await shift.failure("dispatch", "list", "wales/RT4").message.contains("--max-age TIME"))
     #expect(
       try await shift.failure("encounter", "open", "--service", "wales/7A1AU").message.contains(
-        "use paper, and enter it later with --at"))
+        "use paper records, and enter them later with --at"))
   }
 
   @Test("A refusal begins with the silent nation, and a wrong priority lists the nation's own")

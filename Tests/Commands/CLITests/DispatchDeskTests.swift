@@ -23,7 +23,7 @@ import Testing
         String(repeating: id, count: 32))
     }
     let first = try await send(to: "england/RX66", "1")
-    #expect(first.exit == .ok && first.errors.contains("no earlier task of england/RX66"))
+    #expect(first.exit == .ok && first.errors.contains("the first task for england/RX66"))
     let task = String(first.output.dropLast())
     // The repeat of a request gives the same warning.
     for _ in 1...2 {

@@ -65,7 +65,7 @@ struct FindingCommandsTests {
 
   @Test("An option without its command is not offered as its own correction")
   func optionAlone() async throws {
-    #expect(try await run("--man").errors.contains("it goes with 'quartet help'"))
+    #expect(try await run("--man").errors.contains("that option belongs to 'quartet help'"))
   }
 
   @Test("--version is the command version, which says if the program is not fully optimised")

@@ -101,7 +101,7 @@ import Testing
       "encounter", "open", "--service", "england/X26", "--number", "9434765919", "--new", "--index-keys", right)
 
     let replace = ["encounters", "seal", "--replace", "--nation", "england", "--index-keys"]
-    #expect(try await shift.failure(words: replace + [wrong]).message.contains("the key fingerprint stays"))
+    #expect(try await shift.failure(words: replace + [wrong]).message.contains("the key fingerprint was not replaced"))
     #expect(try await shift.json(words: replace + [wrong, "--force"])["replaced"] == true)
     #expect(try await shift.json(words: replace + [right])["replaced"] == true)
     #expect(try await shift.json("encounters", "check", "--index-keys", right)["clean"] == true)
@@ -116,7 +116,7 @@ import Testing
     try await shift.json("encounters", "seal", "--index-keys", right)
 
     let replace = ["encounters", "seal", "--replace", "--nation", "scotland", "--index-keys"]
-    #expect(try await shift.failure(words: replace + [wrong]).message.contains("'england' has the same one"))
+    #expect(try await shift.failure(words: replace + [wrong]).message.contains("'england' has the same fingerprint"))
     #expect(try await shift.json(words: replace + [wrong, "--force"])["replaced"] == true)
     #expect(try await shift.json(words: replace + [right])["replaced"] == true)
   }

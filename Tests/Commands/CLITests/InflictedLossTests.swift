@@ -75,7 +75,9 @@ struct InflictedLossTests {
   @Test("Nodes that run and cannot reach each other are not told to wait for an election")
   func noElection() throws {
     let summary = try Trouble.allCutOff.cluster().view.summary
-    #expect(summary.contains("1 of 5 voters are available, 3 are needed. 4 more run but take no part"), "\(summary)")
+    #expect(
+      summary.contains("1 of 5 voters are available, 3 are needed. 4 more are running but not participating"),
+      "\(summary)")
   }
 
   @Test("A node that has started and waits is not named as one to bring back")
@@ -85,7 +87,7 @@ struct InflictedLossTests {
     try cluster.start("england-2")
     cluster.run(for: .seconds(2))
     let summary = cluster.view.summary
-    #expect(summary.contains("bring back 1 of england-1 and wales-1. 1 more runs"), "\(summary)")
+    #expect(summary.contains("bring back 1 of england-1 and wales-1. 1 more is running"), "\(summary)")
     #expect(!summary.contains("never return"))
   }
 }

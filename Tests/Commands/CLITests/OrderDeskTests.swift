@@ -204,7 +204,7 @@ import Testing
     ]
     let refused = try await shift.failure(
       "encounter", "prescribe", try await shift.call(), "--items", try file(item), "--paper", "1")
-    #expect(refused.message.contains("only operations write"))
+    #expect(refused.message.contains("are reserved for Quartet"))
     let other = try #require(
       try await shift.json("patient", "register", "--nation", "wales", "--number", "9434765919")["patient"])
     for kind in ["replaced-by", "replaces"] {

@@ -24,7 +24,7 @@ struct PermissionArgumentTests {
       ("read:wales:ro\rta/", "U+000D"), ("read:wales:rota/\t", "U+0009"), ("read:wales:rota/\u{A0}", "U+00A0"),
       ("\u{FEFF}read:wales:rota/", "U+FEFF"), ("read:wales:rota/\u{200B}", "U+200B"),
       ("read,write:wales:rota/", "not a kind of access"), ("read:wales,england:rota/", "not a keyspace"),
-      ("read:rota/", "lacks a part"),
+      ("read:rota/", "is incomplete"),
     ])
   func refused(word: String, cause: String) {
     let failure = #expect(throws: CommandFailure.self) { try PermissionArgument(word) }

@@ -77,7 +77,7 @@ import Testing
     try await cert("service two --authority @/a")
     try age("two/service")
     let text = try await cert("renew @/a --offline", ends: .partly)
-    #expect(text.contains("one/service.pem") && text.contains("did not sign it"))
+    #expect(text.contains("one/service.pem") && text.contains("not signed by the authority"))
     #expect(try daysLeft("two/service") >= 90 && daysLeft("three/service") == 35)
   }
 

@@ -40,7 +40,9 @@ struct RestoreCommandTests {
       #expect(throws: OperatingError.self) { try restoration(1, 1, 1, 2, 0) },
       #expect(throws: OperatingError.self) { try restoration(1, 1, 1, 1, 1, partial: 0) },
     ]
-    for (refusal, words) in zip(refusals, ["a majority must", "different restored states", "not of all keyspaces"]) {
+    for (refusal, words) in zip(
+      refusals, ["a majority is required", "different restored states", "not for all keyspaces"])
+    {
       #expect(refusal?.message.contains(words) == true)
     }
   }

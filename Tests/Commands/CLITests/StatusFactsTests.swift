@@ -50,15 +50,15 @@ extension MadeUpCluster {
   @Test(
     "Status says when the first disk is full, and warns in its last week",
     arguments: [
-      (220, "\nAt its present pace the disk of wales-1 is full in 9 days.\n"),
-      (100, "\n  the disk of wales-1 is full in 4 days at its present pace: enlarge it in time\n"),
-      (5, "\n  the disk of wales-1 is full in 5 hours at its present pace: enlarge it NOW\n"),
+      (220, "\nAt the current rate the disk of wales-1 will be full in 9 days.\n"),
+      (100, "\n  the disk of wales-1 will be full in 4 days at the current rate: enlarge it soon\n"),
+      (5, "\n  the disk of wales-1 will be full in 5 hours at the current rate: enlarge it NOW\n"),
     ])
   func fillingDisk(hours: Int64, line: String) {
     let view = MadeUpCluster(leaders: ["england": "england-1", "wales": "wales-1"]).view { status, facts in
       facts.diskFullIn = .seconds(3_600 * (status.node == "wales-1" ? hours : 900))
     }
-    #expect(view.text.contains(line) && view.text.ranges(of: "is full in").count == 1)
+    #expect(view.text.contains(line) && view.text.ranges(of: "will be full in").count == 1)
   }
 
   @Test("A revoked supplier gives one line, above the tables, and counts as lost")
@@ -141,7 +141,7 @@ extension MadeUpCluster {
     }
     #expect(view.keyspaces.allSatisfy { $0.leader?.node == (hasLeader ? "wales-1" : nil) && $0.margin.nodes == 0 })
     #expect(view.writesPossible == hasLeader)
-    #expect(try #require(view.warnings.first).hasPrefix("england, wales: england-1 claims to lead under outdated"))
+    #expect(try #require(view.warnings.first).hasPrefix("england, wales: england-1 claims to lead with an outdated"))
   }
 
   @Test("Where a restored node waits for lost ones, the first line says so and names no node that runs")
@@ -180,7 +180,7 @@ extension MadeUpCluster {
     #expect(oneChanged.rows.nodes.count == 5 && oneChanged.dissenters.isEmpty)
     let warning = try #require(try view(rivalsRemove: true).warnings.first)
     #expect(
-      warning.hasPrefix("a divergent history with other members runs on scotland-1, wales-1 and northern-ireland-1."))
+      warning.hasPrefix("a divergent history was found on scotland-1, wales-1 and northern-ireland-1."))
   }
 
   @Test("Goals are shown with whether they are met now")
@@ -198,7 +198,10 @@ extension MadeUpCluster {
     #expect(lines(down: ["scotland-1"]) == ["Goals: nation is NOT met now, supplier+node is NOT met now"])
     var nodes = MadeUpCluster().view.nodes
     for place in nodes.indices { nodes[place].file.supplier = "S\(place)" }
-    #expect(ClusterView(nodes: nodes).goalLines == ["After the loss of any one supplier, one more node may be lost."])
+    #expect(
+      ClusterView(nodes: nodes).goalLines == [
+        "After the loss of any one supplier, writes survive one more node failure."
+      ])
   }
 }
 

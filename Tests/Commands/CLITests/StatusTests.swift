@@ -229,8 +229,8 @@ struct MadeUpCluster {
   func oneKeyspace() {
     expect(
       MadeUpCluster(leaders: ["wales": "wales-1"]),
-      "england takes no writes: it has no leader, although enough voters run. Check the disks and links under 'Look at' in the "
-        + "status, and see 'Writes are refused' in RECOVERY.md. "
+      "england takes no writes: it has no leader, although enough voters are running. Check the status for disk and network "
+        + "warnings, and see 'Writes are refused' in RECOVERY.md. "
         + "Stale reads still work. The other keyspace takes writes.", .unavailable)
     expect(
       MadeUpCluster(refusals: ["wales": "a majority of the replicas is out of service"]),

@@ -228,7 +228,7 @@ import Testing
       (.day, ["2/1/90", "2 Jan 90", "90-01-02", "020190", "Jan 2 90"], "four digits"),
       (
         .day, ["30/2/1990", "29/2/1990", "29/2/1900", "31 Apr 1990", "0/1/1990", "1990-02-30"],
-        "a day that its month has"
+        "a valid calendar date"
       ),
       (.day, ["1/13/1990", "1990-13-01", "1990-00-01"], "the day before the month"), (.day, ["2/1/0990"], "1800"),
       (.day, ["2 Foo 1990", "2/1", "1990-01-02 09:30", "12345", "Jan 1990 2"], "12/4/1961"),
@@ -243,7 +243,7 @@ import Testing
       (.wholeNumber, ["1.5", "1,00", "0x10", "1e3", "ten", "1,,000"], "whole number"),
       (.postcode, ["123", "M1 1AE1", "M?"], "M1 1AE"),
       (.service, ["X26", "england", "france/X26", "england/X"], "NATION/ODS"),
-      (.priority, ["C9", "pink"], "C2 in England"),
+      (.priority, ["C9", "pink"], "C2 (England)"),
       (.identifier, ["7", "00000000000000000000000000000000"], "32 hexadecimal"),
     ]
     for (kind, texts, part) in cases {

@@ -84,7 +84,7 @@ import Testing
     run(untilClosed: 2)
     #expect(
       script.failures == [
-        "the other side does not speak TLS", "the other side demands TLS, and no certificate is set here",
+        "the other side does not speak TLS", "the other side requires TLS, but no certificate is configured here",
       ])
   }
 
@@ -93,7 +93,7 @@ import Testing
     reactor.handshakeTimeout = .milliseconds(50)
     reactor.send(reactor.connect(to: address, options: .roomy), [22, 3, 1])
     run(untilClosed: 2)
-    #expect(script.failures == ["the handshake was not complete within 200ms"])
+    #expect(script.failures == ["the handshake did not complete within 200ms"])
   }
 
   @Test("A handshake outlasts its timeout in this side's queue. The listener is stuck meanwhile, and then busy")

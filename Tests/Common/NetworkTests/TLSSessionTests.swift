@@ -107,13 +107,13 @@ import Testing
   @Test("An authority cannot issue another supplier's names, and one without a constraint can issue none")
   func otherSupplier() throws {
     let forged = try authority.options(names: ["URI:spiffe://b.test/service/booking"])
-    try expectRefusal(of: forged, says: "may not issue", hears: "may not issue")
+    try expectRefusal(of: forged, says: "not permitted to certify", hears: "not permitted to issue")
     var free = authority
     let unlimited = try Issuer.draft("no limits", .key(free.issuer.key), Validity(days: 9))
     try free.root.sign(unlimited, Issuer.signing(host: "a.test", depth: 0))
     for issuer in [Issuer(unlimited, key: free.issuer.key), free.root] {
       free.issuer = issuer
-      try expectRefusal(of: free.options(), says: "has limited to a.test", hears: "may not issue")
+      try expectRefusal(of: free.options(), says: "is limited to a.test", hears: "not permitted to issue")
     }
   }
 
@@ -125,7 +125,7 @@ import Testing
       ["URI:spiffe://a.test/person/x/y"],
     ])
   func names(_ names: [String]) throws {
-    try expectRefusal(of: authority.options(names: names), says: "exactly one URI", hears: "another kind, name")
+    try expectRefusal(of: authority.options(names: names), says: "exactly one URI", hears: "holder's kind, name")
   }
 
   @Test("A revoked key is refused, and so is everything below a revoked authority")
@@ -141,8 +141,8 @@ import Testing
   func serverKind() throws {
     let (client, server) = try meet(authority.options(), authority.options("person/x"))
     #expect(!client.isEstablished)
-    #expect(client.error?.description.contains("not of a node") == true)
-    #expect(server.error?.description.contains("another kind") == true)
+    #expect(client.error?.description.contains("not to a node") == true)
+    #expect(server.error?.description.contains("holder's kind") == true)
   }
 
   @Test("A client without a certificate is accepted only where that is allowed", arguments: [false, true])
@@ -152,7 +152,7 @@ import Testing
     let server = try meet(authority.options(), options) { SSL_certs_clear($0) }.server
     #expect(server.isEstablished == isAllowed)
     #expect(server.session.identity == nil)
-    #expect(server.error?.description == (isAllowed ? nil : "the other side shows no certificate"))
+    #expect(server.error?.description == (isAllowed ? nil : "the other side presented no certificate"))
   }
 
   @Test("TLS 1.2 is refused")
@@ -182,6 +182,6 @@ import Testing
       server.take(try client.output(with: [1]))
     }
     #expect(server.input.count == 65)
-    #expect(server.error?.description == "the other side asks for new keys too often")
+    #expect(server.error?.description == "the other side sent too many TLS key updates")
   }
 }

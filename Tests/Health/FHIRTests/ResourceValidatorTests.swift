@@ -117,7 +117,7 @@ private func patient(_ members: String) throws -> [String] {
 
   @Test("An extension has a value or extensions")
   func extensions() throws {
-    let wrong = "Patient.extension[0]: has to have a value or extensions, and not both"
+    let wrong = "Patient.extension[0]: must have either a value or extensions, but not both"
     #expect(try patient(#""extension":[{"url":"http://x"}]"#) == [wrong])
     #expect(
       try patient(#""extension":[{"url":"http://x","valueString":"a","extension":[{"url":"y","valueCode":"b"}]}]"#) == [wrong])

@@ -110,7 +110,7 @@ struct PrescriptionMessageTests {
     ] {
       #expect(try await take([other]).contains("nothing was stopped"))
     }
-    #expect(try await take([message(item("cancelled", id: "a", number: "other"))]).contains("another number"))
+    #expect(try await take([message(item("cancelled", id: "a", number: "other"))]).contains("a different item number"))
     #expect(try await take([message(item("unknown", drug: Self.anyProduct))]).contains("not stopped"))
     #expect(try statuses() == ["active", "cancelled", "cancelled"])
   }
@@ -137,7 +137,7 @@ struct PrescriptionMessageTests {
     if variant & 2 != 0 { messages.reverse() }
     let said: String = try await take(messages, together: variant & 4 != 0, replaces: false)
     #expect(!said.contains("refused"))
-    #expect(try await take([messages[1]]).contains("has dispensed it"))
+    #expect(try await take([messages[1]]).contains("is open, but was already dispensed"))
     #expect(try await giveOut() == [.givenOutBefore])
     #expect(try await take([message(item("active"))]).contains("is already completed"))
     #expect(try await shelf.faults().isEmpty)

@@ -24,7 +24,7 @@ import Testing
     let report = try await shelf.take(Self.export("b", .ben, "none known", firstID: 12), replaces: replaces)
     #expect(report.reasons == ["b.ndjson:1 anothersRecord", "b.ndjson:2 referred", "b.ndjson:3 referred"])
     #expect(report.refusals[1].issues[0].reason.contains("b.ndjson:1"))
-    #expect(report.refusals[1].issues[0].reason.contains("another number"))
+    #expect(report.refusals[1].issues[0].reason.contains("a different number"))
     #expect(try shelf.notes() == [Person.ada.number: ["penicillin"]])
     // Nothing was stored, except for the rows that mark the conflicting ids as ambiguous.
     #expect(try shelf.resources().count == 3)
@@ -134,7 +134,7 @@ import Testing
     let report = isOneImport ? try await shelf.take(first, second) : try await shelf.take(second)
     #expect(report.reasons == ["b.ndjson:1 anotherPerson", "b.ndjson:2 referred"])
     let told = report.refusals.map { $0.issues[0].reason }
-    #expect(told.allSatisfy { $0.contains("its number is") && $0.contains("date of birth") })
+    #expect(told.allSatisfy { $0.contains("same patient number as") && $0.contains("date of birth") })
     // The messages contain no patient data.
     #expect(told.allSatisfy { !$0.contains(twin.number) && !$0.contains("1999") && !$0.contains(twin.family) })
     #expect(try shelf.notes() == [Person.ceri.number: ["latex"]])

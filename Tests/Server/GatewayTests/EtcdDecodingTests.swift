@@ -105,7 +105,7 @@ private func refusal(_ body: () throws -> some Any) -> GatewayError? {
     "A body that is not the message is refused as INVALID_ARGUMENT and the field named",
     arguments: [
       (#"{"key":"Zm9v","rangeend":"Zm9w"}"#, "field 'rangeend' is not known"),
-      (#"{"key":"Zm9v","9434765919":1}"#, "the body has a field that is not known"),
+      (#"{"key":"Zm9v","9434765919":1}"#, "the body has an unknown field"),
       (#"{"key":"Zm9v","limit":1.5}"#, "field 'limit' must be a 64-bit integer, as a number or a string"),
       (
         #"{"key":"Zm9v","limit":"9223372036854775808"}"#,

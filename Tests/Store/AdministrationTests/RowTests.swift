@@ -89,7 +89,7 @@ struct RowTests {
     #expect(error(0, Self.node, #"{"building":"x"}"#, "1") == "'labels' must be an object")
     #expect(error(0, Self.node, "000000000001\"]", "000000000002\"]") == "a data directory is named twice")
     #expect(error(0, Self.node, "10.1.3.2:7400", "10.1 3.2")?.hasPrefix("'client' must be an address") == true)
-    #expect(error(1, Self.group, "voter", "learner") == "no member votes")
+    #expect(error(1, Self.group, "voter", "learner") == "the group must have at least one voter")
     #expect(error(1, Self.group, "voter", "departing") == "'role' must be voter, learner or witness")
     #expect(error(1, Self.group, #""replica":6"#, #""replica":2"#) == "replica 2 is named twice")
     #expect(error(1, Self.group, "wales-2", "wales-1") == "node wales-1 is named twice")

@@ -104,7 +104,7 @@ struct SequenceTests {
     )
     #expect(
       wait(present, conditions(1...3, without: [2]))
-        == "the desired voters could accept no writes: 1 of 2 voters is ready, 2 needed; replica 2 on node-2 cannot be reached"
+        == "the new voter set would lack a quorum: 1 of 2 voters is ready, 2 needed; replica 2 on node-2 cannot be reached"
     )
     var moved = present
     moved.members[0].store = Identifier(high: 9, low: 9)

@@ -72,8 +72,8 @@ struct StatusTests {
       replicas.handle(.greeted(LinkID(9), hello), at: bench.now, into: &effects)
     }
     let reason = replicas.reasonNotToServe(at: bench.now)
-    #expect(reason.hasPrefix("refused by scotland-1, wales-1: the cluster knows england-1 by data directory "))
-    #expect(reason.contains("but it runs on a different one"))
+    #expect(reason.hasPrefix("refused by scotland-1, wales-1: england-1 is registered with data directory "))
+    #expect(reason.contains("but is running on a different one"))
     #expect(replicas.statusFacts.isRefusedByCluster)
     effects = []
     replicas.handle(

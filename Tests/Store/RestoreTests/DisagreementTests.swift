@@ -103,6 +103,6 @@ struct DisagreementTests {
   func beforeParting() throws {
     try goOn(for: 6)
     let report = try bench.restore(.revision(Revision(2))).report
-    #expect(report.warnings.contains { $0.contains("wales/wales-1.0.0001 had a divergent history") })
+    #expect(report.warnings.contains { $0.contains("wales/wales-1.0.0001 diverges from the chosen source") })
   }
 }

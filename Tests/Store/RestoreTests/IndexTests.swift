@@ -89,7 +89,7 @@ struct IndexTests {
     try write()
     let (path, other) = (bench.rowFiles[5], bench.rowFiles[6])
     try bench.copy([String(path.dropFirst(Bench.repository.count)): try #require(bench.disk.contents(other))])
-    #expect(try bench.verify().faults.contains { $0.description.contains("an index misdescribes") })
+    #expect(try bench.verify().faults.contains { $0.description.contains("an index file does not match") })
     #expect(bench.refusal()?.code == .gap)
   }
 

@@ -166,7 +166,7 @@ struct RealStorageTests {
     bench.mount.state.withLock { $0.writeFault = fault }
     try save("b")
     #expect(node.progress.revision == saved && node.progress.copied == saved)
-    #expect(node.problem.contains(fault == .silent ? "does not read back" : "No space left"))
+    #expect(node.problem.contains(fault == .silent ? "was different when read back" : "No space left"))
     #expect(try bench.restore().report.seen == node.revision)
 
     bench.mount.state.withLock { $0.writeFault = nil }

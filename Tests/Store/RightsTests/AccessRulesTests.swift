@@ -102,7 +102,7 @@ struct AccessRulesTests {
 
   @Test("A refusal names the least role that covers all that is missing")
   func leastRole() throws {
-    let own = ". 'quartet role set' makes a narrower one"
+    let own = ". Use 'quartet role set' to define a narrower role"
     let cases: [(act: AccessRules.Act, advice: String)] = [
       (write(put("r/Task/1")), "call-handling or dispatch"),
       (write(put("r/Task/1"), put("r/Slot/1"), put("u/RX6/A1")), "dispatch"),

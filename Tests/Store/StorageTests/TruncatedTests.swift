@@ -141,7 +141,8 @@ struct TruncatedTests {
     if isFull { node.files.options.capacity = 1 << 20 } else { node.files.failSync(1) }
     try node.perform(node.truncation(from: 3))
     #expect(node.paths == [])
-    #expect(node.warnings.map { $0.hasPrefix("did not keep truncated commands of 'k1' in entries 3 to 4") } == [true])
+    #expect(
+      node.warnings.map { $0.hasPrefix("could not save a copy of truncated log entries 3 to 4 of 'k1'") } == [true])
     #expect(try node.losePower().groups[0].last.index == LogIndex(2))
   }
 
@@ -173,8 +174,8 @@ struct TruncatedTests {
     #expect(try node.kept() == [[2, 3], [2, 3], [2, 3], [5, 6]])
     #expect(
       node.warnings == [
-        "dropped the truncated commands \(before[0].id) to limit their disk usage",
-        "did not keep truncated commands of 'k1' in entries 2 to 4: they exceed the size limit",
+        "deleted the saved copy of truncated log entries \(before[0].id) to limit disk usage",
+        "could not save a copy of truncated log entries 2 to 4 of 'k1': the commands exceed the size limit",
       ])
   }
 
@@ -185,7 +186,7 @@ struct TruncatedTests {
     try node.append(1)
     try node.perform(node.truncation(from: 2))
     #expect(node.paths.count == 256)
-    #expect(node.warnings == ["dropped the truncated commands k2-1-2-ab to limit their disk usage"])
+    #expect(node.warnings == ["deleted the saved copy of truncated log entries k2-1-2-ab to limit disk usage"])
   }
 
   @Test("raft.db gets version 4 with a genesis, a rebuild or an entry of level 4, also after a rollback")

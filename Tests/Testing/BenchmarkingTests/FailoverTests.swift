@@ -99,7 +99,7 @@ struct FailoverTests {
     let quiet = FailoverEvent(mark(.quiet, 1_000, 9_000), [])
     #expect(report([quiet]).goals.isEmpty && report([quiet]).json["quiet"]?["count"]?.int64 == 1)
     let back = FailoverEvent(mark(.restart, 1_000, 9_000), [])
-    #expect(report([back]).goals.isEmpty && report([back]).lines.contains { $0.hasPrefix("it came back") })
+    #expect(report([back]).goals.isEmpty && report([back]).lines.contains { $0.hasPrefix("node restarted") })
   }
 
   @Test("The report has the figures, in text and in JSON")

@@ -58,7 +58,7 @@ import Testing
       .init(FaultCase(.goneAndRestart, at: .a, on: .quartet), pause: lasted(11_000), audit: clean),
     ]
     let table = """
-      5 nodes, one caller with connections of its own, mutual TLS
+      5 nodes, one client with dedicated connections, mutual TLS
 
       longest pause: median (maximum)                quartet
       A drops packets over 1,400 bytes    0.60 s (no writes)

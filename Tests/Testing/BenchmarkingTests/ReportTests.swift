@@ -113,7 +113,7 @@ struct ReportTests {
     #expect(json["server"]?["written_per_payload_byte"]?.double == 4)
     #expect(json["machine"]?["quiet"]?.bool == false)
     #expect(json["warnings"]?.array?.count == 1)
-    #expect(report.lines.contains { $0.hasPrefix("warning: the machine was not quiet") })
+    #expect(report.lines.contains { $0.hasPrefix("warning: the machine was busy") })
   }
 }
 
@@ -296,7 +296,7 @@ struct ThresholdTests {
     #expect(read.complaints(about: run(1_000, 340, 10)) == ["apply: 0.68 × the saved baseline's speed"])
     #expect(read.complaints(about: run(1_000, 500, 12)) == ["apply: 12.0 allocations, against 10.0 in the saved baseline"])
     #expect(read.complaints(about: [run(1_000, 1, 1)[0]]) == ["apply: is not measured any more"])
-    #expect(read.complaints(about: [run(1_000, 1, 1)[1]]) == ["the run has no yardstick"])
+    #expect(read.complaints(about: [run(1_000, 1, 1)[1]]) == ["the run lacks the calibration benchmark 'yardstick'"])
     #expect(throws: UsageError.self) { try Thresholds(["parts": ["apply": [:]]]) }
   }
 

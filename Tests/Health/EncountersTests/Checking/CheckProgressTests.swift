@@ -83,7 +83,7 @@ struct CheckProgressTests {
     let ward = try await Self.ward(2)
     var mark = CheckMark()
     _ = try await ward.store.check(from: mark) { mark = $0.mark }
-    for (other, word) in [(Ward(), "put back"), (ward, "another cluster")] {
+    for (other, word) in [(Ward(), "restored to an earlier state"), (ward, "another cluster")] {
       if other.store.stores[0] === ward.store.stores[0] { mark.cluster = Identifier(high: 1, low: 1) }
       let start = mark
       let error = try await #require(throws: EncounterError.self) { try await other.store.check(from: start) }

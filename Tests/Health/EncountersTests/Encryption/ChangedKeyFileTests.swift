@@ -51,7 +51,7 @@ struct ChangedKeyFileTests {
     let desk = ward.desk(try .numbered(1))
     try await ward.incident(at: desk)
     let others = IndexKeys(nations: [[1], [2], [3], [4]], demographics: [5], data: desk.secrets.data)
-    for (keys, reason) in [(try IndexKeys.numbered(2), "lacks the data key"), (others, "has other index keys")] {
+    for (keys, reason) in [(try IndexKeys.numbered(2), "lacks the data key"), (others, "has different index keys")] {
       let error = #expect(throws: KeyFileError.self) { try desk.addKeys(of: keys) }
       #expect(error?.description.hasPrefix(reason) == true)
       try await ward.incident(at: desk)

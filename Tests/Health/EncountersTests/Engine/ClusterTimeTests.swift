@@ -137,7 +137,7 @@ struct ClusterTimeTests {
       clock.pass(10)
     }
     _ = try await perform(open)
-    let notes = try await ward.store.check().faults.filter { $0.message.contains("earlier version") }
+    let notes = try await ward.store.check().faults.filter { $0.message.contains("older client") }
     #expect(notes.allSatisfy(\.isNote) && notes.count == wrong.count)
     for encounter in wrong { #expect(notes.contains { $0.about.contains("Encounter/\(encounter)") }) }
   }

@@ -62,7 +62,7 @@ struct OperationSummaryTests {
     let account = try #require(OperationSummary([record] + damage, earlier: earlier))
     let expected = [
       "Patient/1 (no status → unreadable)", "Task/\(task) (requested C1 RX6 → cancelled)", "new Task/1",
-      "Task/2 deleted", "row with an odd key deleted",
+      "Task/2 deleted", "row with an invalid key deleted",
     ]
     #expect(account.effects.map(\.text) == expected)
     #expect(account.effects.compactMap(\.remedy).count == 1)

@@ -70,7 +70,7 @@ struct ControlWriteTests {
     }
     #expect(try refusal(row(chosen: "1,2"), level: 2)?.contains("needs feature level 3") == true)
     #expect(try refusal(row(chosen: "1,2,3"), level: 3) == nil)
-    #expect(try refusal(row(chosen: "1"), level: 3)?.contains("upgrade this program") == true)
+    #expect(try refusal(row(chosen: "1"), level: 3)?.contains("use a newer 'quartet'") == true)
     let misplaced = try row(chosen: "1,2", keyspace: "system")
     #expect(try refusal(misplaced, after: [.level(3)], level: 3)?.contains("corrupt") == true)
   }

@@ -79,7 +79,7 @@ struct OtherClusterTests {
     #expect(raft.role == .leader && !bench.replicas.isDisowned)
     refuse(by: [Bench.nodes[2]], showing: cluster(foundedAt: 1))
     #expect(bench.replicas.groupStatus(at: bench.now).map(\.role) == ["suspended"])
-    #expect(bench.replicas.notServing(at: bench.now).contains("a newer cluster has replaced"))
+    #expect(bench.replicas.notServing(at: bench.now).contains("a newer cluster was found"))
     bench.feed(.welcomed(LinkID(9), try #require(bench.replicas.links.hello(of: Bench.nodes[2]))))
     #expect(!bench.replicas.isDisowned)
   }

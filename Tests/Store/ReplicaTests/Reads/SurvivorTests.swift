@@ -106,7 +106,7 @@ struct SurvivorTests {
   func clockBehind() throws {
     let bench = try survivor(Self.hour * -100_000)
     bench.wait(.seconds(5))
-    #expect(try read(bench, maxAge: Self.hour).failure?.message.contains("set the clock") == true)
+    #expect(try read(bench, maxAge: Self.hour).failure?.message.contains("correct the clock") == true)
     let staleness = try #require(try read(bench, maxAge: Self.hour * 24).staleness)
     #expect(staleness.age >= .seconds(5) && staleness.isLeast)
   }

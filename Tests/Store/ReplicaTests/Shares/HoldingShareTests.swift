@@ -105,7 +105,7 @@ struct HoldingShareTests {
       return try leader.run(.put(), envelope, by: caller).failure
     }
     #expect(try [write(1), write(2)] == [nil, nil])
-    #expect(try write(3)?.message.contains("quota of remembered requests") == true)
+    #expect(try write(3)?.message.contains("quota of idempotency keys") == true)
     #expect(try [write(1), write(4, for: 60), write(5, by: dispatch)] == [nil, nil, nil])
     leader.wait(.seconds(122))
     #expect(try write(3) == nil)

@@ -13,6 +13,8 @@ import Testing
     var trial = Trial(BanSparesCompleteLogs(), cluster)
     #expect(trial.see(cluster.leads(0, 2, commit: log[1]), cluster.submitted(1, log[..<1]), banned) == nil)
     #expect(trial.see(cluster.submitted(1, log[1...]), cluster.follows(1, 3, commit: nil)) == nil)
-    #expect(trial.see(banned) == "ban: node 2 is banned in term 3 of g1, and holds all that is committed")
+    #expect(
+      trial.see(banned)
+        == "ban: node 2 is banned from campaigning in term 3 of g1, although it has every committed entry")
   }
 }
