@@ -3,7 +3,7 @@ import QuartetClient
 import QuartetWire
 
 /// The cluster's members and versions, queried from its nodes because the cluster file may be out of date.
-struct ClusterSurvey: Sendable {
+struct ClusterInventory: Sendable {
   let members: [ClusterMap.Node]
   /// The members that do not answer.
   let unreachable: [ClusterMap.Node]

@@ -9,7 +9,7 @@ struct FaultRunner: Sendable {
   let options: RunOptions
   let cluster: QuartetCluster
   let observer: QuartetClient
-  let survey: ClusterSurvey
+  let survey: ClusterInventory
   let servers: FHIRServers?
 
   /// Returns nil if the run has no fault, or was interrupted before it.

@@ -20,7 +20,7 @@ struct LoadTest: Sendable {
   private let cluster: QuartetCluster
   /// This client watches the cluster, and carries no load.
   private let observer: QuartetClient
-  private let survey: ClusterSurvey
+  private let survey: ClusterInventory
   private let fileSystem: String
 
   /// - Parameter access: nil starts a cluster for this test.
@@ -64,7 +64,7 @@ struct LoadTest: Sendable {
     }
     let keyspaces = Array(QuartetCluster.keyspaces.prefix(Workload(options.workload) == nil ? 4 : options.keyspaces))
     if cluster.isOwn { try await cluster.waitUntilSettled(observer, keyspaces: keyspaces) }
-    survey = try await ClusterSurvey(observer)
+    survey = try await ClusterInventory(observer)
     options.nodes = survey.members.count
     options.usesTLS = cluster.tls != nil
     options.cluster = access?.path
@@ -92,7 +92,9 @@ struct LoadTest: Sendable {
 
   /// Rejects `--kill` and `--syncs` unless all running members are processes on this machine. Only then can the
   /// benchmark kill them or measure their resource use.
-  private static func checkProcesses(of cluster: inout QuartetCluster, _ survey: ClusterSurvey, _ options: RunOptions)
+  private static func checkProcesses(
+    of cluster: inout QuartetCluster, _ survey: ClusterInventory, _ options: RunOptions
+  )
     throws
   {
     let known: [String] = cluster.nodes.filter { $0.pid > 0 }.map(\.name) + survey.unreachable.map(\.name)

@@ -42,7 +42,7 @@ extension ClientMachine {
     guard isAnyLate else { return }
     for node in nodes.indices where nodes[node].isUsable { askForMap(node, at: now, into: &effects) }
     guard !overdue.isEmpty else { return }
-    let reasons = routes.indices.map(whyCutOff)
+    let reasons = routes.indices.map(partitionMessage)
     // Fail the newest calls first. Failing an older write would free a slot, and a queued write would be sent.
     for id in overdue.sorted(by: >) {
       guard let slot = calls[id]?.slot, let reason = reasons[slot] else { continue }
@@ -52,7 +52,7 @@ extension ClientMachine {
 
   /// Returns the error message for a partition. Returns nil unless at least half of the nodes are unreachable and none
   /// of the connected ones knows a leader of the keyspace.
-  private func whyCutOff(_ slot: Int) -> String? {
+  private func partitionMessage(_ slot: Int) -> String? {
     let members = listedNodes.compactMap(node(named:)).map { nodes[$0] }
     let silent = members.filter(\.isSilent)
     let heard = members.filter { $0.isUsable && !$0.isSilent }

@@ -31,7 +31,7 @@ extension ClientMachine {
   }
 
   /// Adds to a timeout's message any cause that a retry will not fix: a changed cluster id, or a rejected certificate.
-  func addLastingCause(to failure: inout CallFailure) {
+  func appendPermanentCause(to failure: inout CallFailure) {
     let isConnected = nodes.contains(where: \.isUsable)
     if !isConnected, let other = nodes.first(where: { $0.isForeign && $0.state == .ready }) {
       failure.isOfOtherCluster = true

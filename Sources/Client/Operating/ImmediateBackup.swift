@@ -27,7 +27,9 @@ package struct ImmediateBackup: Sendable {
     guard !view.writers.isEmpty else {
       throw OperatingError(.notApplied, "noWriter", "no reachable node has a [backup] table in its settings")
     }
-    for (node, _) in view.writers { try await client.hurryBackup(at: node.file.client, wantsBase: wantsBase) }
+    for (node, _) in view.writers {
+      try await client.requestImmediateBackup(at: node.file.client, wantsBase: wantsBase)
+    }
     progress("waiting for \(WriteProblem.list(view.writers.map(\.node.name)))")
     let waits = view.writers.map { [self] node, _ in
       (node.name, Task { try await wait(for: node.file.client, client, wantsBase: wantsBase, patience: patience) })
@@ -74,7 +76,7 @@ package struct ImmediateBackup: Sendable {
       // only every two seconds, because each attempt may leave a file behind.
       let mayAsk = backup.problem.isEmpty || Clock.now() - lastAsked >= .seconds(2)
       guard !isReached, mayAsk else { continue }
-      try await client.hurryBackup(at: address, wantsBase: false)
+      try await client.requestImmediateBackup(at: address, wantsBase: false)
       lastAsked = Clock.now()
     }
   }

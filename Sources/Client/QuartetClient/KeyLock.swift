@@ -27,7 +27,7 @@ extension ChangeSource {
     _ body: @escaping @Sendable (KeyLock) async throws -> Result
   ) async throws -> Result {
     let (lock, renewed) = try await acquire(key, timeToLive, holder)
-    let lastRenewal = RenewalTime(renewed)
+    let lastRenewal = LastLeaseRenewal(renewed)
     let result: Result
     do {
       result = try await withThrowingTaskGroup(of: Result?.self) { group in
@@ -110,7 +110,9 @@ extension ChangeSource {
   /// drift.
   private static func end(of timeToLive: Interval, since sent: Moment) -> Moment { sent + timeToLive * 9 / 10 }
 
-  private func keepAlive<Result>(_ lock: KeyLock, _ timeToLive: Interval, _ last: RenewalTime) async throws -> Result? {
+  private func keepAlive<Result>(_ lock: KeyLock, _ timeToLive: Interval, _ last: LastLeaseRenewal) async throws
+    -> Result?
+  {
     var next = last.moment.withLock { $0 } + timeToLive / 3
     while (try? await Task.sleep(nanoseconds: UInt64(max(next - Clock.now(), .zero).nanoseconds))) != nil {
       let (sent, end) = (Clock.now(), Self.end(of: timeToLive, since: last.moment.withLock { $0 }))
@@ -164,7 +166,7 @@ extension QuartetError {
 }
 
 /// The time at which the last successful lease renewal was sent, shared between tasks.
-private final class RenewalTime: Sendable {
+private final class LastLeaseRenewal: Sendable {
   let moment: Mutex<Moment>
   init(_ first: Moment) { moment = Mutex(first) }
 }

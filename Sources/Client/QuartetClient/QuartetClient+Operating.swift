@@ -41,7 +41,7 @@ extension QuartetClient {
   }
 
   /// Asks a node to write its backups now. Poll the node's status to learn when they are written.
-  package func hurryBackup(at address: String, wantsBase: Bool) async throws(QuartetError) {
+  package func requestImmediateBackup(at address: String, wantsBase: Bool) async throws(QuartetError) {
     let reply = try await perform(Call(.ask(.backup(wantsBase: wantsBase), of: .address(address))))
     guard case .done = reply.body else { throw .unexpected(reply) }
   }

@@ -34,7 +34,9 @@ extension Reactor {
   /// Opens a connection through the tunnel `outer`. The handler gets the same events as for a dialled connection.
   package func connect(through outer: ConnectionID, options: ConnectionOptions, tls: TLSOptions?) -> ConnectionID {
     if let tls, (try? prepareHandshakes(tls)) == nil { close(outer) }
-    guard let (inner, peer) = openInside(outer, options, state: .connecting) else { return failedConnection(ENOTCONN) }
+    guard let (inner, peer) = openInnerConnection(outer, options, state: .connecting) else {
+      return failedConnection(ENOTCONN)
+    }
     inner.tls = tls.map { TLSLink($0, peer: peer, listener: nil) }
     return inner.id
   }
@@ -42,13 +44,13 @@ extension Reactor {
   /// Treats what comes through the tunnel `outer` as a new connection to the listener, with all of its checks.
   package func accept(through outer: ConnectionID, on id: ListenerID) {
     guard let listener = listeners[id], makeRoomForHandshake(on: id) else { return close(outer) }
-    guard let (inner, peer) = openInside(outer, listener.options, state: .open) else { return }
+    guard let (inner, peer) = openInnerConnection(outer, listener.options, state: .open) else { return }
     admit(inner, from: peer, on: id)
   }
 
   /// Splices `outer` to a new socket pair, and returns the inner connection with the peer's address. Closes `outer` on
   /// failure.
-  private func openInside(
+  private func openInnerConnection(
     _ outer: ConnectionID, _ options: ConnectionOptions, state: Connection.State
   ) -> (Connection, Address)? {
     guard let carrier = find(outer), let (near, far) = Socket.pair() else {

@@ -7,11 +7,11 @@ extension LocalFiles {
     let beside = "\(path).\(UInt64.random(in: 0...UInt64.max))"
     defer { unlink(beside) }
     try replace(beside, with: bytes, mode: 0o600)
-    try moveKeeping(beside, to: path)
+    try moveWithoutOverwriting(beside, to: path)
   }
 
   /// Renames a file. Fails if `other` exists.
-  package static func moveKeeping(_ path: String, to other: String) throws(FileProblem) {
+  package static func moveWithoutOverwriting(_ path: String, to other: String) throws(FileProblem) {
     guard link(path, other) == 0 else { throw FileProblem("create", other) }
     guard unlink(path) == 0 else { throw FileProblem("remove", path) }
   }

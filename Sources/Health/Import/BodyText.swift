@@ -1,6 +1,6 @@
 /// Decodes an HTTP request body, accepting the same compression and encodings as imported files.
 package enum BodyText {
-  private final class Bytes: ImportInput, ImportStream {
+  private final class InMemoryInput: ImportInput, ImportStream {
     let name: String = "the body"
     let isOfLines: Bool = false
     private var bytes: [UInt8]?
@@ -15,7 +15,7 @@ package enum BodyText {
   ///
   /// - Returns: nil as soon as the text has more than `bytesMax` bytes.
   package static func utf8(_ body: [UInt8], bytesMax: Int) throws(ImportError) -> [UInt8]? {
-    let stream = try TextStream(Bytes(body))
+    let stream = try TextStream(InMemoryInput(body))
     var text: [UInt8] = []
     while let part = try stream.next() {
       text += part

@@ -112,7 +112,7 @@ public struct Exporter<Store: KeyValueStore> {
   ) async throws {
     let selected = try rows.compactMap { try select($0, in: exported.keyspace) }
     let (home, revision) = (Nation(store.name) ?? .england, exported.revision)
-    var links = FetchedLinkRows(silent: silent)
+    var links = PatientLinkRowCache(silent: silent)
     let standings = await links.standings(of: selected.map { ($0.json, home) }) { nation, keys in
       let source = nation == home ? store : otherKeyspace(nation)
       return try? await source?.get(

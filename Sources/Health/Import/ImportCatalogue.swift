@@ -148,11 +148,11 @@ struct ImportCatalogue {
   private(set) var people: [PersonIdentity] = []
   var bundles: [Bundle] = []
   /// The electronic prescription (EPS) item numbers in each node that has any.
-  var mentions: [Int: PrescriptionItemMention] = [:]
+  var mentions: [Int: PrescriptionItemInfo] = [:]
   /// Why resources are refused.
   private(set) var refusals: [ImportRefusal] = []
   /// For each patient number that is referred to, the stored patients who have it. Keyed by index into ``names``.
-  var peopleOnRecord: [Int: [PersonOnRecord]] = [:]
+  var peopleOnRecord: [Int: [StoredPerson]] = [:]
 
   private var sourcePlaces = ["": 0]
   /// For each input with an explicit source, the base URL that stands for that source.
@@ -325,7 +325,7 @@ struct ImportCatalogue {
   }
 
   /// Marks a name as ambiguous if the resources that share it belong to different patients.
-  mutating func settleNames() {
+  mutating func markAmbiguousNames() {
     for (place, node) in nodes.enumerated() where node.person == nil {
       guard let name = node.name, let first = node.first, let patient = patient(of: place),
         let other = self.patient(of: first), patient != other
@@ -444,7 +444,7 @@ struct ImportCatalogue {
   /// Refuses all resources that refer to a refused one, directly or indirectly.
   ///
   /// - Parameter order: all resources, targets of references first. Then one pass is enough, except for cycles.
-  mutating func spreadRefusals(in order: [Int]) {
+  mutating func propagateRefusals(in order: [Int]) {
     var hasChanged = true
     while hasChanged {
       hasChanged = false

@@ -39,7 +39,7 @@ struct ImportItem: Sendable {
   /// True for a conditional create (`ifNoneExist`), for which an existing resource is not an error.
   var isConditional: Bool
   /// For a patient who was matched to another source's record: the details to add to that record.
-  var addition: PatientAddition?
+  var addition: AdditionalPatientDetails?
 
   var reference: String { "\(type)/\(record)" }
 

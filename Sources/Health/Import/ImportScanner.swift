@@ -8,7 +8,7 @@ import QuartetJSON
 /// cluster.
 struct ImportScanner {
   /// Maps the resources of one input, by position, to their catalogue nodes. The later passes use it to store them.
-  struct InputMap {
+  struct InputResourceIndex {
     var form: InputReader.Form
     /// The index of the input.
     var number: Int
@@ -25,7 +25,7 @@ struct ImportScanner {
 
   private(set) var catalogue = ImportCatalogue()
   /// A map for each readable input. `places` has the indexes of those inputs.
-  private(set) var maps: [InputMap] = []
+  private(set) var maps: [InputResourceIndex] = []
   private(set) var places: [Int] = []
   private(set) var repeats: [(node: Int, place: ImportPlace, order: Int)] = []
   private(set) var report: ImportReport
@@ -87,7 +87,7 @@ struct ImportScanner {
     case .refused(let code, let reason): return refuse(ImportRefusal(start, 1, code, reason))
     }
     let source = sourceName.map { catalogue.source(named: $0) } ?? 0
-    var map = InputMap(form: form, number: catalogue.inputs.count - 1, source: source)
+    var map = InputResourceIndex(form: form, number: catalogue.inputs.count - 1, source: source)
     if form == .bundle {
       if let refusal = Self.refusal(ofBundle: bundleType, start, 1) { return refuse(refusal) }
       catalogue.bundles.append(ImportCatalogue.Bundle())
@@ -128,7 +128,7 @@ struct ImportScanner {
   mutating func take(_ entries: [ImportEntry], from sourceName: String, base: String) -> [ReferenceContext] {
     catalogue.inputs = ["the request"]
     catalogue.bundles = [ImportCatalogue.Bundle()]
-    let map = InputMap(form: .bundle, number: 0, bundle: 0, source: catalogue.source(named: sourceName))
+    let map = InputResourceIndex(form: .bundle, number: 0, bundle: 0, source: catalogue.source(named: sourceName))
     _ = catalogue.source(ofBase: base, in: 0, given: map.source, isOfEntry: true)
     for entry in entries { _ = take(entry, map, 0) }
     return entries.map { catalogue.context(of: $0, map.source, 0, 0) }
@@ -153,7 +153,7 @@ struct ImportScanner {
     return true
   }
 
-  private mutating func take(_ text: InputReader.Text, at place: ImportPlace, _ map: inout InputMap) {
+  private mutating func take(_ text: InputReader.Text, at place: ImportPlace, _ map: inout InputResourceIndex) {
     let order = map.texts.count
     var place = place
     guard let bytes = text.bytes else { return found.append(ImportRefusal(place, order, "tooLarge", Self.tooLong)) }
@@ -190,7 +190,7 @@ struct ImportScanner {
     endBundle(map.nodes[first...], place, order)
   }
 
-  private mutating func add(_ node: Int, _ place: ImportPlace, _ order: Int, _ map: inout InputMap) {
+  private mutating func add(_ node: Int, _ place: ImportPlace, _ order: Int, _ map: inout InputResourceIndex) {
     if node >= 0, node < newest {
       map.repeats.insert(map.nodes.count)
       repeats.append((node, place, order))
@@ -266,7 +266,7 @@ struct ImportScanner {
 
   /// Adds a bundle entry to the catalogue. Returns its node index, or -1 if it has no resource to import.
   private mutating func take(
-    _ entry: JSONValue, _ number: Int, _ place: ImportPlace, _ order: Int, _ map: InputMap, _ bundle: Int
+    _ entry: JSONValue, _ number: Int, _ place: ImportPlace, _ order: Int, _ map: InputResourceIndex, _ bundle: Int
   ) -> Int {
     if entry["request"]?["method"]?.string == "DELETE" {
       found.append(
@@ -295,7 +295,7 @@ struct ImportScanner {
   /// because those can identify a patient.
   private static func reason(deleting url: String) -> String {
     let what =
-      switch ReferenceText(url) {
+      switch ParsedFHIRReference(url) {
       case .relative(let type, let id), .absolute(_, let type, let id):
         (try? PatientNumber(id)) == nil ? "\(type)/\(id)" : "the \(type) whose id is a patient number"
       case .conditional(let type, _): "the \(type) that matches the entry's condition"
@@ -305,7 +305,7 @@ struct ImportScanner {
       + "If it is wrong, use --replace to import a version that is marked as wrong"
   }
 
-  private mutating func take(_ entry: ImportEntry, _ map: InputMap, _ bundle: Int?) -> Int {
+  private mutating func take(_ entry: ImportEntry, _ map: InputResourceIndex, _ bundle: Int?) -> Int {
     let resource = entry.resource
     // Stop computing "did you mean" hints once most of the input is being rejected. The first ones are enough.
     validator.suggestsNames = useless < 50 + usable
@@ -344,7 +344,7 @@ struct ImportScanner {
     return place
   }
 
-  private mutating func add(_ entry: ImportEntry, _ map: InputMap, _ bundle: Int?, isValid: Bool) -> Int {
+  private mutating func add(_ entry: ImportEntry, _ map: InputResourceIndex, _ bundle: Int?, isValid: Bool) -> Int {
     let (resource, type) = (entry.resource, entry.type)
     let context = catalogue.context(of: entry, map.source, map.number, bundle)
     // Conditional creates with the same condition mean the same resource.
@@ -359,7 +359,7 @@ struct ImportScanner {
       content: References.mark(of: resource, isLinked: false), whole: References.mark(of: resource, isLinked: true))
     node.statedHome = homes.statedHome(of: resource)
     node.impliedHome = homes.impliedHome(of: resource)
-    let mention = isValid ? PrescriptionItemMention(resource) : nil
+    let mention = isValid ? PrescriptionItemInfo(resource) : nil
     var references: [ImportCatalogue.Reference] = []
     for (role, value) in References.all(in: resource) {
       guard var reference = catalogue.reference(value, role, context) else { continue }
@@ -390,13 +390,13 @@ struct ImportScanner {
   private mutating func registerAliases(_ node: Int, _ entry: ImportEntry, _ bundle: Int?) {
     if let bundle {
       if let url = entry.fullURL {
-        catalogue.setAlias(ReferenceText.withoutVersion(url), in: bundle, to: node)
+        catalogue.setAlias(ParsedFHIRReference.withoutVersion(url), in: bundle, to: node)
         if url.hasPrefix("urn:") { catalogue.setAlias(url, in: nil, to: node) }
       }
       if let id = entry.resource["id"]?.string { catalogue.setAlias("\(entry.type)/\(id)", in: bundle, to: node) }
     }
     if let condition = entry.condition {
-      catalogue.setCondition(entry.type, ReferenceText.plain(condition), to: node)
+      catalogue.setCondition(entry.type, ParsedFHIRReference.plain(condition), to: node)
     }
     guard Self.directory.contains(entry.type) else { return }
     for identifier in entry.resource["identifier"]?.array ?? [] {
@@ -430,7 +430,7 @@ extension ImportCatalogue {
   /// `fullUrl`.
   mutating func context(of entry: ImportEntry, _ source: Int, _ input: Int, _ bundle: Int?) -> ReferenceContext {
     var context = ReferenceContext(source: source, given: source, input: input, bundle: bundle)
-    guard let url = entry.fullURL, case .absolute(let base, let type, let id) = ReferenceText(url),
+    guard let url = entry.fullURL, case .absolute(let base, let type, let id) = ParsedFHIRReference(url),
       type == entry.type, entry.resource["id"]?.string ?? id == id
     else { return context }
     context.base = base
@@ -446,7 +446,7 @@ extension ImportCatalogue {
     if let number = PatientNumber(identifier: value["identifier"]) {
       reference.beside = name(R4.Patient.type, "?\(Self.condition(number))", of: 0)
     }
-    switch ReferenceText(text) {
+    switch ParsedFHIRReference(text) {
     case .contained, .elsewhere:
       guard let bundle = context.bundle, let alias = knownAlias(text, in: bundle) else { return nil }
       reference.alias = alias
@@ -457,16 +457,16 @@ extension ImportCatalogue {
       reference.alias = context.bundle.map { alias((context.base.map { "\($0)/" } ?? "") + "\(type)/\(id)", in: $0) }
       reference.name = name(type, id, of: ResourceID(id)?.isMadeHere ?? false ? 0 : context.source)
     case .absolute(let base, let type, let id):
-      reference.alias = context.bundle.map { alias(ReferenceText.withoutVersion(text), in: $0) }
+      reference.alias = context.bundle.map { alias(ParsedFHIRReference.withoutVersion(text), in: $0) }
       reference.name = name(
         type, id,
         of: ResourceID(id)?.isMadeHere ?? false
           ? 0 : source(ofBase: base, in: context.input, given: context.given, isOfEntry: false))
     case .conditional(let type, let query):
-      let number = ReferenceText.identifier(of: query).flatMap {
+      let number = ParsedFHIRReference.identifier(of: query).flatMap {
         PatientNumber(identifier: ["system": .string($0.system), "value": .string($0.value)])
       }
-      reference.name = name(type, "?\(number.map { Self.condition($0) } ?? ReferenceText.plain(query))", of: 0)
+      reference.name = name(type, "?\(number.map { Self.condition($0) } ?? ParsedFHIRReference.plain(query))", of: 0)
     }
     return reference
   }

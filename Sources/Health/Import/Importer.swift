@@ -75,7 +75,7 @@ public struct Importer<Store: KeyValueStore> {
     survey.reportEmptyInputs()
     report = survey.report
     var catalogue = survey.end()
-    catalogue.settleNames()
+    catalogue.markAmbiguousNames()
     let order = catalogue.setLevels()
     var finder = RecordFinder(writer.encounters, options, catalogue, at: writer.clock())
     catalogue = ImportCatalogue()
@@ -166,7 +166,7 @@ public struct Importer<Store: KeyValueStore> {
       await drain(&group)
       if let failure { throw failure }
     }
-    try await storeDisputes(&group)
+    try await storeAmbiguousIDMarkers(&group)
     try await completeMerges()
     try await ImportError.asking { () async throws(QuartetError) in
       _ = try await system.delete(markKey, options: WriteOptions(timeout: options.timeout))
@@ -174,7 +174,7 @@ public struct Importer<Store: KeyValueStore> {
   }
 
   private mutating func store(
-    _ input: any ImportInput, _ map: ImportScanner.InputMap, at level: Int,
+    _ input: any ImportInput, _ map: ImportScanner.InputResourceIndex, at level: Int,
     from start: ImportCheckpointTracker.ResumeCheckpoint, _ group: inout Group
   ) async throws(ImportError) {
     func isWanted(_ entry: Int) -> Bool {
@@ -199,7 +199,7 @@ public struct Importer<Store: KeyValueStore> {
 
   /// Parses a line, bundle entry or file into its resources, in the same order as the first pass did.
   private static func entries(
-    of text: InputReader.Text, _ map: ImportScanner.InputMap, _ input: any ImportInput
+    of text: InputReader.Text, _ map: ImportScanner.InputResourceIndex, _ input: any ImportInput
   ) throws(ImportError) -> [ImportEntry?] {
     guard let bytes = text.bytes,
       let json = try? JSONValue(parsing: bytes, limits: .input)
@@ -214,7 +214,7 @@ public struct Importer<Store: KeyValueStore> {
   }
 
   private mutating func store(
-    _ entry: ImportEntry?, _ place: Int, _ map: ImportScanner.InputMap,
+    _ entry: ImportEntry?, _ place: Int, _ map: ImportScanner.InputResourceIndex,
     from start: ImportCheckpointTracker.ResumeCheckpoint, _ group: inout Group
   ) async throws(ImportError) {
     let node = links.catalogue.nodes[place]
@@ -244,7 +244,7 @@ public struct Importer<Store: KeyValueStore> {
       report.linked += 1
       if !node.isSettled {
         let body = entry.resource.serialized()
-        item.addition = PatientAddition(to: record, entry.resource)
+        item.addition = AdditionalPatientDetails(to: record, entry.resource)
         (item.bytes, item.digest) = (body.count, Digest(of: body))
       }
     } else if node.isSettled {
@@ -297,7 +297,7 @@ public struct Importer<Store: KeyValueStore> {
   /// Files that are imported without `--source` share one id space, so two suppliers may use the same id for different
   /// patients. The marker stops later imports from resolving a reference by that id alone, which could pick the wrong
   /// patient.
-  private mutating func storeDisputes(_ group: inout Group) async throws(ImportError) {
+  private mutating func storeAmbiguousIDMarkers(_ group: inout Group) async throws(ImportError) {
     for place in links.catalogue.nodes.indices {
       let node = links.catalogue.nodes[place]
       guard let record = node.disputed, let nation = record.home else { continue }

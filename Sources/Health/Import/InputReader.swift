@@ -50,7 +50,7 @@ struct InputReader {
 
   /// Detects an input's format. This may read the whole input, because `resourceType` can be its last field.
   static func look(at input: any ImportInput) throws(ImportError) -> DetectedFormat {
-    guard try !TextStream.unpacksTooFar(input) else {
+    guard try !TextStream.isGzipBomb(input) else {
       return .refused(
         code: "tooLarge",
         reason: "the file unpacks to more than \(ImportLimits.unpackingFactorMax) times its size, so it was skipped: "

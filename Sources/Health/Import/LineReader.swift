@@ -17,14 +17,14 @@ struct LineReader {
 
   /// The next line that is not blank.
   mutating func next() throws(ImportError) -> Line? {
-    while let line = try nextOfAny() {
+    while let line = try nextRawLine() {
       if line.bytes?.isBlank ?? false { continue }
       return line
     }
     return nil
   }
 
-  private mutating func nextOfAny() throws(ImportError) -> Line? {
+  private mutating func nextRawLine() throws(ImportError) -> Line? {
     let blank = buffer.endOfRun(from: position)
     number += blank.lines
     position = blank.lineStart

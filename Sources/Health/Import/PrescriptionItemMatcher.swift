@@ -5,7 +5,7 @@ import QuartetIdentifiers
 import QuartetJSON
 
 /// The Electronic Prescription Service (EPS) item numbers in an imported MedicationRequest or MedicationDispense.
-struct PrescriptionItemMention: Sendable {
+struct PrescriptionItemInfo: Sendable {
   let numbers: [PrescriptionItemNumber]
   /// The prescription item's stage in its life cycle. Nil for a dispense.
   let stage: PrescriptionItemStage?
@@ -27,10 +27,10 @@ struct PrescriptionItemMention: Sendable {
 /// own record, so it cannot match another patient's item.
 struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
   /// A patient, with the imported resources that mention that patient's prescription items.
-  struct PatientMentions: Sendable {
+  struct PatientPrescriptionGroup: Sendable {
     var record: ResourceID?
     var numbers: [PatientNumber]
-    var mentions: [(node: Int, mention: PrescriptionItemMention)] = []
+    var mentions: [(node: Int, mention: PrescriptionItemInfo)] = []
   }
 
   struct Item: Sendable {
@@ -65,7 +65,7 @@ struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
     timeout = options.timeout
   }
 
-  func items(of owner: PatientMentions) async throws(EncounterError) -> [Item] {
+  func items(of owner: PatientPrescriptionGroup) async throws(EncounterError) -> [Item] {
     try await filed(R4.MedicationRequest.type, owner).compactMap { (one: StoredJSON) -> Item? in
       guard let number = PrescriptionItemNumber(ofItem: one.json), let record = ResourceID(one.id.text, at: one.nation)
       else {
@@ -76,13 +76,15 @@ struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
     }
   }
 
-  private func filed(_ type: String, _ owner: PatientMentions) async throws(EncounterError) -> [StoredJSON] {
+  private func filed(_ type: String, _ owner: PatientPrescriptionGroup) async throws(EncounterError) -> [StoredJSON] {
     try await store.filed(type, of: owner.record, numbers: owner.numbers, timeout: timeout)
   }
 
   /// Marks a patient's open prescription items as dispensed where a dispense refers to them, and returns warnings for
   /// the user. Call it after everything is stored, because an item and its dispense can arrive in either order.
-  func complete(_ owner: PatientMentions, _ writer: ImportWriter<Store>) async throws(EncounterError) -> [ItemWarning] {
+  func complete(_ owner: PatientPrescriptionGroup, _ writer: ImportWriter<Store>) async throws(EncounterError)
+    -> [ItemWarning]
+  {
     let items: [Item] = try await items(of: owner)
     var given: [(number: PrescriptionItemNumber, dispense: ResourceID)] = []
     for one in try await filed(R4.MedicationDispense.type, owner) where Self.isHandedOut(one.json) {

@@ -9,13 +9,13 @@ extension RecordFinder {
 
   /// Groups the resources that mention prescription items by patient. Patients must already have been assigned their
   /// records.
-  private func owners(in order: [Int]) -> [Matcher.PatientMentions] {
-    var owners: [Matcher.PatientMentions] = []
+  private func owners(in order: [Int]) -> [Matcher.PatientPrescriptionGroup] {
+    var owners: [Matcher.PatientPrescriptionGroup] = []
     var places: [String: Int] = [:]
     for node in order where catalogue.nodes[node].refusal == nil {
       guard let mention = catalogue.mentions[node] else { continue }
-      let owner: Matcher.PatientMentions = owner(of: node, mention.subject)
-      let record: String? = owner.record.map { "\($0.home ?? Self.lastResort)/\($0)" }
+      let owner: Matcher.PatientPrescriptionGroup = owner(of: node, mention.subject)
+      let record: String? = owner.record.map { "\($0.home ?? Self.fallbackNation)/\($0)" }
       let key: String = record ?? owner.numbers.first.map { ImportCatalogue.condition($0) } ?? "\(node)"
       let place: Int = places[key] ?? owners.count
       if place == owners.count { owners.append(owner) }
@@ -25,9 +25,10 @@ extension RecordFinder {
     return owners
   }
 
-  private func owner(of node: Int, _ subject: PatientReference?) -> Matcher.PatientMentions {
+  private func owner(of node: Int, _ subject: PatientReference?) -> Matcher.PatientPrescriptionGroup {
     if let target = catalogue.patient(of: node) {
-      var owner: Matcher.PatientMentions = Matcher.PatientMentions(record: record(of: target, for: node), numbers: [])
+      var owner: Matcher.PatientPrescriptionGroup = Matcher.PatientPrescriptionGroup(
+        record: record(of: target, for: node), numbers: [])
       if case .node(let patient) = target { owner.numbers = identity(patient)?.numbers ?? [] }
       return owner
     }
@@ -35,7 +36,7 @@ extension RecordFinder {
       ReferenceRewriter(catalogue).patient(with: $0, subject, from: catalogue.nodes[node].input)
     }
     let number: PatientNumber? = subject?.json["reference"] == nil ? subject?.number : nil
-    return Matcher.PatientMentions(record: record, numbers: number.map { [$0] } ?? [])
+    return Matcher.PatientPrescriptionGroup(record: record, numbers: number.map { [$0] } ?? [])
   }
 
   /// For each imported prescription item, finds the stored items and the preceding imported item that have the same
@@ -71,7 +72,7 @@ extension RecordFinder {
   /// Assigns a prescription item to the record with the same item number. Returns false if the caller should match it
   /// by id instead.
   /// - Parameter own: the record that the item's id maps to, if any.
-  mutating func takeItem(_ node: Int, own: ResourceID?) -> Bool {
+  mutating func assignByItemNumber(_ node: Int, own: ResourceID?) -> Bool {
     guard let stage = catalogue.mentions[node]?.stage else { return false }
     let one: ImportCatalogue.Node = catalogue.nodes[node]
     var copies: [Matcher.Item] = storedItems[node] ?? []

@@ -12,13 +12,13 @@ extension RecordFinder {
   }
 
   mutating func decidePatient(
-    _ node: Int, _ known: [CandidateRecord], isMapped: Bool, _ people: [PersonOnRecord]
+    _ node: Int, _ known: [CandidateRecord], isMapped: Bool, _ people: [StoredPerson]
   ) async throws(ImportError) {
     guard let person = identity(node) else { return }
     if let same = recordOfSamePerson(node, known) { return try await take(node, same) }
     // Reject the patient if their id belongs to another person's record. An id without a source may exist in several
     // nations, so for such an id only the record in the patient's own nation counts.
-    let home = home(of: node) ?? Self.lastResort
+    let home = home(of: node) ?? Self.fallbackNation
     if let other = known.first(where: { isMapped || !mayBeRenamed(node) && $0.record.home == home }) {
       let earlier = PersonIdentity(patient: other.stored.body, at: now)
       if let obstacle = person.obstacle(toReplacing: earlier) {
@@ -35,7 +35,7 @@ extension RecordFinder {
     }
     // A patient with a `replaced-by` link gets a separate record instead of being matched by number, so the link is
     // kept.
-    guard successor(of: node) == nil else { return takeNew(node, isFree: known.isEmpty) }
+    guard successor(of: node) == nil else { return assignNewRecord(node, isFree: known.isEmpty) }
     var others = people.map { CandidatePatient(record: $0.record, identity: $0.identity) }
     for holder in person.numbers.compactMap({ holders[$0] }) {
       guard let record = catalogue.nodes[holder].record, let identity = identity(holder) else { continue }
@@ -57,7 +57,7 @@ extension RecordFinder {
     if let other = others.first(where: { !isExported(node) || $0.identity.isActive && person.isActive }) {
       sharing.append((node, other.record))
     }
-    takeNew(node, isFree: known.isEmpty)
+    assignNewRecord(node, isFree: known.isEmpty)
   }
 
   /// A stored or imported patient who shares an NHS, CHI or H&C number with the patient being matched.
@@ -154,7 +154,7 @@ extension RecordFinder {
 
   /// Skips writing a patient whose `replaced-by` link resolves to the patient's own record. The source's two patients
   /// are one record in this cluster, and that record must stay active.
-  mutating func settleMergesIntoThemselves(among patients: [Int]) {
+  mutating func skipSelfMerges(among patients: [Int]) {
     for node in patients where catalogue.nodes[node].isThere {
       guard let target = successor(of: node), catalogue.record(of: target) == catalogue.nodes[node].record else {
         continue

@@ -32,7 +32,7 @@ struct RecordFinder<Store: KeyValueStore> {
   var contested: Set<String> = []
   /// The patients who get a separate record although another record has the same number. They cause a warning.
   var sharing: [(node: Int, other: ResourceID)] = []
-  var itemOwners: [Matcher.PatientMentions] = []
+  var itemOwners: [Matcher.PatientPrescriptionGroup] = []
   /// For each imported prescription item, the same patient's stored items that have the same item number.
   var storedItems: [Int: [Matcher.Item]] = [:]
   /// The nodes from EPS messages, such as cancellations, that end a prescription item which was not found.
@@ -74,10 +74,10 @@ struct RecordFinder<Store: KeyValueStore> {
     // Match active patients first, so that they create the record which inactive copies of the same person then share.
     try await find(
       patients.filter { identity($0)?.isActive != false } + patients.filter { identity($0)?.isActive == false })
-    settleMergesIntoThemselves(among: patients)
+    skipSelfMerges(among: patients)
     try await findItems(in: order)
     try await find(order.filter { catalogue.nodes[$0].type != R4.Patient.type })
-    catalogue.spreadRefusals(in: order)
+    catalogue.propagateRefusals(in: order)
   }
 
   // MARK: Querying the cluster
@@ -178,7 +178,7 @@ struct RecordFinder<Store: KeyValueStore> {
     }
   }
 
-  private func people(with numbers: [PatientNumber]) async throws(ImportError) -> [[PersonOnRecord]] {
+  private func people(with numbers: [PatientNumber]) async throws(ImportError) -> [[StoredPerson]] {
     let (encounters, timeout) = (encounters, options.timeout)
     return try await queryInChunks(numbers, size: 1) { (part) async throws(EncounterError) in
       [try await encounters.people(with: part[0], releases: true, timeout: timeout)]
@@ -198,7 +198,7 @@ struct RecordFinder<Store: KeyValueStore> {
 
   private func number(askedFor name: ImportCatalogue.Name) -> PatientNumber? {
     guard name.type == R4.Patient.type, name.id.hasPrefix("?"),
-      let asked = ReferenceText.identifier(of: String(name.id.dropFirst()))
+      let asked = ParsedFHIRReference.identifier(of: String(name.id.dropFirst()))
     else { return nil }
     return PatientNumber.Scheme(system: asked.system).flatMap { try? PatientNumber(asked.value, as: $0) }
   }
@@ -276,11 +276,11 @@ struct RecordFinder<Store: KeyValueStore> {
       node.type, id, names: id.isMadeHere ? [] : [catalogue.sourceID(of: node)])
   }
 
-  private func people(of nodes: [Int]) async throws(ImportError) -> [Int: [PersonOnRecord]] {
+  private func people(of nodes: [Int]) async throws(ImportError) -> [Int: [StoredPerson]] {
     let asked = nodes.flatMap { node in
       (catalogue.nodes[node].person.map { catalogue.people[$0].numbers } ?? []).map { (node, $0) }
     }
-    var people: [Int: [PersonOnRecord]] = [:]
+    var people: [Int: [StoredPerson]] = [:]
     for ((node, _), answer) in zip(asked, try await self.people(with: asked.map(\.1))) where !answer.isEmpty {
       people[node, default: []] += answer
     }
@@ -300,24 +300,25 @@ struct RecordFinder<Store: KeyValueStore> {
     // Find the stored version of this resource. Where equal ids may be a coincidence, the content must be identical
     // too.
     let same = known.first {
-      isAboutSame(node, $0.stored.body) && (isMapped || !mayBeRenamed(node) || hasIdenticalContent($0))
+      concernsSamePatient(node, $0.stored.body) && (isMapped || !mayBeRenamed(node) || hasIdenticalContent($0))
         || catalogue.patient(of: node) == nil && $0.stored.body.patientReferred?.hasPrefix("#") == true
           && hasIdenticalContent($0)
     }
     // Skip the reference checks if an identical resource is stored, because it passed them when it was first imported.
     if !(same.map(hasIdenticalContent) ?? false) { validateReferences(of: node) }
     guard catalogue.nodes[node].refusal == nil else { return }
-    if takeItem(node, own: (same ?? (isMapped || !mayBeRenamed(node) ? known.first : nil))?.record) { return }
+    if assignByItemNumber(node, own: (same ?? (isMapped || !mayBeRenamed(node) ? known.first : nil))?.record) { return }
     // If the source's id is mapped to a record, use it even if the patient differs: a source may correct its own
     // resource.
     if let known = same ?? (isMapped ? known.first : nil) {
       catalogue.nodes[node].record = known.record
       catalogue.nodes[node].isThere = true
       guard hasIdenticalContent(known) else { return }
-      catalogue.nodes[node].isMended = pointsElsewhere(known.stored.body) || isFoundNow(node, known.stored.body)
+      catalogue.nodes[node].isMended =
+        hasAbsolutePatientReference(known.stored.body) || canNowResolvePatient(node, known.stored.body)
       catalogue.nodes[node].isSettled = namesMergedRecord(node, known.stored.body)
     } else if known.isEmpty || mayBeRenamed(node) {
-      takeNew(node, isFree: known.isEmpty)
+      assignNewRecord(node, isFree: known.isEmpty)
     } else {
       catalogue.nodes[node].disputed = known[0].record
       refuse(
@@ -330,13 +331,13 @@ struct RecordFinder<Store: KeyValueStore> {
 
   /// True if a stored resource refers to its patient by an absolute URL. Earlier releases stored such references
   /// unresolved.
-  private func pointsElsewhere(_ stored: JSONValue) -> Bool {
-    guard let text = stored.patientReferred, case .absolute = ReferenceText(text) else { return false }
+  private func hasAbsolutePatientReference(_ stored: JSONValue) -> Bool {
+    guard let text = stored.patientReferred, case .absolute = ParsedFHIRReference(text) else { return false }
     return true
   }
 
   /// True if a stored resource gives its patient only by identifier, and this import can resolve that to a record.
-  private func isFoundNow(_ node: Int, _ stored: JSONValue) -> Bool {
+  private func canNowResolvePatient(_ node: Int, _ stored: JSONValue) -> Bool {
     PatientReference(in: stored).map { $0.json["reference"] == nil } == true
       && catalogue.targets(of: node).contains { $0.role == .described && catalogue.record(of: $0.target) != nil }
   }
@@ -350,7 +351,7 @@ struct RecordFinder<Store: KeyValueStore> {
   }
 
   /// Whether a stored resource has the same patient as a resource of the import.
-  private func isAboutSame(_ node: Int, _ stored: JSONValue) -> Bool {
+  private func concernsSamePatient(_ node: Int, _ stored: JSONValue) -> Bool {
     if namesMergedRecord(node, stored) { return true }
     guard let patient = catalogue.patient(of: node) else {
       guard stored.patientReferred != nil else { return true }
@@ -361,7 +362,7 @@ struct RecordFinder<Store: KeyValueStore> {
     }
     guard let text = stored.patientReferred else { return false }
     if let record = record(of: patient, for: node) { if text == "\(R4.Patient.type)/\(record)" { return true } }
-    switch (ReferenceText(text), patient) {
+    switch (ParsedFHIRReference(text), patient) {
     case (.absolute(let base, let type, let id), _):
       return catalogue.knownTarget(type, id, at: base, from: catalogue.nodes[node].input) == patient
     case (.relative(let type, let id), .name(let name)):
@@ -403,19 +404,19 @@ struct RecordFinder<Store: KeyValueStore> {
       case .name(let name):
         let named = catalogue.names[name]
         let what = "the referenced \(named.type)"
-        let tellsWhose = [R4.Patient.type, R4.Encounter.type].contains(named.type) && role != .other
+        let determinesPatient = [R4.Patient.type, R4.Encounter.type].contains(named.type) && role != .other
         switch named.found {
         case .record: break
-        case .namesakes where tellsWhose && record(of: target, for: node) == nil:
+        case .namesakes where determinesPatient && record(of: target, for: node) == nil:
           refuse(
             node, "ambiguous",
             "\(what) exists in several nations: choose one with --nation, or add the patient's number to the reference")
-        case .unsafe(let reason) where tellsWhose:
+        case .unsafe(let reason) where determinesPatient:
           refuse(node, "unknownRecord", "\(what) is not in this import: \(reason)")
-        case .unknown where tellsWhose && (named.source != 0 || named.id.hasPrefix("?")) && !hasPatient(node):
+        case .unknown where determinesPatient && (named.source != 0 || named.id.hasPrefix("?")) && !hasPatient(node):
           refuse(node, "unknownRecord", "\(what) was not found in this import or in the cluster")
         case .unknown
-        where named.id.hasPrefix("?") && ReferenceText.identifier(of: String(named.id.dropFirst())) == nil:
+        where named.id.hasPrefix("?") && ParsedFHIRReference.identifier(of: String(named.id.dropFirst())) == nil:
           refuse(
             node, "unknownRecord", "no \(named.type) in this import or in the cluster matches a conditional reference")
         case .namesakes, .unsafe, .unknown: break
@@ -451,8 +452,8 @@ struct RecordFinder<Store: KeyValueStore> {
 
   /// Assigns a new record to a resource.
   /// - Parameter isFree: true if the cluster has nothing under the resource's own id.
-  mutating func takeNew(_ node: Int, isFree: Bool) {
-    let home = home(of: node) ?? Self.lastResort
+  mutating func assignNewRecord(_ node: Int, isFree: Bool) {
+    let home = home(of: node) ?? Self.fallbackNation
     if self.home(of: node) == nil { homeless.append(node) }
     let one = catalogue.nodes[node]
     var own: Int?
@@ -516,7 +517,7 @@ struct RecordFinder<Store: KeyValueStore> {
   }
 
   /// The nation for resources whose nation is unknown.
-  static var lastResort: Nation { .england }
+  static var fallbackNation: Nation { .england }
 
   mutating func refuse(_ node: Int, _ code: String, _ reason: String) {
     catalogue.refuse(node, code, reason)

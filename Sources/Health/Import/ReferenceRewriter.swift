@@ -67,7 +67,7 @@ struct ReferenceRewriter {
     if case .node(let node) = target, let record = catalogue.nodes[node].record,
       let person = catalogue.nodes[node].person
     {
-      people = [PersonOnRecord(record: record, identity: catalogue.people[person])]
+      people = [StoredPerson(record: record, identity: catalogue.people[person])]
     }
     let fitting = reference.fitting(people, \.identity)
     return fitting.count == 1 ? fitting[0].record : nil
@@ -100,7 +100,7 @@ struct ReferenceRewriter {
     case .array(let elements): return .array(elements.map { rewritten($0, context) })
     case .object(let members):
       if !linked.isEmpty, value["identifier"] != nil, let resolved = linked[value] { return resolved }
-      if let text = value["reference"]?.string, case .conditional(let type, let query) = ReferenceText(text) {
+      if let text = value["reference"]?.string, case .conditional(let type, let query) = ParsedFHIRReference(text) {
         return .object(conditional(members, value, type, query, context))
       }
       return .object(
@@ -127,7 +127,7 @@ struct ReferenceRewriter {
     if stored.hasPrefix("urn:") {
       noteOnce(
         "danglingReference", "a 'urn:' reference does not match exactly one imported entry, so it is stored unresolved")
-    } else if stored != given, ReferenceText.withoutVersion(given) != given {
+    } else if stored != given, ParsedFHIRReference.withoutVersion(given) != given {
       // The version is dropped because the cluster numbers versions itself, so the source's number would be wrong.
       noteOnce(
         "versionDropped",
@@ -160,10 +160,10 @@ struct ReferenceRewriter {
     guard let reference = catalogue.reference(value, .other, context) else { return text }
     let target = catalogue.target(of: reference, from: context.input)
     if let found = self.reference(to: target) {
-      return keepsVersions && ReferenceText.withoutVersion(text) == found ? text : found
+      return keepsVersions && ParsedFHIRReference.withoutVersion(text) == found ? text : found
     }
     // Make an unresolved reference absolute. If it stayed relative, it could later match another source's record.
-    guard case .relative(let type, let id) = ReferenceText(text), context.source != 0 else { return text }
+    guard case .relative(let type, let id) = ParsedFHIRReference(text), context.source != 0 else { return text }
     return "\(catalogue.base(of: context.source))/\(type)/\(id)"
   }
 
@@ -175,7 +175,7 @@ struct ReferenceRewriter {
     let text = "\(type)?\(query)"
     let found = self.text(for: value, text, context)
     if found != text { return members.map { $0.name == "reference" ? JSONMember($0.name, .string(found)) : $0 } }
-    guard let (system, value) = ReferenceText.identifier(of: query) else { return members }
+    guard let (system, value) = ParsedFHIRReference.identifier(of: query) else { return members }
     notes.append(
       ImportRefusal.Issue(
         code: "notOnRecord", path: "",

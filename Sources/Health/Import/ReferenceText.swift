@@ -2,7 +2,7 @@ import QuartetEncounters
 import QuartetFHIR
 
 /// A parsed FHIR R4 reference (hl7.org/fhir/R4/references.html).
-package enum ReferenceText: Hashable {
+package enum ParsedFHIRReference: Hashable {
   /// `#id`: a contained resource.
   case contained
   /// `Patient/1`, also with `/_history/2`.

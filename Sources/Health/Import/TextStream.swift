@@ -32,7 +32,7 @@ final class TextStream {
 
   /// Detects a gzip bomb: a file that expands far more than real data does. This check runs first, because
   /// decompressing is much cheaper than parsing and validating.
-  static func unpacksTooFar(_ input: any ImportInput) throws(ImportError) -> Bool {
+  static func isGzipBomb(_ input: any ImportInput) throws(ImportError) -> Bool {
     let packed = PeekableStream(try input.open())
     guard GzipStream.begins(try packed.peek(2)) else { return false }
     let stream = try GzipStream(packed, name: input.name)

@@ -144,7 +144,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
   /// Returns an entry's relative attachment URLs. They must be resolved like references, because another caller would
   /// interpret them against its own ids.
   private func attachments(of node: Int) -> [String] {
-    uris[node].filter { if case .relative = ReferenceText($0) { true } else { false } }
+    uris[node].filter { if case .relative = ParsedFHIRReference($0) { true } else { false } }
   }
 
   // MARK: The operation

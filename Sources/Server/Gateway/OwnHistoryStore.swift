@@ -21,7 +21,7 @@ struct OwnHistoryStore: KeyValueStore {
     let deadline = Deadline(in: options.timeout ?? limits.timeout)
     let reply = try await store.read(query, options: options)
     guard reply.origin.node != node, let own = await probe.ask(within: limits.aliveWithin)?.status,
-      own.doubts(term: reply.origin.term, of: name)
+      own.isInLaterEra(term: reply.origin.term, of: name)
     else { return reply }
     return try await store.read(query, options: ReadOptions(timeout: deadline.remaining, node: node))
   }
@@ -40,7 +40,7 @@ struct OwnHistoryStore: KeyValueStore {
 extension NodeStatus {
   /// True if this node is in a later era than `term`. The era is the high bits of a Raft term, and each membership
   /// change raises it.
-  fileprivate func doubts(term: UInt64, of keyspace: String) -> Bool {
+  fileprivate func isInLaterEra(term: UInt64, of keyspace: String) -> Bool {
     groups.contains { $0.keyspace == keyspace && Term($0.term).era > Term(term).era }
   }
 }

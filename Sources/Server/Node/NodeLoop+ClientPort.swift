@@ -17,7 +17,7 @@ extension NodeLoop {
     for probe in probes.accepted(reactor) { replicas.noteAccepted(probe) }
   }
 
-  private func obstacle(at now: Moment) -> ClientPortState.Obstacle? {
+  private func obstacle(at now: Moment) -> ClientPortState.ClientPortFault? {
     if context.tls?.gatewayState.dateProblem != nil { return .invalidCertificate }
     if context.listenStates.hasProblem(.client) { return .notListening }
     if reactor.areHandshakesStuck { return .stuckHandshakes }

@@ -10,7 +10,7 @@ extension NodeLoop {
       (node: peer.node, addresses: peer.addresses.compactMap { dialable($0, of: peer.node) })
     }
     peers.follow(wanted, reactor)
-    expectCertificates()
+    refreshCertificateChecks()
     guard view.isReplaced else { return }
     context.log.error(ControlView.replacedText)
     for connection in clients.all(but: []) { reactor.close(connection, afterFlush: true) }

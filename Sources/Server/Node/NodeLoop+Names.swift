@@ -8,11 +8,11 @@ extension NodeLoop {
   func cannotDial(_ connection: ConnectionID, problem: AddressProblem) {
     if let event = probes.ended(connection, reason: "\(problem)") { events.append(event) }
     guard let node = peers.cannotDial(connection, problem) else { return }
-    context.log.warning(NodeWarnings.undialled(node, problem))
+    context.log.warning(NodeWarnings.dialFailure(node, problem))
   }
 
   var addressWarnings: [String] {
-    context.listenStates.warnings + peers.addressProblems.map(NodeWarnings.undialled)
+    context.listenStates.warnings + peers.addressProblems.map(NodeWarnings.dialFailure)
       + [context.certificateWarning].compactMap { $0 }
   }
 

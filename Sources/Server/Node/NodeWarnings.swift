@@ -28,7 +28,7 @@ enum NodeWarnings {
       + "without TLS a node uses only loopback"
   }
 
-  static func undialled(_ node: NodeID, _ problem: AddressProblem) -> String {
+  static func dialFailure(_ node: NodeID, _ problem: AddressProblem) -> String {
     guard case .notLoopback = problem else { return "cannot dial \(node), and keeps trying: \(problem)" }
     return "cannot dial \(node): \(problem); add a [tls] table to the settings"
   }

@@ -83,7 +83,7 @@ extension JSONValue {
   }
 
   /// The resource without the version, time and tags that the server adds to `meta` in its responses.
-  var unserved: JSONValue {
+  var withoutServerMeta: JSONValue {
     guard var meta = self["meta"], meta.members != nil else { return self }
     meta.setMember("versionId", to: nil)
     meta.setMember("lastUpdated", to: nil)

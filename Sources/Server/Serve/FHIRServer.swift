@@ -34,7 +34,7 @@ package final class FHIRServer: Sendable {
     package var certificates: [Certificate] { [credentials, https].flatMap { $0?.context.chain ?? [] } }
   }
 
-  private struct Running {
+  private struct RunningServer {
     let server: HTTPServer
     let recording: Task<Void, Never>
     let periodic: [Task<Void, Never>]
@@ -68,7 +68,7 @@ package final class FHIRServer: Sendable {
   private let requests = RequestMetrics()
   private let health = ServerHealth()
   private let waitingProbes = Mutex<[(request: HTTPRequest, responder: HTTPResponder)]>([])
-  private let running = Mutex<Running?>(nil)
+  private let running = Mutex<RunningServer?>(nil)
 
   /// - Parameters:
   ///   - status: returns the JSON of `quartet cluster status`, with its verdict.
@@ -120,7 +120,7 @@ package final class FHIRServer: Sendable {
         log(LogLine(.warning, "reads in \($0) cannot be recorded in the access log now: \($1.message)"))
       }
     }
-    running.withLock { $0 = Running(server: server, recording: recording, periodic: periodic) }
+    running.withLock { $0 = RunningServer(server: server, recording: recording, periodic: periodic) }
     return address
   }
 
@@ -233,7 +233,7 @@ package final class FHIRServer: Sendable {
       let run: @Sendable (QueueCache.Hit?) -> Void = { [self] hit in
         start(request, at: route, urgency, responder, from: hit) { self.scheduler.finish(in: lane) }
       }
-      guard callers == nil || caller != nil, let poll = CachedQueue.Name(request) else { return run(nil) }
+      guard callers == nil || caller != nil, let poll = CachedQueue.CacheKey(request) else { return run(nil) }
       queues.confirm(poll, then: run)
     }
   }

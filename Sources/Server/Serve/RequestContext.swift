@@ -180,7 +180,7 @@ enum ReferenceSyntax {
   /// Parses `ID`, `TYPE/ID` or an absolute URL of this server. An id that Quartet generated is accepted with any
   /// server's URL.
   static func reference(_ text: String, to type: String, base: String) -> ResourceID? {
-    switch ReferenceText(text) {
+    switch ParsedFHIRReference(text) {
     case .relative(type, let id): ResourceID(id)
     case .absolute(let server, type, let id): ResourceID(id).flatMap { $0.isMadeHere || server == base ? $0 : nil }
     default: ResourceID(text)

@@ -107,9 +107,9 @@ struct MembershipPlan {
     var losses: Set<NamedLoss> = []
     for kind in kinds {
       let (now, later) = (readyVoteCounts(of: voters, by: kind), readyVoteCounts(of: next, by: kind))
-      let bearsAll = now.votes.values.allSatisfy { now.bears($0) }
-      for (loss, votes) in later.votes where !later.bears(votes) {
-        if now.votes[loss].map({ now.bears($0) }) ?? bearsAll { losses.insert(loss) }
+      let toleratesAnyOne = now.votes.values.allSatisfy { now.toleratesLosing($0) }
+      for (loss, votes) in later.votes where !later.toleratesLosing(votes) {
+        if now.votes[loss].map({ now.toleratesLosing($0) }) ?? toleratesAnyOne { losses.insert(loss) }
       }
     }
     return losses
@@ -120,7 +120,7 @@ struct MembershipPlan {
     var votes: [NamedLoss: Int] = [:]
     var ready = 0
     var needed: Int
-    func bears(_ lost: Int) -> Bool { ready - lost >= needed }
+    func toleratesLosing(_ lost: Int) -> Bool { ready - lost >= needed }
   }
 
   private func readyVoteCounts(of voters: Set<ReplicaID>, by kind: (Member) -> NamedLoss?) -> ReadyVoteCounts {

@@ -4,7 +4,7 @@ package import QuartetBase
 ///
 /// Backup writers write marks so that the loss of a series' last files can be detected. A trial restore writes one too,
 /// called a proof, which lists the series that it restored.
-package struct BackupMark: Hashable, Sendable {
+package struct BackupProgressMarker: Hashable, Sendable {
   package struct Entry: Hashable, Sendable {
     package var keyspace: String
     package var series: SeriesName
@@ -36,7 +36,7 @@ package struct BackupMark: Hashable, Sendable {
 
   package init(_ file: LabelledFile) throws(ArchiveError) {
     let found = try file.label { reader in
-      var mark = BackupMark(written: try reader.time(), entries: [])
+      var mark = BackupProgressMarker(written: try reader.time(), entries: [])
       let count = try reader.count(
         "mark's entries", limit: Self.entriesMax, each: Self.entryBytesMin)
       for _ in 0..<count { mark.entries.append(try Self.entry(from: &reader, of: file)) }

@@ -155,7 +155,8 @@ package final class BackupWriter {
     keyspace.indexes = keyspace.indexes.filter { name, _ in series.contains { $0.name == name } }
     Self.update(&keyspace.progress, from: series)
     if let newest = series.last, newest.lastFile != nil {
-      memory.ends[task.source.keyspace] = SavedBackupProgress.End(series: newest.name.number, revision: newest.position)
+      memory.ends[task.source.keyspace] = SavedBackupProgress.SeriesPosition(
+        series: newest.name.number, revision: newest.position)
     }
   }
 
@@ -184,7 +185,7 @@ package final class BackupWriter {
   /// Throws if the last file written is listed but unreadable, so that an outage is not mistaken for lost backups. A
   /// mount may still list files while its server is down. It may also list a failed write, so one readable file that
   /// ends at that revision is enough.
-  private func requireReadable(_ end: SavedBackupProgress.End?, in directory: String) throws {
+  private func requireReadable(_ end: SavedBackupProgress.SeriesPosition?, in directory: String) throws {
     guard let end else { return }
     let series = SeriesName(writer: setting.writer, number: end.series)
     var failure: ArchiveError?
@@ -283,14 +284,14 @@ package final class BackupWriter {
     let positions = entries.map { "\($0.series) \($0.revision)" }
     guard isMarkDue(for: positions, at: clock.now) else { return }
 
-    let mark = BackupMark(written: clock.wall, entries: entries)
+    let mark = BackupProgressMarker(written: clock.wall, entries: entries)
     let written = try mark.write(in: "\(directory)/marks/\(setting.writer)", of: setting.repository, files)
     if writesIndexes { markIndex.add(written, in: setting.repository) }
     lastMark = WrittenMark(writtenAt: clock.now, positions: positions)
   }
 
-  private func markEntries(at now: Moment, wall: WallTime) -> [BackupMark.Entry] {
-    var entries: [BackupMark.Entry] = []
+  private func markEntries(at now: Moment, wall: WallTime) -> [BackupProgressMarker.Entry] {
+    var entries: [BackupProgressMarker.Entry] = []
     for (name, keyspace) in keyspaces.sorted(by: { $0.key < $1.key }) {
       for series in keyspace.series ?? [] {
         // Convert the monotonic time to wall-clock time, because other processes read the mark.
@@ -299,7 +300,7 @@ package final class BackupWriter {
           asOf = WallTime(milliseconds: wall.milliseconds - (now - moment).milliseconds)
         }
         entries.append(
-          BackupMark.Entry(
+          BackupProgressMarker.Entry(
             keyspace: name, series: series.name, revision: series.position, asOf: asOf))
       }
     }

@@ -42,8 +42,8 @@ extension Files {
   ) throws {
     for folder in try folders(in: directory).reversed() {
       for file in try labelledFiles(in: folder, suffix: suffix).reversed() {
-        let goesOn = try visit(file)
-        guard goesOn else { return }
+        let wantsNextFile = try visit(file)
+        guard wantsNextFile else { return }
       }
     }
   }

@@ -27,7 +27,7 @@ package final class RowFile {
 
   private let file: LabelledFile
   private let indexedChecksum: UInt64?
-  package let label: RowLabel
+  package let label: RowFileMetadata
   package let bytes: Int
 
   package var path: String { file.path }
@@ -38,7 +38,7 @@ package final class RowFile {
   package init(_ file: LabelledFile) throws(ArchiveError) {
     self.file = file.withoutIndex
     indexedChecksum = file.indexedChecksum
-    let found = try file.label { try RowLabel(from: &$0) }
+    let found = try file.label { try RowFileMetadata(from: &$0) }
     label = found.label
     bytes = found.bytes
   }
@@ -56,7 +56,7 @@ package final class RowFile {
   // MARK: Writing
 
   static func write(
-    _ batch: RowBatch, _ label: RowLabel, to file: LabelledFile, in repository: String,
+    _ batch: RowBatch, _ label: RowFileMetadata, to file: LabelledFile, in repository: String,
     for recipients: EncryptionRecipients
   ) throws -> LabelledFile.Written {
     try checkLibrary()
@@ -134,7 +134,7 @@ package final class RowFile {
   }
 
   /// Whether the revisions in the label are those in the file's name.
-  package var fitsName: Bool { path.hasSuffix(".\(label.after)-\(label.through).rows") }
+  package var matchesFileName: Bool { path.hasSuffix(".\(label.after)-\(label.through).rows") }
 
   /// Reopens the file with its own label instead of the index's copy, to recover from a wrong index. Returns nil if it
   /// was not indexed, is corrupt, or belongs to another cluster or keyspace.

@@ -4,7 +4,7 @@ package import QuartetReplica
 package import QuartetStorage
 
 /// The part of a row file that can be read without a key. It holds no patient's data.
-package struct RowLabel: Sendable {
+package struct RowFileMetadata: Sendable {
   /// This is stored in place of the time if the last row has none.
   private static let noTime: Int64 = -1
   /// Limits and element sizes for validating the lists in a label when it is decoded.

@@ -4,7 +4,7 @@ package import QuartetBase
 /// replaced while the node was down would look as if it had never been used.
 package struct SavedBackupProgress: Hashable, Sendable {
   /// The number of a keyspace's newest backup series, and the last revision written to it.
-  struct End: Hashable, Sendable {
+  struct SeriesPosition: Hashable, Sendable {
     let series: Int
     let revision: Revision
   }
@@ -13,7 +13,7 @@ package struct SavedBackupProgress: Hashable, Sendable {
   private static let version: UInt16 = 1
   private static let bytesMax: Int = 1 << 16
 
-  var ends: [String: End] = [:]
+  var ends: [String: SeriesPosition] = [:]
   /// When the writer found that files were missing from the repository. A request for new full copies resets it to nil.
   package internal(set) var lossNoticed: WallTime?
 
@@ -37,7 +37,7 @@ package struct SavedBackupProgress: Hashable, Sendable {
     for _ in 0..<(try reader.u16("keyspaces")) {
       let keyspace = try reader.text("keyspace")
       let series = Int(try reader.u32("series"))
-      ends[keyspace] = End(series: series, revision: Revision(try reader.u64("revision")))
+      ends[keyspace] = SeriesPosition(series: series, revision: Revision(try reader.u64("revision")))
     }
   }
 

@@ -14,7 +14,7 @@ struct SeriesWriter {
 
   struct WrittenFile {
     let path: String
-    let label: RowLabel
+    let label: RowFileMetadata
   }
 
   let name: SeriesName
@@ -72,7 +72,7 @@ struct SeriesWriter {
     return nil
   }
 
-  private static func labelIfWhole(_ file: LabelledFile) -> RowLabel? {
+  private static func labelIfWhole(_ file: LabelledFile) -> RowFileMetadata? {
     guard let rowFile = try? RowFile(file) else { return nil }
     let isBodyIntact = (try? rowFile.body()) != nil
     return isBodyIntact ? rowFile.label : nil
@@ -165,8 +165,8 @@ struct SeriesWriter {
 
   private func makeLabel(
     for export: RowExport, isAtEnd: Bool, _ task: BackupPace.Task, _ setting: BackupWriter.Setting
-  ) -> RowLabel {
-    var label = RowLabel(cluster: setting.cluster, keyspace: task.source.keyspace, export)
+  ) -> RowFileMetadata {
+    var label = RowFileMetadata(cluster: setting.cluster, keyspace: task.source.keyspace, export)
     label.written = setting.clock().wall
     label.began = (lastFile ?? firstFile)?.label.began ?? label.written
     label.hasCaughtUp = hasCaughtUp || isAtEnd

@@ -46,7 +46,7 @@ extension RaftGroup {
   public var awaitedVoters: [ReplicaID] {
     guard rejoining.isWaiting, let inquiry = rejoining.inquiry else { return [] }
     // Omit voters that answered but are still rejoining. They are already running, so an operator need not start them.
-    return inquiry.silentVoters.filter { $0 != replica }
+    return inquiry.unansweredVoters.filter { $0 != replica }
   }
 
   /// When this replica will stop waiting for unreachable voters. Nil if it waits indefinitely or has already rejoined.
@@ -80,12 +80,12 @@ extension RaftGroup {
   }
 
   private mutating func beginInquiry() {
-    rejoining.inquiry = Inquiry(standingConfigurations, givenUp: rejoining.givenUp, at: clock)
+    rejoining.inquiry = Inquiry(possiblyActiveConfigurations, givenUp: rejoining.givenUp, at: clock)
   }
 
   /// The configurations that may be in force: at most the last two. A power loss can move the commit index far back,
   /// but a configuration is appended only after its predecessor has committed, so any older one is obsolete.
-  private var standingConfigurations: [Standing.Placed] {
+  private var possiblyActiveConfigurations: [Standing.Placed] {
     configurations.fromCommitted(commit).suffix(2).map {
       Standing.Placed(index: $0.index, configuration: $0.configuration)
     }
@@ -94,7 +94,7 @@ extension RaftGroup {
   mutating func tickInquiry(into effects: inout Effects) {
     // Query the voters again if there has been no leader for a while. The entry in `mustReach` may exist only on a
     // voter that is now lost, and must not block elections for ever.
-    if rejoining.inquiry == nil, rejoining.mustReach != nil, clock >= askingAgain { beginInquiry() }
+    if rejoining.inquiry == nil, rejoining.mustReach != nil, clock >= nextInquiryTime { beginInquiry() }
     guard let inquiry = rejoining.inquiry, clock >= inquiry.nextQuestion else { return }
     endInquiryWhenAnswered(into: &effects)
     guard rejoining.inquiry != nil else { return }
@@ -118,19 +118,20 @@ extension RaftGroup {
   }
 
   /// When to repeat the inquiry if no leader makes contact to bring this replica's log up to date.
-  private var askingAgain: Moment { max(lastContactWithLeader ?? .zero, rejoining.ended) + timing.patience }
+  private var nextInquiryTime: Moment { max(lastContactWithLeader ?? .zero, rejoining.ended) + timing.patience }
 
   /// When ``tickInquiry(into:)`` is due.
   var inquiryDue: Moment {
     if let inquiry = rejoining.inquiry { return inquiry.nextQuestion }
-    return rejoining.mustReach == nil ? .never : askingAgain
+    return rejoining.mustReach == nil ? .never : nextInquiryTime
   }
 
   /// Reports this replica's log position to a rejoining replica. The asker's term is not checked, because it may be out
   /// of date.
   mutating func receiveQuestion(from asker: ReplicaID, into effects: inout Effects) {
     let standing = Standing(
-      last: log.lastID, told: rejoining.mustReach, isRejoining: isRejoining, configurations: standingConfigurations)
+      last: log.lastID, told: rejoining.mustReach, isRejoining: isRejoining,
+      configurations: possiblyActiveConfigurations)
     effects.sends.append(message(to: asker, .standing(standing)))
   }
 
@@ -154,14 +155,14 @@ extension RaftGroup {
     // If the newest reported entry has changed, stop ignoring voters. One of them may have recovered, and may hold the
     // last copy of a write.
     if inquiry.newestEnd(reach, without: rejoining.passedOver) == rejoining.mustReach {
-      passOverHolder(after: inquiry)
+      ignoreStalledLogHolder(after: inquiry)
     } else {
       rejoining.passedOver = []
     }
     rejoining.inquiry = nil
     rejoining.isWaiting = false
     rejoining.ended = clock
-    rejoining.givenUp = reach == .everybody ? inquiry.silentVoters : []
+    rejoining.givenUp = reach == .everybody ? inquiry.unansweredVoters : []
     if inquiry.highestTerm > hardState.term { enter(inquiry.highestTerm, into: &effects) }
     if hardState.votedFor == nil, !inquiry.answers.isEmpty {
       hardState.votedFor = replica
@@ -170,17 +171,17 @@ extension RaftGroup {
     // Without any answer, this replica's own last entry is the newest known.
     let end = inquiry.newestEnd(reach, without: rejoining.passedOver) ?? log.lastID
     rejoining.mustReach = end
-    rejoining.holder = inquiry.dispensableHolder(of: end, for: replica, without: rejoining.passedOver)
+    rejoining.holder = inquiry.holderNotNeededForQuorum(of: end, for: replica, without: rejoining.passedOver)
     redrawElectionDeadline()
   }
 
   /// Ignores the voter with the newest log if it has not become leader in time, so that it blocks elections no longer
   /// than an unreachable voter would. Each inquiry skips at most one voter, because the next newest log may hold
   /// acknowledged writes that this replica has forgotten.
-  private mutating func passOverHolder(after inquiry: Inquiry) {
-    guard !hardState.suspended, !isRefused, clock >= askingAgain, let end = rejoining.mustReach,
+  private mutating func ignoreStalledLogHolder(after inquiry: Inquiry) {
+    guard !hardState.suspended, !isRefused, clock >= nextInquiryTime, let end = rejoining.mustReach,
       let holder = rejoining.holder,
-      holder == inquiry.dispensableHolder(of: end, for: replica, without: rejoining.passedOver)
+      holder == inquiry.holderNotNeededForQuorum(of: end, for: replica, without: rejoining.passedOver)
     else { return }
     rejoining.passedOver.append(holder)
   }

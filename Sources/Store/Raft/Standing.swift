@@ -91,7 +91,7 @@ struct Inquiry: Sendable {
     return all.sorted()
   }
 
-  var silentVoters: [ReplicaID] { voters.filter { voter in !answers.contains { $0.voter == voter } } }
+  var unansweredVoters: [ReplicaID] { voters.filter { voter in !answers.contains { $0.voter == voter } } }
 
   var highestTerm: Term { answers.map(\.term).max() ?? .zero }
 
@@ -107,7 +107,7 @@ struct Inquiry: Sendable {
 
   /// Returns a voter whose log ends at `end`, provided that the asker and the other voters that answered form a quorum
   /// without it. Returns nil otherwise.
-  func dispensableHolder(of end: EntryID, for asker: ReplicaID, without passedOver: [ReplicaID]) -> ReplicaID? {
+  func holderNotNeededForQuorum(of end: EntryID, for asker: ReplicaID, without passedOver: [ReplicaID]) -> ReplicaID? {
     let counted = answers.filter { !passedOver.contains($0.voter) }
     guard let holder = counted.filter({ $0.last == end }).map(\.voter).min() else { return nil }
     let others = counted.map(\.voter).filter { $0 != holder } + [asker]

@@ -7,7 +7,7 @@ import QuartetStorage
 
 /// The files of one backup series, as a source of rows for a restore. Where the series lacks a file, or ends, the chain
 /// continues with files of another series, called a stand-in.
-struct FileChain: RowSource {
+struct BackupFileChain: RowSource {
   struct Link {
     let file: RowFile
     /// The series that the file belongs to: the chain's own, or one that fills a gap in it.
@@ -30,7 +30,7 @@ struct FileChain: RowSource {
   /// The number of links before the first gap.
   private let gaplessCount: Int
   private let keys: [PrivateKey]
-  private(set) var outline: SourceOutline
+  private(set) var outline: RestoreSourceSummary
 
   var rowCount: Int { links.reduce(0) { $0 + Int($1.file.label.rowCount) } }
 
@@ -50,7 +50,7 @@ struct FileChain: RowSource {
     links = gapless + behindGap.map { Link(file: $0, series: series) }
     gaplessCount = gapless.count
 
-    outline = SourceOutline(name: series.name.node)
+    outline = RestoreSourceSummary(name: series.name.node)
     outline.floor = gapless.first?.file.label.swept.revision ?? .zero
     outline.reach = reach
     outline.end = links.map(\.file.label.through).max() ?? .zero
@@ -74,9 +74,9 @@ struct FileChain: RowSource {
     var links: [Link] = []
     var position = Revision.zero
     // The compaction position (`swept`) that all files so far share, or nil if they differ.
-    var commonThinning: RowID?
+    var commonCompaction: RowID?
 
-    func nextLink(where fits: (RowLabel) -> Bool) -> Link? {
+    func nextLink(where fits: (RowFileMetadata) -> Bool) -> Link? {
       for candidate in candidates {
         if let file = candidate.file(after: position), fits(file.label) { return Link(file: file, series: candidate) }
       }
@@ -88,7 +88,7 @@ struct FileChain: RowSource {
     func nextLink() -> Link? {
       if links.isEmpty { return nextLink { _ in true } }
       let last = RowID(lastOf: position)
-      if let commonThinning, commonThinning > last, let link = nextLink(where: { $0.swept == commonThinning }) {
+      if let commonCompaction, commonCompaction > last, let link = nextLink(where: { $0.swept == commonCompaction }) {
         return link
       }
       return nextLink { $0.swept <= last }
@@ -96,7 +96,7 @@ struct FileChain: RowSource {
 
     while let link = nextLink() {
       let label = link.file.label
-      commonThinning = links.isEmpty || label.swept == commonThinning ? label.swept : nil
+      commonCompaction = links.isEmpty || label.swept == commonCompaction ? label.swept : nil
       links.append(link)
       position = label.through
     }

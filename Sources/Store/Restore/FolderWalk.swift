@@ -9,7 +9,7 @@ package struct FileFault {
 
 /// Lists the folders of a repository. One that cannot be read is noted and counts as empty, so that
 /// the rest can be used.
-struct FolderWalk {
+struct RepositoryScanner {
   private let files: any Files
   private(set) var unreadable: [FileFault] = []
   /// The indexes that could not be used. Their files were opened instead.
@@ -39,7 +39,7 @@ struct FolderWalk {
 
   /// Returns the directory of each writer's marks.
   mutating func markDirectories(in directory: String) -> [String] {
-    names(in: directory).filter { !VolumeClutter.includes($0) }.map { "\(directory)/\($0)" }
+    names(in: directory).filter { !SystemFileFilter.includes($0) }.map { "\(directory)/\($0)" }
   }
 
   private mutating func listing<Item>(_ path: String, _ list: (any Files) throws(StorageError) -> [Item]) -> [Item] {

@@ -18,12 +18,12 @@ final class KeyspaceRestore {
   /// backups.
   private static let revisionLimit: UInt64 = 1 << 46
 
-  private let restoring: Restoring
+  private let restoring: RestoreJob
   private let sources: KeyspaceSources
   /// The state file being written, or nil in a dry run.
   private let file: RestoredStateFile?
   private let logTime: LogTime
-  private(set) var report: Restoring.Report
+  private(set) var report: RestoreJob.Report
 
   /// The new cluster skips all revisions after the recovery point, up to and including this one.
   private let lastSkippedRevision: Revision
@@ -45,14 +45,14 @@ final class KeyspaceRestore {
 
   private var isSystem: Bool { sources.keyspace == ControlKey.keyspace }
 
-  init(_ sources: KeyspaceSources, in directory: String, _ restoring: Restoring) throws {
+  init(_ sources: KeyspaceSources, in directory: String, _ restoring: RestoreJob) throws {
     self.sources = sources
     self.restoring = restoring
     file = try restoring.isPlan ? nil : RestoredStateFile(of: sources.keyspace, in: directory, files: restoring.files)
     control = MetadataHistory(distrusting: restoring.distrusted)
-    report = Restoring.Report(keyspace: sources.keyspace)
+    report = RestoreJob.Report(keyspace: sources.keyspace)
 
-    ownRevision = try Self.newBase(above: sources.believed, of: sources.keyspace)
+    ownRevision = try Self.newBase(above: sources.plausibleLastRevision, of: sources.keyspace)
     lastSkippedRevision = Revision(ownRevision.rawValue - 1)
 
     let outlines = sources.ranked.map(\.outline)
@@ -82,7 +82,7 @@ final class KeyspaceRestore {
   /// - Throws: ``HistoryDivergence`` if a digest does not match. That happens before any request is reported as undone.
   func restore(_ choice: KeyspaceSources.Choice) throws {
     prepare(for: choice)
-    let rowsInAll = (choice.source as? FileChain)?.rowCount
+    let rowsInAll = (choice.source as? BackupFileChain)?.rowCount
     var rowsRead = 0
 
     for source in [choice.source] + sources.ranked where source.outline.end > position {
@@ -105,8 +105,8 @@ final class KeyspaceRestore {
     let outlines = sources.ranked.map(\.outline)
 
     report.source = outline.name
-    report.series = (choice.source as? FileChain)?.series.name
-    report.writersUsed = Set((choice.source as? FileChain)?.writers(through: point) ?? [])
+    report.series = (choice.source as? BackupFileChain)?.series.name
+    report.writersUsed = Set((choice.source as? BackupFileChain)?.writers(through: point) ?? [])
     report.revision = point
     report.known = sources.known
     report.seen = sources.seen

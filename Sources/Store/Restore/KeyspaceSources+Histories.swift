@@ -22,7 +22,7 @@ extension KeyspaceSources {
     }
 
     var survivorsDiffer = false
-    if source is FileChain, let last = survivors?.outline.lastCertainRow, last.revision <= limit {
+    if source is BackupFileChain, let last = survivors?.outline.lastCertainRow, last.revision <= limit {
       survivorsDiffer = try !Self.hasRow(RowExport.RowFingerprint(last), of: last.stamp?.time, in: source)
       if survivorsDiffer { first = min(first, last.revision) }
     }
@@ -37,7 +37,7 @@ extension KeyspaceSources {
     let agreeing = series.filter { candidate in
       candidate.end >= revision && !differing.contains { $0.isCopy(of: candidate) }
     }
-    let isFromSurvivors = !(source is FileChain)
+    let isFromSurvivors = !(source is BackupFileChain)
     return HistoryDivergence(
       keyspace: keyspace, revision: revision,
       chosen: side(of: agreeing, withSurvivors: isFromSurvivors && !survivorsDiffer),
@@ -59,7 +59,7 @@ extension KeyspaceSources {
   /// Returns true if a longer series contains `row`. It then continues the same history, so it is enough to compare the
   /// longer series.
   private func isContinued(_ series: Series, after row: RowExport.RowFingerprint) throws -> Bool {
-    for case let chain as FileChain in ranked where chain.series.reach > series.end && chain.hasKeys {
+    for case let chain as BackupFileChain in ranked where chain.series.reach > series.end && chain.hasKeys {
       let holdsRevision = chain.outline.floor < row.id.revision
       if holdsRevision, try Self.hasRow(row, of: nil, in: chain) { return true }
     }

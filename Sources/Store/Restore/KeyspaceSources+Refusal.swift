@@ -3,7 +3,7 @@ import QuartetBase
 
 extension KeyspaceSources {
   /// The lowest (`floor`) and highest (`reach`) revision that any source can restore.
-  private struct Coverage {
+  private struct RestorableRange {
     let isEmpty: Bool
     let floor: Revision
     let reach: Revision
@@ -17,8 +17,8 @@ extension KeyspaceSources {
   }
 
   /// Explains why no source can restore `point`, and what the operator can do.
-  func refusal(of point: Restoring.Point) -> ArchiveError {
-    let coverage = Coverage(of: ranked)
+  func refusal(of point: RestoreJob.Point) -> ArchiveError {
+    let coverage = RestorableRange(of: ranked)
     let range = "the revisions \(coverage.floor) to \(coverage.reach)"
 
     if case .revision(let wanted) = point {
@@ -47,7 +47,7 @@ extension KeyspaceSources {
   }
 
   /// Builds the error that names the corrupt or missing file after the last restorable revision.
-  private func refusalForGap(after coverage: Coverage) -> ArchiveError {
+  private func refusalForGap(after coverage: RestorableRange) -> ArchiveError {
     let reach = coverage.reach
     let fault = series.flatMap(\.faults).first { Series.lastRevision(inName: $0.path) > reach }
 

@@ -69,7 +69,7 @@ struct KeyspaceSources {
 
   /// `known`, capped at a revision that the cluster could plausibly have reached. File names and marks are untrusted,
   /// because anybody who can write to the storage can put any number there.
-  var believed: Revision {
+  var plausibleLastRevision: Revision {
     let proven = ranked.map(\.outline.end) + series.compactMap { $0.files.last?.label.header.revision }
     guard let last = proven.max() else { return min(known, Revision(Self.unprovenRevisionMax)) }
     return min(known, Revision(last.rawValue + Self.unprovenGrowthMax))
@@ -81,7 +81,7 @@ struct KeyspaceSources {
   private mutating func rank() {
     let usable = series.filter { !$0.files.isEmpty }
     let chains = usable.map { candidate in
-      FileChain(candidate, standIns: usable.filter { $0 !== candidate }, keys: keys)
+      BackupFileChain(candidate, standIns: usable.filter { $0 !== candidate }, keys: keys)
     }
     let ordered = chains.map { (chain: $0, merit: Self.merit(of: $0)) }.sorted { $0.merit > $1.merit }
 
@@ -93,7 +93,7 @@ struct KeyspaceSources {
   /// The tie-breaker for chains that end at the same revision, and so hold the same state. It prefers one that the keys
   /// decrypt, then one that needs less from other series, then one that is compacted further. The name only makes the
   /// choice deterministic.
-  private static func merit(of chain: FileChain) -> (Int, Revision, Revision, SeriesName) {
+  private static func merit(of chain: BackupFileChain) -> (Int, Revision, Revision, SeriesName) {
     (chain.hasKeys ? 1 : 0, chain.series.reach, chain.outline.floor, chain.series.name)
   }
 
@@ -101,7 +101,7 @@ struct KeyspaceSources {
 
   /// Chooses a source, and verifies its files before restoring any. If one is corrupt, it chooses again without that
   /// file, so that another writer's file can replace it.
-  mutating func choose(_ point: Restoring.Point) throws -> Choice {
+  mutating func choose(_ point: RestoreJob.Point) throws -> Choice {
     while true {
       let faultsBefore = faultCount
       let outcome = Result { try self.firstChoice(for: point) }
@@ -127,12 +127,12 @@ struct KeyspaceSources {
 
   /// Returns the revision after which the sources must be read.
   func start(of choice: Choice) -> Revision {
-    guard !readsAllRows, let chain = choice.source as? FileChain else { return .zero }
+    guard !readsAllRows, let chain = choice.source as? BackupFileChain else { return .zero }
     return chain.start(beforeLastRowThrough: choice.revision)
   }
 
   /// Returns the first of the ranked sources that can restore `point`.
-  private func firstChoice(for point: Restoring.Point) throws -> Choice {
+  private func firstChoice(for point: RestoreJob.Point) throws -> Choice {
     guard !ranked.isEmpty || !series.isEmpty else {
       throw ArchiveError(
         .notThere, "the sources have no data for \(keyspace); use --keyspace to restore the others")
@@ -156,7 +156,7 @@ struct KeyspaceSources {
   /// Translates `point` into a revision, which `source` may not be able to restore. Returns nil if `point` is a time
   /// that the source cannot map to a revision.
   private func revision(
-    for point: Restoring.Point, in source: any RowSource, known: Revision
+    for point: RestoreJob.Point, in source: any RowSource, known: Revision
   ) throws -> Revision? {
     switch point {
     case .end:
@@ -186,7 +186,7 @@ struct KeyspaceSources {
   /// Verifies the backup files of `sources`, and drops the corrupt ones. It skips indexed files that end at or before
   /// `start`, which will not be read.
   private func discardDamagedFiles(of sources: [any RowSource], readAfter start: Revision) {
-    for case let chain as FileChain in sources {
+    for case let chain as BackupFileChain in sources {
       for link in chain.links where link.file.label.through > start || !link.file.isIndexed {
         link.series.discardIfDamaged(link.file)
       }

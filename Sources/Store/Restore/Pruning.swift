@@ -6,7 +6,7 @@ import QuartetSystem
 ///
 /// A series is deleted only as a whole, and only if it ended before the retention period and a recent trial restore of
 /// another series got at least as far. The record of such a trial is called a proof.
-package struct Pruning {
+package struct BackupPruner {
   private static let secondsPerDay: Int64 = 86_400
   package static let proofAgeMax = Interval.seconds(7 * secondsPerDay)
   /// The allowed clock skew between the machine that recorded a trial restore and the one that prunes.
@@ -45,10 +45,10 @@ package struct Pruning {
 
   /// Returns the entries of recent proofs (records of trial restores), the newest first. A proof dated in the future is
   /// skipped, because its clock was wrong and its age is unknown.
-  private func recentProofs() throws -> [BackupMark.Entry] {
-    var entries: [BackupMark.Entry] = []
+  private func recentProofs() throws -> [BackupProgressMarker.Entry] {
+    var entries: [BackupProgressMarker.Entry] = []
     try repository.files.visitNewestFirst(in: repository.proofsDirectory, suffix: ".mark") { file in
-      guard let proof = try? BackupMark(file) else { return true }
+      guard let proof = try? BackupProgressMarker(file) else { return true }
       let age = now.milliseconds - proof.written.milliseconds
       guard age <= Self.proofAgeMax.milliseconds else { return false }
       if age >= -Self.clockTolerance.milliseconds { entries += proof.entries }
@@ -59,7 +59,7 @@ package struct Pruning {
 
   /// Returns the series that a trial restore verified. Returns nil if it is gone, has lost files since, or has
   /// timestamps which show that the trial is too old.
-  private func series(provenBy proof: BackupMark.Entry, among all: [Series]) -> Series? {
+  private func series(provenBy proof: BackupProgressMarker.Entry, among all: [Series]) -> Series? {
     guard let series = all.last(where: { $0.name == proof.series }) else { return nil }
     let isStillWhole = series.gaps.isEmpty && series.reach >= proof.revision
 
@@ -122,7 +122,7 @@ package struct Pruning {
 
   package func run() throws {
     for obsolete in series { try remove(obsolete) }
-    for writer in try repository.files.names(in: repository.marksDirectory) where !VolumeClutter.includes(writer) {
+    for writer in try repository.files.names(in: repository.marksDirectory) where !SystemFileFilter.includes(writer) {
       try removeOldMarks(of: writer)
     }
   }

@@ -45,7 +45,7 @@ extension Repository {
   private static func cluster(ofDirectory path: String, _ files: any Files) -> Identifier? {
     if let named = Identifier(String(path.split(separator: "/").last ?? "")) { return named }
 
-    var walk = FolderWalk(files)
+    var walk = RepositoryScanner(files)
     for directory in seriesDirectories(in: path, files) {
       let labelled = walk.labelledFiles(below: directory, suffix: Series.fileSuffix)
       if let file = labelled.lazy.compactMap({ try? RowFile($0) }).first { return file.label.cluster }
@@ -54,7 +54,7 @@ extension Repository {
   }
 
   private static func seriesDirectories(in path: String, _ files: any Files) -> [String] {
-    Restoring.keyspaces.flatMap { keyspace in
+    RestoreJob.keyspaces.flatMap { keyspace in
       let names = (try? files.list("\(path)/\(keyspace)")) ?? []
       return names.filter { SeriesName($0) != nil }.map { "\(path)/\(keyspace)/\($0)" }
     }
@@ -67,7 +67,7 @@ extension Repository {
     for _ in 0...searchDepth {
       var next: [String] = []
       for folder in level.prefix(searchedFoldersMax) {
-        for name in (try? files.list(folder)) ?? [] where !VolumeClutter.includes(name) {
+        for name in (try? files.list(folder)) ?? [] where !SystemFileFilter.includes(name) {
           let child = "\(folder)/\(name)"
           if seriesDirectories(in: child, files).isEmpty {
             next.append(child)

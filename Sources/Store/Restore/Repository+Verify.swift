@@ -44,9 +44,11 @@ extension Repository {
       compareWriters(all, &verdict)
     }
 
-    var walk = FolderWalk(files)
+    var walk = RepositoryScanner(files)
     for writer in walk.markDirectories(in: marksDirectory) {
-      for file in walk.labelledFiles(below: writer, suffix: SeriesMarks.fileSuffix) { checkMark(file, &verdict) }
+      for file in walk.labelledFiles(below: writer, suffix: LatestProgressMarkers.fileSuffix) {
+        checkMark(file, &verdict)
+      }
     }
     return verdict
   }
@@ -134,7 +136,7 @@ extension Repository {
   private func checkMark(_ file: LabelledFile, _ verdict: inout Verdict) {
     verdict.fileCount += 1
     do throws(ArchiveError) {
-      _ = try BackupMark(file)
+      _ = try BackupProgressMarker(file)
     } catch {
       if error.code == .unfinished {
         verdict.notes.append("\(error); no data is lost, because this file only records backup progress")
@@ -146,14 +148,14 @@ extension Repository {
 
   /// Records that a trial restore reached the last revision of these keyspaces, and that all their files were intact.
   /// Pruning requires such a record.
-  package func recordProof(of reports: [Restoring.Report], at now: WallTime) throws {
+  package func recordProof(of reports: [RestoreJob.Report], at now: WallTime) throws {
     let entries = reports.flatMap { report in
       let named = (series[report.keyspace] ?? []).filter { $0.name == report.series }
       return named.suffix(1).map {
-        BackupMark.Entry(keyspace: report.keyspace, series: $0.name, revision: $0.reach, asOf: now)
+        BackupProgressMarker.Entry(keyspace: report.keyspace, series: $0.name, revision: $0.reach, asOf: now)
       }
     }
-    let proof = BackupMark(written: now, entries: entries)
+    let proof = BackupProgressMarker(written: now, entries: entries)
     try proof.write(in: proofsDirectory, of: directory, files)
   }
 }

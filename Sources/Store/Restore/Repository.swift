@@ -30,8 +30,8 @@ package struct Repository {
 
     // Read the marks (progress files) before listing the series. Otherwise a running writer could add a mark for a file
     // that the listing missed, and that file would look lost.
-    var walk = FolderWalk(files)
-    let marks = SeriesMarks(in: marksDirectory, &walk)
+    var walk = RepositoryScanner(files)
+    let marks = LatestProgressMarkers(in: marksDirectory, &walk)
     lastMarkWritten = marks.lastWritten
 
     let names = Set(walk.names(in: directory)).union(marks.keyspaces)
@@ -50,8 +50,10 @@ package struct Repository {
 
   /// Reads all series of a keyspace. To reveal a lost directory, it includes a series that only a mark mentions, unless
   /// another series of the same writer goes at least as far.
-  private func readSeries(of keyspace: String, _ marks: SeriesMarks, _ walk: inout FolderWalk) -> [Series] {
-    func read(_ name: SeriesName, _ walk: inout FolderWalk) -> [Series] {
+  private func readSeries(of keyspace: String, _ marks: LatestProgressMarkers, _ walk: inout RepositoryScanner)
+    -> [Series]
+  {
+    func read(_ name: SeriesName, _ walk: inout RepositoryScanner) -> [Series] {
       Series.all(named: name, of: keyspace, in: self, mark: marks[keyspace, name], &walk)
     }
 
@@ -70,7 +72,7 @@ package struct Repository {
   ///
   /// A mark is written after the rows that it covers, and those carry the cluster's time. So if the mark is dated later
   /// than its last row, the result is that row's time minus the backup lag that the writer measured.
-  private func provenTime(of marked: SeriesMarks.EntryWithMark?) -> WallTime? {
+  private func provenTime(of marked: LatestProgressMarkers.MarkerEntry?) -> WallTime? {
     guard let marked, marked.entry.asOf != .zero else { return nil }
 
     let rowTimes = marked.mark.entries.flatMap { entry in
@@ -92,8 +94,8 @@ package struct Repository {
 
   /// The keyspaces that have backups, with the nations first, as in other commands.
   package var keyspaces: [String] {
-    let usual = Restoring.keyspaces.filter { series[$0] != nil }
-    let others = series.keys.filter { !Restoring.keyspaces.contains($0) }
+    let usual = RestoreJob.keyspaces.filter { series[$0] != nil }
+    let others = series.keys.filter { !RestoreJob.keyspaces.contains($0) }
     return usual + others.sorted()
   }
 

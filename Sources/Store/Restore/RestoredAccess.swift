@@ -6,7 +6,7 @@ import QuartetRights
 import QuartetTopology
 
 /// A report of who has access to a restored cluster, and who has lost it.
-package struct RestoredAccess {
+package struct RestoredAccessReport {
   /// Roles that a principal or token had at or after the recovery point, but lacks in the new cluster.
   package struct DroppedRoles {
     package enum Cause: String {
@@ -61,7 +61,7 @@ package struct RestoredAccess {
     administrators = kept.administrators
 
     listDropped(atPoint: atPoint, newest: newest, ignored: ignored, kept: kept, writers: history.writers)
-    listShutOut(atPoint: atPoint, kept: kept)
+    listBlockedIdentities(atPoint: atPoint, kept: kept)
     listChangers(history)
     listSuspect(history, kept: kept)
     for row in newest.nodes.values where kept.suppliers[row.node.supplier.label]?.state == .isolated {
@@ -101,7 +101,7 @@ package struct RestoredAccess {
     return isNewest ? .replaced : .withdrawnLater
   }
 
-  private mutating func listShutOut(atPoint: ControlRows, kept: ControlRows) {
+  private mutating func listBlockedIdentities(atPoint: ControlRows, kept: ControlRows) {
     for (label, row) in kept.suppliers where row.state == .isolated {
       let isAfterPoint = atPoint.suppliers[label]?.state != .isolated
       isolated.append(BlockedIdentity(name: row.name, by: Self.shortName(row.by), isAfterPoint: isAfterPoint))
@@ -163,10 +163,10 @@ extension ControlRows {
   /// The names and prefixes that have the administrator role, and are neither revoked nor isolated.
   var administrators: [String] {
     let holders = grants.filter { $0.value.contains(Role.administrator.name) }.keys
-    return holders.filter { !shutsOut($0) }.sorted()
+    return holders.filter { !isRevokedOrIsolated($0) }.sorted()
   }
 
-  func shutsOut(_ grantee: String) -> Bool {
+  func isRevokedOrIsolated(_ grantee: String) -> Bool {
     let supplier = String(grantee.prefix { $0 != "/" })
     // A revoked name maps to the keys that are still accepted. If there are none, all its certificates are refused.
     return [grantee, supplier].contains { revocations.names[$0] == [] }

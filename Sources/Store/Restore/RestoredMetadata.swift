@@ -57,7 +57,7 @@ struct RestoredMetadata {
     notes.sort()
   }
 
-  var access: RestoredAccess { RestoredAccess(history, kept: rows) }
+  var access: RestoredAccessReport { RestoredAccessReport(history, kept: rows) }
 
   // MARK: One row
 
@@ -153,7 +153,7 @@ struct RestoredMetadata {
   private mutating func warnOfRevokedKeys() {
     let kept = Self.parsed(rows)
     let later = kept.revoked.filter { parsedAtPoint.revoked[$0.key] == nil }.values
-    for name in Set(later.map { RestoredAccess.shortName($0.name) }) where kept.administrators.contains(name) {
+    for name in Set(later.map { RestoredAccessReport.shortName($0.name) }) where kept.administrators.contains(name) {
       notes.append(
         "a key of the administrator \(name) was revoked after the recovery point, and stays revoked. If it is in use, "
           + "make another with 'quartet cert person' and --new-key before you bootstrap the cluster")
@@ -175,7 +175,7 @@ struct RestoredMetadata {
     let lacksAdministrator = !isOpenAtEnd && kept.administrators.isEmpty
     guard lacksAdministrator else { return }
 
-    let heirs = parsedNewest.administrators.filter { !kept.shutsOut($0) }
+    let heirs = parsedNewest.administrators.filter { !kept.isRevokedOrIsolated($0) }
     for grantee in heirs {
       grant(grantee, (kept.grants[grantee] ?? []) + [Role.administrator.name])
       notes.append(
@@ -212,7 +212,7 @@ struct RestoredMetadata {
       }
       // Refuse instead of lifting the revocation: an attacker may have made it, but it may also be what keeps an
       // attacker out.
-      guard kept.shutsOut(name) else { continue }
+      guard kept.isRevokedOrIsolated(name) else { continue }
       refusal = ArchiveError(
         .refused,
         "\(name) is revoked or isolated, so it could not administer the new cluster. If an attacker caused this, "

@@ -4,15 +4,15 @@ import QuartetSQLite
 import QuartetStorage
 
 /// Reads the states that a restore has written.
-package final class RestoredStates {
+package final class RestoredStateReader {
   private var states: [String: SQLiteStateStore] = [:]
 
   private static let rowsAtOnce: Int = 256
 
   package init(in directory: String, files: any Files = PosixFiles()) throws {
     let vfs = try VFS.sealing(files)
-    for keyspace in Restoring.keyspaces {
-      let path = "\(directory)/\(Restoring.fileName(keyspace))"
+    for keyspace in RestoreJob.keyspaces {
+      let path = "\(directory)/\(RestoreJob.fileName(keyspace))"
       states[keyspace] = try SQLiteStateStore.open(path: path, files: files, vfs: vfs)
     }
   }

@@ -2,7 +2,7 @@ import QuartetBackup
 import QuartetBase
 
 /// Warnings about sources that a restore did not use, and about doubtful sources that it did use.
-extension Restoring {
+extension RestoreJob {
   func warningsOfUnusedFiles(in series: [Series], known: Revision) -> [String] {
     series.flatMap(\.faults).compactMap { fault in
       // An unfinished file is harmless unless its name shows revisions beyond the last known one.
@@ -44,7 +44,7 @@ extension Restoring {
   }
 
   /// Warns if the restore used an isolated supplier's backups or data directories, which an attacker may have forged.
-  func warningsOfIsolated(_ reports: [Report], _ survivors: [Survivor]) -> [String] {
+  func warningsOfIsolated(_ reports: [Report], _ survivors: [SurvivingNode]) -> [String] {
     let isolated = reports.lazy.compactMap(\.access).first?.isolatedNodes ?? [:]
     var warnings: [String] = []
     for (store, node) in isolated {

@@ -13,10 +13,10 @@ import QuartetWire
 /// ``run(in:)`` restores each keyspace by itself, in three steps:
 ///
 /// 1. It gathers the sources. The survivors together are one source, a ``SurvivingHistory``. Each
-///    series of backups is another, a ``FileChain``.
+///    series of backups is another, a ``BackupFileChain``.
 /// 2. ``KeyspaceSources`` ranks them, and chooses the source and the revision for the ``Point``.
 /// 3. ``KeyspaceRestore`` writes the rows up to that revision, then scans later ones for requests and revocations.
-package struct Restoring {
+package struct RestoreJob {
   /// The recovery point that the operator has requested for a keyspace.
   package enum Point: Hashable {
     /// The default: the last revision that any source knows of.
@@ -57,7 +57,7 @@ package struct Restoring {
     package var confirmed: [String: Revision] = [:]
     package var warnings: [String] = []
     /// Who has access to the new cluster. It is set only in the report for `system`.
-    package var access: RestoredAccess?
+    package var access: RestoredAccessReport?
   }
 
   package struct Outcome {
@@ -97,7 +97,7 @@ package struct Restoring {
 
   package init() {}
 
-  package static func isNodeDirectory(_ path: String) -> Bool { Survivor.isDataDirectory(path) }
+  package static func isNodeDirectory(_ path: String) -> Bool { SurvivingNode.isDataDirectory(path) }
   package static func fileName(_ keyspace: String) -> String { RestoredStateFile.name(keyspace) }
 
   /// Copies the restored state files into a blank node's data directory.
@@ -111,7 +111,7 @@ package struct Restoring {
   /// uses the directory only for copies of the surviving nodes' files.
   package func run(in directory: String) throws -> Outcome {
     let survivors = try nodeDirectories.enumerated().map { number, path in
-      try Survivor(path, copy: "\(directory)/nodes/\(number)", files: files)
+      try SurvivingNode(path, copy: "\(directory)/nodes/\(number)", files: files)
     }
     let cluster = try cluster(of: survivors)
     let unread = repositories.filter { $0.cluster == cluster }.flatMap(\.unreadWarnings)
@@ -129,7 +129,8 @@ package struct Restoring {
     }
   }
 
-  private func restoreAll(of cluster: Identifier, _ survivors: [Survivor], in directory: String) throws -> [Report] {
+  private func restoreAll(of cluster: Identifier, _ survivors: [SurvivingNode], in directory: String) throws -> [Report]
+  {
     // Restore `system` first. It is small, so a problem with the new cluster's administrators is reported early.
     var reports: [Report] = []
     for keyspace in Self.keyspaces.reversed() {
@@ -151,7 +152,7 @@ package struct Restoring {
 
   /// Returns the cluster to restore. If there are survivors it is theirs, and backups of other
   /// clusters are ignored. Otherwise all backups must be of one cluster.
-  private func cluster(of survivors: [Survivor]) throws(ArchiveError) -> Identifier {
+  private func cluster(of survivors: [SurvivingNode]) throws(ArchiveError) -> Identifier {
     guard let first = survivors.first else { return try clusterOfBackups() }
 
     if let other = survivors.first(where: { $0.genesis != first.genesis }) {
@@ -223,7 +224,7 @@ package struct Restoring {
       var sources = sources(of: keyspace, series, survivors: nil)
       let choice = try sources.choose(point)
 
-      guard let chain = choice.source as? FileChain else { continue }
+      guard let chain = choice.source as? BackupFileChain else { continue }
       for link in chain.links { _ = try link.file.key(among: keys) }
       if let found = try sources.disagreement(with: chain, through: choice.revision) { disagreements.append(found) }
     }
@@ -233,7 +234,7 @@ package struct Restoring {
   // MARK: Restoring one keyspace
 
   private func restore(
-    _ keyspace: String, _ series: [Series], _ survivors: [Survivor], in directory: String
+    _ keyspace: String, _ series: [Series], _ survivors: [SurvivingNode], in directory: String
   ) throws -> Report {
     var warnings: [String] = []
     let history = try SurvivingHistory(of: keyspace, among: survivors) { warnings.append($0) }
@@ -252,7 +253,7 @@ package struct Restoring {
 
       // A backup holds only committed entries, so it overrides the possibly uncommitted tail of the survivors' logs.
       // Retry without that tail.
-      history.keepOnlyCertain()
+      history.keepOnlyCommitted()
       report = try attempt()
       warnings.append(
         "the surviving nodes' logs of \(keyspace) end with entries that were never committed; "

@@ -3,9 +3,9 @@ import QuartetModel
 import QuartetReplica
 import QuartetStorage
 
-/// A history that one keyspace can be restored from: a ``FileChain`` or the ``SurvivingHistory``.
+/// A history that one keyspace can be restored from: a ``BackupFileChain`` or the ``SurvivingHistory``.
 protocol RowSource {
-  var outline: SourceOutline { get }
+  var outline: RestoreSourceSummary { get }
 
   /// Returns the last revision at or before `time`, or nil if the stored timestamps do not determine it.
   func revision(at time: WallTime) throws -> Revision?
@@ -24,7 +24,7 @@ protocol RowSource {
 /// 0 ............ floor ================= reach ............ end
 ///    compacted          can be restored         has gaps
 /// ```
-struct SourceOutline {
+struct RestoreSourceSummary {
   /// The node that wrote the backup, or "the survivors".
   var name: String
   /// The first revision that can be restored. Compaction has removed rows of earlier ones.

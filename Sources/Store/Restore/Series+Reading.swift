@@ -9,8 +9,8 @@ extension Series {
   /// A writer that finds its storage empty may begin again under a name that it has used before. If
   /// the two storages are then copied together, one directory holds two series.
   static func all(
-    named name: SeriesName, of keyspace: String, in repository: Repository, mark: SeriesMarks.EntryWithMark?,
-    _ walk: inout FolderWalk
+    named name: SeriesName, of keyspace: String, in repository: Repository, mark: LatestProgressMarkers.MarkerEntry?,
+    _ walk: inout RepositoryScanner
   ) -> [Series] {
     let directory = "\(repository.directory)/\(keyspace)/\(name)"
     var filesByBeginning: [Int64: [RowFile]] = [:]
@@ -29,7 +29,7 @@ extension Series {
       do throws(ArchiveError) {
         // Indexes are untrusted, because anybody who can add a file can add one. If the indexed label is invalid or
         // does not match the file's name, read the file's own label instead.
-        let trusted = (try? read(file)).flatMap { $0.fitsName ? $0 : nil }
+        let trusted = (try? read(file)).flatMap { $0.matchesFileName ? $0 : nil }
         let rowFile = if let trusted { trusted } else { try read(file.withoutIndex) }
         filesByBeginning[rowFile.label.began.milliseconds, default: []].append(rowFile)
       } catch {
@@ -57,13 +57,13 @@ extension Series {
   /// are copied into one directory, and files with the same name overwrite each other.
   private func replacements(among others: [RowFile]) -> [RowFile] {
     let gaps = gaps
-    let ownThinning = files.first?.label.swept
+    let ownCompaction = files.first?.label.swept
 
     return others.filter { file in
       let label = file.label
       let isInGap = gaps.contains { $0.contains(Revision(label.after.rawValue + 1)) && $0.contains(label.through) }
       let hasAllRows = label.swept <= RowID(lastOf: label.after)
-      return isInGap && (hasAllRows || label.swept == ownThinning)
+      return isInGap && (hasAllRows || label.swept == ownCompaction)
     }
   }
 }

@@ -21,7 +21,7 @@ package final class Series {
   /// The start time by the writer's clock. It only distinguishes series with the same name, and is not reliable for
   /// ordering.
   let began: Int64
-  private(set) var mark: SeriesMarks.EntryWithMark?
+  private(set) var mark: LatestProgressMarkers.MarkerEntry?
   /// According to the writer's mark (progress file), the series holds every write from before this time.
   var markedAsOf: WallTime?
   /// The files, ascending by their first revision.
@@ -53,7 +53,7 @@ package final class Series {
   }
 
   /// Records the series' mark and unusable files, and raises `end` to the last revision that they show.
-  func take(_ mark: SeriesMarks.EntryWithMark?, _ faults: [FileFault]) {
+  func take(_ mark: LatestProgressMarkers.MarkerEntry?, _ faults: [FileFault]) {
     self.mark = mark
     self.faults = faults
 

@@ -3,10 +3,10 @@ import QuartetBase
 
 /// Finds, for each backup series, the mark (progress file) with its highest revision. All marks are read, because their
 /// names come from the writer's clock and may be out of order.
-struct SeriesMarks {
-  struct EntryWithMark {
-    let entry: BackupMark.Entry
-    let mark: BackupMark
+struct LatestProgressMarkers {
+  struct MarkerEntry {
+    let entry: BackupProgressMarker.Entry
+    let mark: BackupProgressMarker
 
     /// A sort key for finding the latest mark. If this series has the same revision in two marks, the progress of the
     /// other keyspaces decides.
@@ -17,20 +17,20 @@ struct SeriesMarks {
 
   static let fileSuffix: String = ".mark"
 
-  private var furthest: [String: [SeriesName: EntryWithMark]] = [:]
+  private var furthest: [String: [SeriesName: MarkerEntry]] = [:]
   private(set) var lastWritten = WallTime.zero
 
-  init(in directory: String, _ walk: inout FolderWalk) {
+  init(in directory: String, _ walk: inout RepositoryScanner) {
     for writer in walk.markDirectories(in: directory) {
       walk.visitLabels(below: writer, suffix: Self.fileSuffix) { file in
-        guard let mark = try? BackupMark(file) else { return }
+        guard let mark = try? BackupProgressMarker(file) else { return }
         if mark.written.milliseconds > lastWritten.milliseconds { lastWritten = mark.written }
-        for entry in mark.entries { note(EntryWithMark(entry: entry, mark: mark)) }
+        for entry in mark.entries { note(MarkerEntry(entry: entry, mark: mark)) }
       }
     }
   }
 
-  private mutating func note(_ marked: EntryWithMark) {
+  private mutating func note(_ marked: MarkerEntry) {
     let entry = marked.entry
     if let known = self[entry.keyspace, entry.series], known.order >= marked.order { return }
     furthest[entry.keyspace, default: [:]][entry.series] = marked
@@ -38,9 +38,9 @@ struct SeriesMarks {
 
   var keyspaces: [String] { Array(furthest.keys) }
 
-  subscript(keyspace: String, series: SeriesName) -> EntryWithMark? { furthest[keyspace]?[series] }
+  subscript(keyspace: String, series: SeriesName) -> MarkerEntry? { furthest[keyspace]?[series] }
 
-  func furthestFirst(of keyspace: String) -> [BackupMark.Entry] {
+  func furthestFirst(of keyspace: String) -> [BackupProgressMarker.Entry] {
     let entries = (furthest[keyspace] ?? [:]).values.map(\.entry)
     return entries.sorted { ($0.revision, $0.series) > ($1.revision, $1.series) }
   }

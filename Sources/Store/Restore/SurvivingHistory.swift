@@ -13,16 +13,16 @@ import QuartetWire
 /// logs that agree with that state, the one with the highest last term wins, then the longest. All
 /// of that log is applied (`outline.reach`), because any of it may have been acknowledged.
 final class SurvivingHistory: RowSource {
-  private typealias Replica = Survivor.Replica
+  private typealias Replica = SurvivingNode.Replica
 
-  private(set) var outline = SourceOutline(name: "the survivors")
+  private(set) var outline = RestoreSourceSummary(name: "the survivors")
   /// The replica that `state` was copied from.
   private let owner: Replica
   private let state: any StateStore
   private var reader: (any RowExporter)?
 
   /// Returns nil if no survivor has a state that can be used.
-  init?(of keyspace: String, among survivors: [Survivor], warn: (String) -> Void) throws {
+  init?(of keyspace: String, among survivors: [SurvivingNode], warn: (String) -> Void) throws {
     let replicas = survivors.compactMap { $0.replica(of: keyspace) }
     guard let states = try SurvivingStates(of: keyspace, among: replicas, warn: warn) else {
       return nil
@@ -35,7 +35,7 @@ final class SurvivingHistory: RowSource {
     outline.certain = certain.revision
     outline.time = try timeOfLastCommand(through: LogIndex(certain.applied))
     outline.timedRevision = certain.revision
-    outline.asOf = timeOfCertainty(certain, replicas)
+    outline.asOf = lastConfirmedTime(certain, replicas)
     outline.digests = states.digests
 
     let keptLogs = try applyBestLogs(of: replicas)
@@ -64,7 +64,7 @@ final class SurvivingHistory: RowSource {
   }
 
   /// Drops the log entries that are not known to be committed.
-  func keepOnlyCertain() {
+  func keepOnlyCommitted() {
     outline.reach = outline.certain
     outline.end = outline.certain
   }
@@ -73,7 +73,7 @@ final class SurvivingHistory: RowSource {
 
   /// Returns the latest time at which the committed state is known to have been up to date. Each node dates its
   /// confirmation by its own clock, so the earliest confirmation is used.
-  private func timeOfCertainty(_ certain: StateHeader, _ replicas: [Replica]) -> WallTime? {
+  private func lastConfirmedTime(_ certain: StateHeader, _ replicas: [Replica]) -> WallTime? {
     let confirmations = replicas.compactMap(\.group.confirmation)
     let confirmed = confirmations.filter { $0.index.rawValue <= certain.applied }.map(\.date).earliest
     return [confirmed ?? .zero, outline.time].filter { $0 != .zero }.latest

@@ -10,14 +10,14 @@ import QuartetWire
 /// everything in that state is committed.
 struct SurvivingStates {
   struct OpenState {
-    let replica: Survivor.Replica
+    let replica: SurvivingNode.Replica
     let state: any StateStore
 
     func discard() { replica.discard(state) }
   }
 
   private struct ReplicaStateHeader {
-    let replica: Survivor.Replica
+    let replica: SurvivingNode.Replica
     let header: StateHeader
   }
 
@@ -34,7 +34,7 @@ struct SurvivingStates {
   }
 
   /// Returns nil if no replica has a state that can be used.
-  init?(of keyspace: String, among replicas: [Survivor.Replica], warn: (String) -> Void) throws {
+  init?(of keyspace: String, among replicas: [SurvivingNode.Replica], warn: (String) -> Void) throws {
     var furthest: OpenState?
     var applied: [ReplicaStateHeader] = []
 
@@ -67,7 +67,7 @@ struct SurvivingStates {
 
   /// Returns nil, with a warning, if the state cannot be opened. It throws if the disk is full.
   private static func open(
-    _ replica: Survivor.Replica, of keyspace: String, warn: (String) -> Void
+    _ replica: SurvivingNode.Replica, of keyspace: String, warn: (String) -> Void
   ) throws -> OpenState? {
     let state: any StateStore
     do throws(StorageError) {

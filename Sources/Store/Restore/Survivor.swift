@@ -8,10 +8,10 @@ import QuartetSystem
 import QuartetWire
 
 /// The data directory of a stopped node. It is locked and never changed: all work is on a copy.
-final class Survivor {
+final class SurvivingNode {
   /// A survivor's state and log of one keyspace.
   struct Replica {
-    let node: Survivor
+    let node: SurvivingNode
     let group: GroupRecord
   }
 
@@ -91,7 +91,7 @@ final class Survivor {
   }
 }
 
-extension Survivor.Replica {
+extension SurvivingNode.Replica {
   func openState() throws(StorageError) -> any StateStore {
     let names = [group.stateFile, group.stateFile + "-wal", group.stateFile + ".held"]
     try node.files.copy(from: node.path, to: node.copy) { names.contains($0) }
@@ -109,19 +109,19 @@ extension Survivor.Replica {
   /// Returns one batch of the log's entries, beginning at `index`.
   func entries(from index: LogIndex) throws(StorageError) -> [Entry] {
     try node.log.entries(
-      group.group, from: index, through: group.last.index, bytesMax: Survivor.batchBytesMax)
+      group.group, from: index, through: group.last.index, bytesMax: SurvivingNode.batchBytesMax)
   }
 
   /// Returns nil if the log does not have that index.
-  func entry(at index: LogIndex) throws(StorageError) -> Survivor.EntrySummary? {
+  func entry(at index: LogIndex) throws(StorageError) -> SurvivingNode.EntrySummary? {
     let snapshot = group.snapshot.mark
-    if index == snapshot.index { return Survivor.EntrySummary(hash: snapshot.hash, time: .zero) }
+    if index == snapshot.index { return SurvivingNode.EntrySummary(hash: snapshot.hash, time: .zero) }
 
     let isInLog = index > snapshot.index && index <= group.last.index
     guard isInLog else { return nil }
 
     let entries = try node.log.entries(group.group, from: index, through: index, bytesMax: 0)
     guard let entry = entries.first else { return nil }
-    return Survivor.EntrySummary(hash: entry.hash, time: entry.header.wallTime)
+    return SurvivingNode.EntrySummary(hash: entry.hash, time: entry.header.wallTime)
   }
 }

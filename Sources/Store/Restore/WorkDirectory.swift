@@ -17,14 +17,14 @@ package final class WorkDirectory {
   private let files = PosixFiles()
   private var lock: (any DirectoryLock)?
 
-  /// - Parameter target: the directory for the results. It must be missing, or empty apart from ``VolumeClutter``.
+  /// - Parameter target: the directory for the results. It must be missing, or empty apart from ``SystemFileFilter``.
   package init(for target: String) throws {
     self.target = try LocalFiles.absolute(target)
     path = "\(self.target)/\(Self.name)"
     leftovers = LocalFiles.exists(self.target) ? path : self.target
 
     do throws(StorageError) {
-      let isEmpty = try files.names(in: self.target).allSatisfy(VolumeClutter.includes)
+      let isEmpty = try files.names(in: self.target).allSatisfy(SystemFileFilter.includes)
       guard isEmpty else { throw .io(code: ENOTEMPTY, what: "") }
       try files.createDirectory(path)
       lock = try files.lockDirectory(path)

@@ -195,7 +195,7 @@ public struct AccessRules: Hashable, Sendable {
   ) -> String? {
     var namesKeys = false
     var missing: [RequiredPermission] = []
-    act.forEachNeed(restoreRevisions: restoreRevisions) { need in
+    act.forEachRequiredPermission(restoreRevisions: restoreRevisions) { need in
       namesKeys = true
       let isCovered = hasRole(caller) { $0.covers(need, in: keyspace) }
       if !isCovered { missing.append(need) }

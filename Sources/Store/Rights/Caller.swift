@@ -4,7 +4,7 @@ public import QuartetModel
 /// The sender of a request, authenticated by a certificate or token.
 public struct Caller: Hashable, Sendable {
   // This is a class so that a caller is cheap to copy: one travels with every request.
-  private final class Facts: Sendable {
+  private final class IdentityStorage: Sendable {
     let principal: Principal
     let hasAdministratorsCertificate: Bool
     let via: String
@@ -21,13 +21,13 @@ public struct Caller: Hashable, Sendable {
     }
   }
 
-  private let facts: Facts
+  private let facts: IdentityStorage
 
   /// - Parameter via: the node or server that forwards the caller's requests.
   public init(
     _ principal: Principal, hasAdministratorsCertificate: Bool = false, via: Principal? = nil, keys: [Digest] = []
   ) {
-    facts = Facts(principal, hasAdministratorsCertificate, via?.description ?? "", keys)
+    facts = IdentityStorage(principal, hasAdministratorsCertificate, via?.description ?? "", keys)
   }
 
   public var principal: Principal { facts.principal }

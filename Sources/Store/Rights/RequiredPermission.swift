@@ -46,7 +46,7 @@ struct RequiredPermission {
 extension AccessRules.Act {
   /// Calls `visit` for each permission that the action requires. Both branches of a transaction are included, whichever
   /// will run.
-  func forEachNeed(restoreRevisions: ClosedRange<Revision>?, _ visit: (RequiredPermission) -> Void) {
+  func forEachRequiredPermission(restoreRevisions: ClosedRange<Revision>?, _ visit: (RequiredPermission) -> Void) {
     switch self {
     case .read(.range(let query)):
       visit(RequiredPermission(.read, query.range))

@@ -68,7 +68,7 @@ public struct HomeRule: Hashable, Sendable {
 
   private func cheapest(of seats: [VoterCandidate], goals: [SurvivalGoal]) -> [NodeDescription]? {
     for count in [5, 3] {
-      var search = Search(rule: self, goals: goals, count: count)
+      var search = VoterSetSearch(rule: self, goals: goals, count: count)
       search.extend([], with: seats[...], cost: (0, 0))
       if let best = search.best { return best.voters }
     }
@@ -86,7 +86,7 @@ public struct HomeRule: Hashable, Sendable {
 
   /// A branch-and-bound search for the cheapest valid set of `count` voters. In a tie, the first set in name order
   /// wins.
-  private struct Search {
+  private struct VoterSetSearch {
     let rule: HomeRule
     let goals: [SurvivalGoal]
     let count: Int

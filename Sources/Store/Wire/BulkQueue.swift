@@ -8,7 +8,7 @@ package struct BulkQueue: Sendable {
   /// An append bypasses the queue if it and the connection's unsent data together fit in this many bytes.
   private static let immediateBytesMax: Int = 64 << 10
 
-  private struct Item: Sendable {
+  private struct QueuedFrame: Sendable {
     let group: GroupID
     /// The append's position, for detecting duplicates. Nil for snapshots and empty appends.
     let start: AppendStart?
@@ -20,7 +20,7 @@ package struct BulkQueue: Sendable {
     let previous: EntryID
   }
 
-  private var items: [Item] = []
+  private var items: [QueuedFrame] = []
   /// The number of bytes of the first item that earlier fragments have covered.
   private var offset: Int = 0
   package private(set) var byteCount: Int = 0
@@ -56,7 +56,7 @@ package struct BulkQueue: Sendable {
     var writer = ByteWriter()
     Frame.append(frame, to: &writer)
     byteCount += writer.count
-    items.append(Item(group: group, start: start, bytes: writer.bytes))
+    items.append(QueuedFrame(group: group, start: start, bytes: writer.bytes))
   }
 
   package mutating func nextFragment() -> PeerFrame? {

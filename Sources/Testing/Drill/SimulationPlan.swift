@@ -6,7 +6,7 @@ import QuartetSimulator
 
 /// The parsed command line of `quartet simulate`.
 struct SimulationPlan {
-  enum Work {
+  enum SimulationMode {
     case one(SimulationOptions)
     case many(Seeds)
     case findDefects(path: String)
@@ -27,7 +27,7 @@ struct SimulationPlan {
     var record: String?
   }
 
-  var work: Work
+  var work: SimulationMode
   var jobs: Int
   var minimises: Bool
 

@@ -45,8 +45,8 @@ extension World {
   /// May perform an administrative action instead of the scheduled fault `mischief`. Returns true if it did.
   func administers(insteadOf mischief: Mischief) -> Bool {
     guard administrator != nil else { return false }
-    if plan.isPlaced, random.oneIn(administrator?.homeRules == [] ? 2 : 10) { changeHomeRules() }
-    if plan.isPlaced, random.oneIn(4), beginSiege() { return true }
+    if plan.isPlaced, random.oneIn(administrator?.homeRules == [] ? 2 : 10) { changeLocalQuorums() }
+    if plan.isPlaced, random.oneIn(4), beginNationPartition() { return true }
     switch mischief {
     case .membership, .expel, .aimAtElection, .aimAtChange, .duel, .wipe, .double, .rot: break
     // Never roll a disk back ahead of a ``BareMajority`` phase, because a bare quorum is then not guaranteed to serve.
@@ -56,35 +56,35 @@ extension World {
     if random.oneIn(3) { huntsChanges = true } else if random.oneIn(2) { chooseEraStepToInterrupt() }
     let node = random.below(everyone.count)
     if random.oneIn(3), isolate(supplierOf: node) { return true }
-    if random.oneIn(3) { dismiss(node) } else { renew(node) }
+    if random.oneIn(3) { requestRemoval(node) } else { renew(node) }
     return true
   }
 
   /// Requests that exactly these nodes be members, skipping any change that is not safe at the moment.
   func want(_ members: [Int]) {
     for node in everyone {
-      if !members.contains(node) { dismiss(node) } else if administrator?.wanted[node] == nil { renew(node) }
+      if !members.contains(node) { requestRemoval(node) } else if administrator?.wanted[node] == nil { renew(node) }
     }
   }
 
   /// Counts the intact members, other than `nodes`, that vote in every configuration that may be current or pending.
   /// They must outnumber the nodes that have lost their data.
-  func steady(without nodes: [Int]) -> Int {
+  func intactVoterCount(without nodes: [Int]) -> Int {
     survival.sound.count { !nodes.contains($0) && administrator?.wanted[$0] != nil && survival.votesEverywhere($0) }
   }
 
   /// Returns true if the cluster can tolerate the permanent loss of these nodes' data directories.
   func mayLose(storesOf nodes: [Int], keeping least: Int) -> Bool {
-    guard plan.isPlaced else { return steady(without: nodes) > max(least, survival.lost.union(nodes).count) }
+    guard plan.isPlaced else { return intactVoterCount(without: nodes) > max(least, survival.lost.union(nodes).count) }
     let staying = everyone.filter { administrator?.wanted[$0] != nil && !nodes.contains($0) }
     return isPlacedAsWanted && staying.count >= 3 && survival.suffice(staying)
   }
 
-  private func dismiss(_ node: Int) {
+  private func requestRemoval(_ node: Int) {
     let isBorne =
       plan.isPlaced
       ? survival.lost.isEmpty && administrator?.wanted.count { $0 != nil } ?? 0 > 4
-      : steady(without: [node]) > max(1, survival.lost.count)
+      : intactVoterCount(without: [node]) > max(1, survival.lost.count)
     guard administrator?.wanted[node] != nil, isBorne else { return }
     note("\(nodes[node].id) is to be removed")
     count(.memberRemoved)

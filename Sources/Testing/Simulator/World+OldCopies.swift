@@ -30,7 +30,7 @@ extension World {
     for backup in backups {
       let node = backup.node
       guard survival.sound.contains(node), !(disks?.guardian.isDamaged(node) ?? false), !hasRot(node),
-        mayHit(chosen.map(\.node) + [node])
+        toleratesFailure(chosen.map(\.node) + [node])
       else { continue }
       // Add a further copy only if the voters have not changed since it was made. Older copies could elect each other
       // and cause a split brain, which only the ``Relapse`` scenario can check.
@@ -138,7 +138,7 @@ extension World {
     others.count { $0 != node && (network.isCut(from: node, to: $0) || network.isCut(from: $0, to: node)) }
   }
 
-  private func mayHit(_ victims: [Int]) -> Bool {
+  private func toleratesFailure(_ victims: [Int]) -> Bool {
     let left = healthy.filter { !victims.contains($0) && !hasRot($0) }
     return canServe(left) && keep(restoreBound, left)
   }
@@ -158,7 +158,7 @@ extension World {
 
   /// Crashes, pauses or partitions one more node while a rolled-back node catches up, if ``RestoreBound`` allows it.
   func harmBesideCopies() {
-    let victims = healthy.filter { mayHit([$0]) }
+    let victims = healthy.filter { toleratesFailure([$0]) }
     guard !victims.isEmpty else { return }
     let node = victims[random.below(victims.count)]
     switch random.below(3) {

@@ -24,7 +24,7 @@ extension World {
   /// only three voters, and a pending change could make any node one of them.
   var isPlacedAsWanted: Bool { survival.lost.isEmpty && administrator?.isolation == nil && unfinishedChange.isEmpty }
 
-  func changeHomeRules() {
+  func changeLocalQuorums() {
     guard isPlacedAsWanted else { return }
     let nations = plan.topology.nations.filter { plan.topology.nodes(in: $0).count >= 2 && !random.oneIn(4) }
     let rules = nations.sorted { $0.rawValue < $1.rawValue }.map {
@@ -49,7 +49,7 @@ extension World {
 
   /// Begins a split-brain scenario (``Relapse``) from a local quorum. The disks of the nation's voters are copied, the
   /// local quorum is removed so that all nodes vote again, and then the copies are started.
-  func beginRelapseAtHome() -> Bool {
+  func beginLocalQuorumSplitBrain() -> Bool {
     let nations = plan.topology.nations.filter { plan.topology.nodes(in: $0).count >= 2 }
     guard let nation = nations.min(by: { $0.rawValue < $1.rawValue }), siege == nil, isPlacedAsWanted,
       administrator?.wanted.contains(nil) == false
@@ -78,7 +78,7 @@ extension World {
       }
   }
 
-  func backUpHomeVoters(of nation: Nation) {
+  func copyLocalQuorumDisks(of nation: Nation) {
     let voters = wantedVoters(of: nation.description, among: []) ?? []
     let restored = plan.topology.nodes(in: nation).filter { administrator?.wanted[$0].map(voters.contains) == true }
     // The copied nodes must be a majority of the keyspace's current voters, but a minority of all nodes.
@@ -93,7 +93,7 @@ extension World {
   // MARK: Partitioning a nation with a local quorum
 
   /// Partitions a nation that has a local quorum, if the cluster is stable. Returns true if it did.
-  func beginSiege() -> Bool {
+  func beginNationPartition() -> Bool {
     guard let rules = administrator?.homeRules, !rules.isEmpty, isCalm, isPlacedAsWanted else { return false }
     let nation = rules[random.below(rules.count)].nation
     let inside = plan.topology.nodes(in: nation)

@@ -60,7 +60,7 @@ extension World {
       [.core, .members].contains(options.profile), everyone.count >= 5, survival.lost.isEmpty, rotten.isEmpty,
       diverged.isEmpty, isCalm
     else { return false }
-    if plan.isPlaced { return beginRelapseAtHome() }
+    if plan.isPlaced { return beginLocalQuorumSplitBrain() }
     let order = shuffled(Array(everyone))
     let count = 2 + random.below((everyone.count - 1) / 2 - 1)
     hasRelapsed = true
@@ -92,7 +92,7 @@ extension World {
     case .grows where steer(to: known.grown):
       if known.isOfWaitingChange { return beginShrinking(known) }
       enter(.settles, for: .milliseconds(500))
-    case .rules(let nation) where isPlacedEverywhere: backUpHomeVoters(of: nation)
+    case .rules(let nation) where isPlacedEverywhere: copyLocalQuorumDisks(of: nation)
     case .unrules where isPlacedEverywhere: enter(.settles, for: .milliseconds(500))
     case .shrinks, .grows, .rules, .unrules: if isOver { relapse = nil }
     case .waits(let step): continueShrinking(known, step, isOver: isOver)
@@ -119,7 +119,7 @@ extension World {
 
   /// How long the copies may take to adopt the cluster's history. With the smallest chunk sizes, transferring all
   /// groups' snapshots outlasts the simulation's fault phase, so the limit is that whole phase.
-  private var timeToYield: Interval { plan.knobs.snapshotChunkBytes < 1_000 ? options.faultyTime : .seconds(30) }
+  private var convergenceTimeout: Interval { plan.knobs.snapshotChunkBytes < 1_000 ? options.faultyTime : .seconds(30) }
 
   /// Extends the copies' deadline, and returns true, if a snapshot transfer has got further than before. Transfers can
   /// be slow because the simulated network, unlike TCP, reorders chunks, so that each repeated offer delivers only one.
@@ -133,7 +133,7 @@ extension World {
     }
     guard received != known.received else { return false }
     relapse?.received = received
-    enter(.meets, for: timeToYield)
+    enter(.meets, for: convergenceTimeout)
     return true
   }
 
@@ -239,7 +239,7 @@ extension World {
   private func healPartitionForGood() {
     note("the partition between the rolled-back nodes and the other nodes is healed")
     network.heal()
-    enter(.meets, for: timeToYield)
+    enter(.meets, for: convergenceTimeout)
   }
 
   /// Sends writes and leadership transfers to the copies' leaders, so that their logs and terms may overtake the real

@@ -31,7 +31,7 @@ struct FHIRCaller: Sendable {
       let call = RequestContext(
         request: request, pass: pass, base: "", cluster: store, timeout: .seconds(600), oversight: oversight,
         queues: queues)
-      if let queues, let poll = CachedQueue.Name(request) {
+      if let queues, let poll = CachedQueue.CacheKey(request) {
         let hit = await withCheckedContinuation { waiter in queues.confirm(poll) { waiter.resume(returning: $0) } }
         if let hit, let cached = await call.answer(from: hit) { return cached }
       }

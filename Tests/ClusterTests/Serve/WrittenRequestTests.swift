@@ -142,7 +142,7 @@ struct WrittenRequestTests {
     for operation in Operation.all {
       let route = paths["/" + operation.route.replacing("/ID/", with: "/{id}/")]?["post"]
       let example = try #require(route?["requestBody"]?["content"]?["application/fhir+json"]?["example"])
-      #expect(throws: Never.self, "\(operation.name)") { try Arguments(example, for: operation.inputs) }
+      #expect(throws: Never.self, "\(operation.name)") { try OperationArguments(example, for: operation.inputs) }
     }
   }
 }

@@ -69,7 +69,7 @@ import Testing
 
     #expect(try openssl("req -newkey ec -pkeyopt group:P-384 -nodes -subj /O=B -keyout @/b.key -out @/b.csr"))
     try await cert("authority b --root @ --request @/b.csr")
-    try LocalFiles.moveKeeping("\(pki)/b.key", to: "\(pki)/b/authority.key")
+    try LocalFiles.moveWithoutOverwriting("\(pki)/b.key", to: "\(pki)/b/authority.key")
     try await cert("service booking --authority @/b")
     #expect(try openssl("verify -x509_strict -CAfile @/root.pem -untrusted @/b/authority.pem @/b/booking/service.pem"))
   }
@@ -97,7 +97,7 @@ import Testing
       try join("x.pem", "b/authority.pem", as: "chain.pem")
       #expect(try await cert("show @/chain.pem", ends: exit).contains("key identifier") == (exit == .no))
     }
-    try LocalFiles.moveKeeping("\(pki)/b.key", to: "\(pki)/b/authority.key")
+    try LocalFiles.moveWithoutOverwriting("\(pki)/b.key", to: "\(pki)/b/authority.key")
     try await cert("authority b --root @")
     try join("x.pem", "b/authority.pem", as: "chain.pem")
     try await cert("show @/chain.pem")

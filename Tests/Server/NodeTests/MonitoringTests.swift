@@ -31,9 +31,10 @@ struct MonitoringTests {
       uptime: .zero, memory: 0, diskFree: 0, diskUsed: 0, isLowOnSpace: false, fsyncAge: .zero, fsyncWorst: .zero,
       sqliteVersion: "", hasWALResetFix: true, notServing: "", peers: [], groups: [], detail: nil)
     let peers = ["A1", "A2", "B1", "B2"].map {
-      NodeOutages.Peer(name: $0, supplier: String($0.prefix(1)), problem: $0 == "B2" ? nil : "gone", silentSince: .zero)
+      NodeOutageReporter.Peer(
+        name: $0, supplier: String($0.prefix(1)), problem: $0 == "B2" ? nil : "gone", silentSince: .zero)
     }
-    var outages = NodeOutages()
+    var outages = NodeOutageReporter()
     let log = outages.review(status, peers: peers, isReady: true, at: .zero + .seconds(20)).map(\.text).joined()
     #expect(log.contains("all nodes of supplier A") && !log.contains("all nodes of supplier B"))
   }

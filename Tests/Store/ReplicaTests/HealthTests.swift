@@ -162,8 +162,9 @@ import Testing
     #expect(bench.frames.filter { $0.frame == .health(HealthReport(isBusy: true)) }.map(\.node) == [Bench.nodes[1]])
   }
 
-  @Test("A node that cannot take clients reports itself, and says why", arguments: ClientPortState.Obstacle.allCases)
-  func obstacle(_ obstacle: ClientPortState.Obstacle) throws {
+  @Test(
+    "A node that cannot take clients reports itself, and says why", arguments: ClientPortState.ClientPortFault.allCases)
+  func obstacle(_ obstacle: ClientPortState.ClientPortFault) throws {
     let bench = try Bench()
     bench.replicas.clientPort = ClientPortState(obstacle: obstacle)
     run(bench, tenths: 1)

@@ -6,7 +6,7 @@ import Testing
 
 /// Five nodes, each named by its supplier and a number.
 struct HealthVerdictsTests {
-  private var verdicts = HealthVerdicts()
+  private var verdicts = NodeFailureDetector()
 
   private func nodes(_ names: String) -> [NodeID] { names.split(separator: " ").compactMap { NodeID(String($0)) } }
 

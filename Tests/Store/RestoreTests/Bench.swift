@@ -135,10 +135,10 @@ final class Bench {
   }
   var rowFiles: [String] { disk.paths.filter { $0.hasSuffix(".rows") } }
 
-  func restore(_ point: Restoring.Point = .end, _ change: (inout Restoring) throws -> Void = { _ in }) throws -> (
-    report: Restoring.Report, state: SQLiteStateStore
+  func restore(_ point: RestoreJob.Point = .end, _ change: (inout RestoreJob) throws -> Void = { _ in }) throws -> (
+    report: RestoreJob.Report, state: SQLiteStateStore
   ) {
-    var restoring = Restoring()
+    var restoring = RestoreJob()
     (restoring.keys, restoring.points) = ([key], ["wales": point])
     restoring.now = WallTime(milliseconds: time)
     try change(&restoring)
@@ -146,11 +146,12 @@ final class Bench {
     let (target, files) = (newPath(), PosixFiles())
     try files.createDirectory(target)
     let report = try #require(try restoring.run(in: target).reports.first { $0.keyspace == "wales" })
-    let path = "\(target)/\(Restoring.fileName("wales"))"
+    let path = "\(target)/\(RestoreJob.fileName("wales"))"
     return (report, try SQLiteStateStore.open(path: path, files: files, vfs: try VFS.sealing(files)))
   }
 
-  func refusal(_ point: Restoring.Point = .end, _ change: (inout Restoring) throws -> Void = { _ in }) -> ArchiveError?
+  func refusal(_ point: RestoreJob.Point = .end, _ change: (inout RestoreJob) throws -> Void = { _ in })
+    -> ArchiveError?
   {
     do { _ = try restore(point, change) } catch { return error as? ArchiveError }
     return nil

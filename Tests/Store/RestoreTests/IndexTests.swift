@@ -28,8 +28,8 @@ struct IndexTests {
 
   private var indexes: [String] { bench.disk.paths.filter { $0.hasSuffix(".index") } }
 
-  private func plan(_ point: Restoring.Point = .end) throws -> Restoring.Report {
-    var restoring = Restoring()
+  private func plan(_ point: RestoreJob.Point = .end) throws -> RestoreJob.Report {
+    var restoring = RestoreJob()
     (restoring.keys, restoring.points, restoring.isPlan) = ([bench.key], ["wales": point], true)
     restoring.repositories = [try bench.open()]
     return try #require(try restoring.run(in: bench.newPath()).reports.first { $0.keyspace == "wales" })
@@ -72,7 +72,7 @@ struct IndexTests {
     #expect(try bench.verify().faults.contains { $0.code == .gap })
 
     // Planning a restore to this revision needs the corrupt file.
-    let point = Restoring.Point.revision(Revision(15))
+    let point = RestoreJob.Point.revision(Revision(15))
     if writers == 2 {
       #expect(try bench.restore().state.header.setHash == node.store.header.setHash)
       #expect(try plan(point).undoneRevisions == 29)

@@ -13,7 +13,7 @@ import Testing
 @Suite struct LargeRepositoryTests {
   private static let stepsPerDay = 8_640
   private static let isLong = getenv("QUARTET_LONG") != nil
-  private static let nations = Array(Restoring.keyspaces.dropLast())
+  private static let nations = Array(RestoreJob.keyspaces.dropLast())
 
   /// Every nation changes in each ten seconds. The writers restart weekly, and begin new series after 30 days.
   @Test("For 35 days of two writers, a plan opens at most 3,000 files. Without --long it is 80 minutes")
@@ -23,7 +23,7 @@ import Testing
     let generator = try Generator(bench, steps: steps)
     for writer in ["wales-1.0", "england-1.0"] { try generator.write(as: writer) }
 
-    var restoring = Restoring()
+    var restoring = RestoreJob()
     (restoring.keys, restoring.isPlan) = ([bench.key], true)
     restoring.points = Dictionary(uniqueKeysWithValues: Self.nations.map { ($0, .end) })
     let begun = Clock.now()
@@ -63,7 +63,7 @@ import Testing
         let isRestart = step % (7 * stepsPerDay - 81) == 0
         if isRestart { indexes = [:] }
 
-        var mark = BackupMark(written: time(of: step), entries: [])
+        var mark = BackupProgressMarker(written: time(of: step), entries: [])
         for nation in nations {
           let folder = "\(directory)/\(nation)/\(series)"
           let written = try write(step, as: number, of: nation, in: folder)
@@ -95,7 +95,7 @@ import Testing
       export.end = RowExport.RowFingerprint(row(step))
       export.header.applied = UInt64(step)
 
-      var label = RowLabel(cluster: Bench.cluster, keyspace: nation, export)
+      var label = RowFileMetadata(cluster: Bench.cluster, keyspace: nation, export)
       (label.written, label.hasCaughtUp, label.recipients) = (time(of: step), true, recipients.keyHashes)
       let path = SeriesName.path(ofFile: number, after: label.after, through: label.through)
       let file = LabelledFile("\(folder)/\(path)", storage)

@@ -135,12 +135,12 @@ struct MishandledStorageTests {
     private func lastMentionedRevision() -> Revision {
       let named = bench.rowFiles.compactMap { UInt64($0.dropLast(".rows".count).split(separator: "-").last!) }
       let marks = bench.disk.paths.filter { $0.hasSuffix(".mark") }.compactMap {
-        try? BackupMark(LabelledFile($0, bench.disk))
+        try? BackupProgressMarker(LabelledFile($0, bench.disk))
       }
       return (named.map { Revision($0) } + marks.flatMap(\.entries).map(\.revision)).max() ?? .zero
     }
 
-    private func restore(_ point: Restoring.Point) throws -> Restoring.Report {
+    private func restore(_ point: RestoreJob.Point) throws -> RestoreJob.Report {
       let sources = repositories.flatMap { (try? Repository.all(in: $0, files: bench.disk)) ?? [] }
       let (report, state) = try bench.restore(point) { $0.repositories = sources }
       #expect(state.header.setHash == nodes[0].hashes[report.revision], "seed \(seed)")

@@ -44,7 +44,7 @@ struct RealStorageTests {
   @Test("Two series of one name in one directory each keep their moments")
   func namesakes() throws {
     try save("a", "b")
-    let time = Restoring.Point.time(WallTime(milliseconds: bench.time))
+    let time = RestoreJob.Point.time(WallTime(milliseconds: bench.time))
     try save("c")
     let old = try bench.replaceStorage()
     try bench.write(.delete("a"), on: node)
@@ -99,7 +99,7 @@ struct RealStorageTests {
     try bench.write(.put("a"), on: node, second)
     for _ in 0..<3 { for writer in [node, second] { writer.backUp(.wanted) } }
     try bench.open().recordProof(of: [try bench.restore().report], at: WallTime(milliseconds: bench.time))
-    let plan = try Pruning(try bench.open(), keep: .zero, at: WallTime(milliseconds: bench.time + 1_000))
+    let plan = try BackupPruner(try bench.open(), keep: .zero, at: WallTime(milliseconds: bench.time + 1_000))
     #expect(plan.series.map(\.name.description) == ["wales-1.0.0001", "wales-1.0.0002", "wales-2.0.0001"])
   }
 
@@ -201,7 +201,7 @@ struct RealStorageTests {
     try bench.open().recordProof(of: [try bench.restore().report], at: WallTime(milliseconds: bench.time + 30 * day))
     try save("b")
     for later in [0, 30 * day] {
-      let plan = try Pruning(try bench.open(), keep: .zero, at: WallTime(milliseconds: bench.time + later))
+      let plan = try BackupPruner(try bench.open(), keep: .zero, at: WallTime(milliseconds: bench.time + later))
       #expect(plan.unproven == ["wales"])
     }
   }

@@ -203,8 +203,8 @@ struct RepositoryTests {
       bench.time += 31 * day
       node.backUp()
     }
-    func plan(keeping days: Int64, later: Int64 = 0) throws -> Pruning {
-      try Pruning(
+    func plan(keeping days: Int64, later: Int64 = 0) throws -> BackupPruner {
+      try BackupPruner(
         try bench.open(), keep: .milliseconds(days * day), at: WallTime(milliseconds: bench.time + later * day))
     }
     #expect(try plan(keeping: 0).unproven == ["wales"] && plan(keeping: 0).series.isEmpty)

@@ -97,7 +97,7 @@ struct RestoreTests {
       times[node.revision] = bench.time
       if step % 4 == 0 { node.backUp() }
     }
-    func point(_ revision: UInt64, _ offset: Int64) throws -> Restoring.Point {
+    func point(_ revision: UInt64, _ offset: Int64) throws -> RestoreJob.Point {
       .time(WallTime(milliseconds: try #require(times[Revision(revision)]) + offset))
     }
     #expect(try bench.restore(try point(7, 0)).report.revision == Revision(level == 2 ? 7 : 5))
@@ -135,7 +135,7 @@ struct RestoreTests {
     let bench = try Bench()
     let node = try Bench.Node("wales-1", bench)
     try bench.write(.put("a", "keep"), on: node)
-    let time = Restoring.Point.time(WallTime(milliseconds: bench.time))
+    let time = RestoreJob.Point.time(WallTime(milliseconds: bench.time))
     try bench.write(.delete("a"), on: node)
     try bench.write(.compact(node.revision), on: node)
     try bench.write(.put("later"), on: node)

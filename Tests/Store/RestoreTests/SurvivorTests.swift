@@ -51,8 +51,8 @@ struct SurvivorTests {
     return path
   }
 
-  private func restore(_ nodes: String..., to point: Restoring.Point = .end) throws -> (
-    keys: [Key], report: Restoring.Report
+  private func restore(_ nodes: String..., to point: RestoreJob.Point = .end) throws -> (
+    keys: [Key], report: RestoreJob.Report
   ) {
     let (report, state) = try bench.restore(point) { $0.nodeDirectories = nodes }
     return (try state.rows(.all, asOf: nil, limit: 99, keysOnly: true, reverse: false).map(\.key), report)

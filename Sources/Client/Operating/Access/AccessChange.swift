@@ -76,7 +76,7 @@ package struct AccessChange {
 
   /// Returns the commands that revoke other tokens and certificates whose name has the same last component as `holder`.
   /// Somebody who leaves often has both a token and a certificate.
-  package func commandsForNamesakes(of holder: Principal) -> [String] {
+  package func revokeCommandsForSameName(of holder: Principal) -> [String] {
     func isNamesake(_ other: Principal) -> Bool {
       other != holder && other.description.split(separator: "/").last == holder.description.split(separator: "/").last
     }

@@ -54,7 +54,7 @@ package struct Audit {
 
   /// True if the audit cannot decide whether a row matches: it has no stamp, or its stamp lacks the writer's name, as
   /// in a cluster without TLS.
-  func cannotTell(_ stamp: Stamp?) -> Bool {
+  func isUndecidable(_ stamp: Stamp?) -> Bool {
     stamp.map { isInTime($0) && !writer.isEmpty && $0.writer.name.isEmpty } ?? true
   }
 
@@ -78,7 +78,7 @@ package struct Audit {
         Entry(revision: $0.revision, stamp: $0.stamp, compactedThrough: $0.target)
       }
       for row in page.rows {
-        if cannotTell(row.stamp) { gaps.unstamped = row.revision }
+        if isUndecidable(row.stamp) { gaps.unstamped = row.revision }
         guard let stamp = row.stamp, wants(stamp) else { continue }
         if entries.last?.revision != row.revision { entries.append(Entry(revision: row.revision, stamp: stamp)) }
         entries[entries.count - 1].rows.append(row)

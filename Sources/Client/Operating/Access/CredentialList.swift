@@ -7,7 +7,7 @@ import QuartetWire
 /// All tokens, and the certificates that nodes have seen.
 package struct CredentialList: Sendable {
   /// Whether one node reported the certificates that it has seen.
-  package enum NodeCoverage: Hashable, Sendable {
+  package enum CertificateReportStatus: Hashable, Sendable {
     /// The node reported what it has seen since it started. It keeps this list only in memory.
     case seen(since: WallTime)
     case missing(reason: String)
@@ -15,7 +15,7 @@ package struct CredentialList: Sendable {
 
   /// The credentials, sorted by expiry time, earliest first.
   package let credentials: [Credential]
-  package let nodes: [(name: String, contribution: NodeCoverage)]
+  package let nodes: [(name: String, contribution: CertificateReportStatus)]
   /// The name prefixes for which the list is incomplete, because a node saw more certificate holders than it can track.
   package let overflowed: [String]
 
@@ -30,7 +30,7 @@ package struct CredentialList: Sendable {
     overflowed = Set(view.nodes.flatMap { $0.status?.detail?.facts?.certificates?.overflowed ?? [] }).sorted()
   }
 
-  private static func contribution(of node: NodeAnswer, at now: WallTime) -> NodeCoverage {
+  private static func contribution(of node: NodeAnswer, at now: WallTime) -> CertificateReportStatus {
     guard let status = node.status else { return .missing(reason: "it does not answer: \(node.failure)") }
     guard status.detail?.facts?.certificates != nil else {
       let cause =
@@ -46,7 +46,7 @@ package struct CredentialList: Sendable {
     return rows.tokens.map { hash, token in
       var state = Credential.State([Validity(issued: token.issued, expires: token.expires, at: now)], at: now)
       if rows.access.tokens[hash] == nil {
-        state = shutOut(token.principal.supplier, rows)
+        state = blockedState(token.principal.supplier, rows)
       } else if state != .expired, !last.contains(token) {
         state = .replaced
       }
@@ -63,7 +63,8 @@ package struct CredentialList: Sendable {
     }
     return Credential(
       name: holder.name, kind: kind, expires: holder.expires,
-      state: holder.isRevoked ? shutOut(name.supplier, rows) : Credential.State(holder.chain.map(\.validity), at: now),
+      state: holder.isRevoked
+        ? blockedState(name.supplier, rows) : Credential.State(holder.chain.map(\.validity), at: now),
       issuer: "\(name.supplier)/authority", keyHash: holder.chain[0].keyHash, lastSeen: holder.lastSeen)
   }
 
@@ -78,12 +79,12 @@ package struct CredentialList: Sendable {
       let isRoot = place == rootPlace
       return Credential(
         name: isRoot ? "root" : authority, kind: isRoot ? .root : .authority, expires: part.until,
-        state: part.isRevoked ? shutOut(supplier, rows) : Credential.State([part.validity], at: now),
+        state: part.isRevoked ? blockedState(supplier, rows) : Credential.State([part.validity], at: now),
         issuer: isRoot ? nil : place + 1 == rootPlace ? "root" : authority, keyHash: part.keyHash)
     }
   }
 
-  private static func shutOut(_ supplier: String, _ rows: ControlRows) -> Credential.State {
+  private static func blockedState(_ supplier: String, _ rows: ControlRows) -> Credential.State {
     rows.suppliers[supplier]?.state == .isolated ? .isolated : .revoked
   }
 }

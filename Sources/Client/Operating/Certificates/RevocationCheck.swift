@@ -38,7 +38,7 @@ package struct RevocationCheck {
 
   /// Returns the nodes whose certificate chain the revocation covers. Throws if a keyspace would be left without a
   /// quorum.
-  package func nodesTakenOut(of cluster: ClusterFile, revoked: Revocations, _ client: QuartetClient) async throws
+  package func excludedNodes(of cluster: ClusterFile, revoked: Revocations, _ client: QuartetClient) async throws
     -> [String]
   {
     let isOfClient = kind == .service || kind == .person

@@ -80,10 +80,10 @@ extension ClusterView {
     guard keyspace.isRuledAtHome else {
       return "\(keyspace.name) has NO local quorum now: it has \(share), so a partition would stop its writes."
     }
-    return "\(keyspace.name) has a local quorum, with \(share). \(prospect(of: keyspace))"
+    return "\(keyspace.name) has a local quorum, with \(share). \(partitionOutlook(of: keyspace))"
   }
 
-  private func prospect(of keyspace: KeyspaceHealth) -> String {
+  private func partitionOutlook(of keyspace: KeyspaceHealth) -> String {
     if cutOffKeyspaces.contains(keyspace.name) {
       return
         "The nation is unreachable, but may still accept writes. Do not restore until you know that its nodes are lost."

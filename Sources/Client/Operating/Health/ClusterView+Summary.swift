@@ -73,14 +73,15 @@ extension ClusterView {
   package var goalLines: [String] {
     let dimensions: [SurvivalDimension] =
       keyspaces.contains(where: \.isRuledAtHome) ? [.supplier] : [.supplier, .nation]
-    let roomy = dimensions.filter { meets(SurvivalGoal($0, thenOneNodeMore: true)) }
-    let domains = roomy.map(\.description).joined(separator: " or ")
+    let withSpareNode = dimensions.filter { meets(SurvivalGoal($0, thenOneNodeMore: true)) }
+    let domains = withSpareNode.map(\.description).joined(separator: " or ")
     let ruled = keyspaces.filter(\.isRuledAtHome).map(\.name)
     let goals = rows.goals.map { goal in
       let exception = goal.dimension == .nation && !ruled.isEmpty ? " except for \(WriteProblem.list(ruled))" : ""
       return "\(goal.word) is \(meets(goal) ? "met" + exception : "NOT met now")"
     }
-    return (roomy.isEmpty ? [] : ["After the loss of any one \(domains), writes survive one more node failure."])
+    return
+      (withSpareNode.isEmpty ? [] : ["After the loss of any one \(domains), writes survive one more node failure."])
       + (goals.isEmpty ? [] : ["Goals: \(goals.joined(separator: ", "))"])
   }
 

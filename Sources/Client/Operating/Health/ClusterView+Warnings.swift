@@ -6,8 +6,8 @@ extension ClusterView {
   /// All warnings, ordered so that causes come before their effects.
   package var warnings: [String] {
     dissentWarnings + rivalWarnings + removedRivalWarnings + versionWarnings + revocationWarnings + nodeWarnings
-      + nodes.flatMap(troubles)
-      + nodes.flatMap(linkTroubles) + spaceWarnings + backupWarnings + placementWarnings
+      + nodes.flatMap(faultWarnings)
+      + nodes.flatMap(connectionWarnings) + spaceWarnings + backupWarnings + placementWarnings
       + leaderWarnings + drainWarnings + accessWarnings + certificateWarnings + upgradeWarnings
       + [keyWarning].compactMap(\.self)
   }
@@ -89,7 +89,7 @@ extension ClusterView {
     return grouped.map { "\(WriteProblem.list($0.names)): \($0.text)" }
   }
 
-  private func troubles(of node: NodeAnswer) -> [String] {
+  private func faultWarnings(of node: NodeAnswer) -> [String] {
     if node.isOfOtherCluster {
       return [
         "\(node.name) belongs to another cluster: \(node.failure). See 'A disk of another cluster' in RECOVERY.md"
@@ -128,7 +128,7 @@ extension ClusterView {
     return lines
   }
 
-  private func linkTroubles(of node: NodeAnswer) -> [String] {
+  private func connectionWarnings(of node: NodeAnswer) -> [String] {
     guard let status = node.status, revoked[node.name] == nil else { return [] }
     var lines: [String] = []
     var unlinked: [String] = []

@@ -120,7 +120,7 @@ package struct KeyspaceHealth {
 
   private func works(_ replica: Replica, under leader: Replica) -> Bool {
     guard replica.facts.serves, ["leader", "follower"].contains(replica.group.role),
-      replica.group.lag <= Self.lagMax, takesEntries(replica.node, from: leader)
+      replica.group.lag <= Self.lagMax, acceptsEntries(replica.node, from: leader)
     else { return false }
     guard let follower = leader.group.followers.first(where: { $0.node == replica.node }) else { return true }
     return follower.match > 0 && follower.lag <= Self.lagMax && follower.state != "snapshot"
@@ -203,7 +203,7 @@ package struct KeyspaceHealth {
       && replica(name)?.group.term ?? 0 <= leader.group.term
   }
 
-  private func takesEntries(_ name: String, from leader: Replica) -> Bool {
+  private func acceptsEntries(_ name: String, from leader: Replica) -> Bool {
     // A replica with a divergent history answers heartbeats, but accepts no entries until it is rebuilt.
     let hasOtherHistory =
       replica(name)?.group.role == "quarantined" && leader.group.followers.contains { $0.node == name && $0.match == 0 }
@@ -216,7 +216,7 @@ package struct KeyspaceHealth {
     let leader = leader.flatMap { hasMajority($0) ? $0 : nil }
     for half in halves {
       let needed = Electorate.quorum(of: half.count)
-      let able = leader.map { leader in half.filter { takesEntries($0, from: leader) } } ?? electors(among: half)
+      let able = leader.map { leader in half.filter { acceptsEntries($0, from: leader) } } ?? electors(among: half)
       guard able.count >= needed else { return .noMajority(shortage(of: half, able: able)) }
       let full = half.filter { node($0)?.status?.facts.isDiskFull == true }
       guard Set(able).subtracting(full).count >= needed else { return .full(full) }

@@ -22,8 +22,8 @@ struct FaultToleranceForecast {
       let voters = members.filter { placed[keyspace.name]?.contains($0.node.id.name) ?? true }
       // `dependable` is empty while writes are refused for lack of disk space. The change may fix that, so count the
       // working nodes that have space instead.
-      let roomy = keyspace.working.filter { view.node($0)?.lacksRoom == false }
-      let stores = stores(of: keyspace.problem == nil ? keyspace.dependable : roomy, in: keyspace)
+      let withDiskSpace = keyspace.working.filter { view.node($0)?.lacksRoom == false }
+      let stores = stores(of: keyspace.problem == nil ? keyspace.dependable : withDiskSpace, in: keyspace)
       let healthy = Set(members.filter { stores.contains($0.store) }.map(\.node.id))
       return (electorate: Electorate(voters: voters.map { Voter($0.node) }), healthy: healthy)
     }

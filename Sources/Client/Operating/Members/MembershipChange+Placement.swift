@@ -13,7 +13,7 @@ extension MembershipChange {
   private var newRules: [HomeRule] { roster.homeRules.filter { !before.homeRules.contains($0) } }
 
   /// The nations whose local quorum rule this change removes.
-  package var nationsGivenUp: [String] {
+  package var nationsLosingLocalQuorum: [String] {
     before.homeRules.map(\.nation).filter { old in !roster.homeRules.contains { $0.nation == old } }.map(\.description)
   }
 
@@ -49,7 +49,7 @@ extension MembershipChange {
       let names = WriteProblem.list(placement.voters.map(\.id.name))
       return "give \(placement.keyspace) a local quorum: \(names) vote in its keyspace, and the rest are learners"
     }
-    return moves + nationsGivenUp.map { "let every node vote in \($0) again" }
+    return moves + nationsLosingLocalQuorum.map { "let every node vote in \($0) again" }
   }
 
   /// Warnings about the drawbacks of each local quorum that this change introduces.

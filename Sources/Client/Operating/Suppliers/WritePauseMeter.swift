@@ -6,17 +6,17 @@ import Synchronization
 
 /// Measures how long writes pause, as a service would see it. Its writes go through the log and change no row.
 final class WritePauseMeter: Sendable {
-  private struct Reading {
+  private struct WriteTimings {
     var answered: Moment
     /// When the last write that succeeded was sent.
     var sent = Moment.zero
     var longest = Interval.zero
   }
 
-  private let readings: Mutex<[String: Reading]>
+  private let readings: Mutex<[String: WriteTimings]>
 
   private init(_ keyspaces: [String]) {
-    readings = Mutex(Dictionary(uniqueKeysWithValues: keyspaces.map { ($0, Reading(answered: Clock.now())) }))
+    readings = Mutex(Dictionary(uniqueKeysWithValues: keyspaces.map { ($0, WriteTimings(answered: Clock.now())) }))
   }
 
   /// Writes to every keyspace for as long as `body` runs.
@@ -36,7 +36,8 @@ final class WritePauseMeter: Sendable {
         let now = Clock.now()
         readings.withLock { readings in
           guard let last = readings[keyspace.name] else { return }
-          readings[keyspace.name] = Reading(answered: now, sent: sent, longest: max(last.longest, now - last.answered))
+          readings[keyspace.name] = WriteTimings(
+            answered: now, sent: sent, longest: max(last.longest, now - last.answered))
         }
       }
       try? await Task.sleep(nanoseconds: 20_000_000)
@@ -48,7 +49,7 @@ final class WritePauseMeter: Sendable {
     readings.withLock { $0.values.map { max($0.longest, Clock.now() - $0.answered) }.max() ?? .zero }
   }
 
-  func reset() { readings.withLock { $0 = $0.mapValues { _ in Reading(answered: Clock.now()) } } }
+  func reset() { readings.withLock { $0 = $0.mapValues { _ in WriteTimings(answered: Clock.now()) } } }
 
   /// Waits until every keyspace has accepted a write sent after this call began. Returns the keyspaces that have not
   /// done so within `limit`.

@@ -99,7 +99,7 @@ package struct Revert {
     var isPassedOn = false
     if let audit = selection.stamps {
       let stamp = rows[0].stamp
-      if audit.cannotTell(stamp) { gaps.unstamped = rows[0].revision }
+      if audit.isUndecidable(stamp) { gaps.unstamped = rows[0].revision }
       guard let stamp, audit.wants(stamp) else {
         ledger.pass(rows)
         return
@@ -192,7 +192,7 @@ package struct Revert {
     let families = plan.steps.flatMap { step in step.keys.map { ($0.key, step.family) } }
     var attempt = Attempt(waiting: Dictionary(uniqueKeysWithValues: families))
 
-    for batch in RevertPacking.batches(of: plan.steps) {
+    for batch in RevertTransactionBuilder.batches(of: plan.steps) {
       try await carryOut(batch, in: &attempt, progress: progress)
     }
     if attempt.disturbedFamilies.isEmpty { return true }
@@ -213,7 +213,7 @@ package struct Revert {
     attempt.disturbedFamilies.formUnion(changedFamilies)
     let undisturbed = loaded.filter { !attempt.disturbedFamilies.contains($0.step.family) }
 
-    for transaction in try RevertPacking.transactions(for: undisturbed) {
+    for transaction in try RevertTransactionBuilder.transactions(for: undisturbed) {
       let reply = try await feed.client.keyspace(keyspace).transaction(transaction)
       guard reply.value.succeeded else {
         try await postpone(batch, in: &attempt)
@@ -228,12 +228,12 @@ package struct Revert {
 
   private func loadEarlierValues(
     of steps: [RevertLedger.Step]
-  ) async throws -> [RevertPacking.LoadedStep] {
+  ) async throws -> [RevertTransactionBuilder.LoadedStep] {
     let lookups = steps.map { step in
       ChangeFeed.Lookup(keys: step.keys.filter(\.existed).map(\.key), asOf: step.revision.previous)
     }
     let values = try await feed.values(of: lookups) { $0?.value }
-    return zip(steps, values).map { RevertPacking.LoadedStep(step: $0, earlierValues: $1) }
+    return zip(steps, values).map { RevertTransactionBuilder.LoadedStep(step: $0, earlierValues: $1) }
   }
 
   /// Postpones a batch, and the steps that share keys with it, to the next plan after one of its compares has failed.

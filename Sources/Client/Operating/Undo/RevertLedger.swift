@@ -76,7 +76,7 @@ package struct RevertLedger {
     }
 
     mutating func advance(to row: StateRow) {
-      digest = row.lastingDigest
+      digest = row.unleasedDigest
       revision = row.value == nil ? .zero : row.revision
     }
 
@@ -257,5 +257,5 @@ package struct RevertLedger {
 extension StateRow {
   /// The value's digest, or nil for a leased key. A revert treats leased keys as absent, so that it neither breaks a
   /// lock nor recreates one that would never expire.
-  fileprivate var lastingDigest: Digest? { lease == nil ? value?.digest : nil }
+  fileprivate var unleasedDigest: Digest? { lease == nil ? value?.digest : nil }
 }

@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetModel
 
 /// Packs the steps of a revert into transactions that stay within the store's limits.
-enum RevertPacking {
+enum RevertTransactionBuilder {
   /// A step with the values that it puts back.
   struct LoadedStep {
     let step: RevertLedger.Step

@@ -45,7 +45,7 @@ enum AuditCommand {
 
   private static func run(_ invocation: Invocation) async throws -> ExitCode {
     let audit = try audit(invocation)
-    var printer = Printer(invocation: invocation)
+    var printer = AuditEntryPrinter(invocation: invocation)
     try await invocation.withClient { client, _ in
       for keyspace in invocation.text("--keyspace").map({ [$0] }) ?? ClusterDescription.standardKeyspaces {
         let gaps = try await audit.run(keyspace, client) { revision, end in
@@ -86,7 +86,7 @@ enum AuditCommand {
   }
 
   /// Prints audit entries. Text lines are printed as they arrive; JSON entries are collected into one document.
-  private struct Printer {
+  private struct AuditEntryPrinter {
     let invocation: Invocation
     var revisions = 0
     var keys = 0

@@ -20,7 +20,7 @@ enum GrantCommand {
       """,
     arguments: [ArgumentSpec("PAIR", "A principal and then a role.", .any)],
     options: [
-      OptionSpec("--undo", nil, "Revoke the roles, and list the grants that remain."), .atServeAlone,
+      OptionSpec("--undo", nil, "Revoke the roles, and list the grants that remain."), .serveOnlyRoles,
       CommandTree.timeoutOption,
       CommandTree.clusterOption,
     ],

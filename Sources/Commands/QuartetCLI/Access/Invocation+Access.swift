@@ -57,7 +57,7 @@ extension Invocation {
   /// After `holder` has lost access, lists the commands that would also revoke principals whose names end in the same
   /// component, since they may belong to the same person or service.
   func warnOfSimilarNames(of holder: Principal, _ access: AccessChange) {
-    for command in access.commandsForNamesakes(of: holder) {
+    for command in access.revokeCommandsForSameName(of: holder) {
       console.say("Access remains under a similar name. If both belong to the same person or service, run '\(command)'")
     }
   }
@@ -69,7 +69,7 @@ extension Invocation {
 }
 
 extension OptionSpec {
-  static let atServeAlone = OptionSpec(
+  static let serveOnlyRoles = OptionSpec(
     "--serve", nil,
     "The roles apply only at 'quartet serve', so their holder cannot write plain keys. They are listed as serve.ROLE.")
 }

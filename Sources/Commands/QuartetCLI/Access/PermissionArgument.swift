@@ -34,7 +34,7 @@ struct PermissionArgument {
     }
 
     let prefix = parts[2]
-    try Self.requirePlainEnds(of: prefix)
+    try Self.validatePrefix(of: prefix)
     right = Right(access, in: keyspace == "*" ? nil : keyspace, prefix)
     warning = Self.warning(about: prefix)
   }
@@ -63,7 +63,7 @@ struct PermissionArgument {
 
   /// Refuses a prefix that is too long, has surrounding spaces, or ends in `*`, `,` or `;`. The prefix is not trimmed
   /// automatically, because a shorter one would permit more keys.
-  private static func requirePlainEnds(of prefix: String) throws(CommandFailure) {
+  private static func validatePrefix(of prefix: String) throws(CommandFailure) {
     guard prefix.utf8.count <= Limits.keyBytesMax else {
       throw .usage("a prefix, like a key, may have at most \(Limits.keyBytesMax) bytes")
     }

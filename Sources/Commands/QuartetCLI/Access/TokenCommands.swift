@@ -28,7 +28,7 @@ enum TokenCommands {
     arguments: [ArgumentSpec("NAME", "The token's name.")],
     options: [
       OptionSpec("--role", "ROLES", "Its roles, comma-separated."),
-      .atServeAlone,
+      .serveOnlyRoles,
       expires,
       OptionSpec("--supplier", "NAME", "The supplier that holds it. Default: that of your certificate."),
     ] + options,

@@ -83,7 +83,7 @@ enum AsideCommands {
     // List truncated commands only with `--all`, because scripts assume that every item in the default list holds
     // acknowledged writes.
     let showsAll = invocation.has("--all")
-    let truncated = showsAll ? try names.compactMap { try TruncatedCommands($0, in: files) } : []
+    let truncated = showsAll ? try names.compactMap { try TruncatedLogCommands($0, in: files) } : []
     if invocation.isJSON {
       invocation.console.json(.array(histories.map(json) + truncated.map(\.json)))
     } else if histories.isEmpty, names.isEmpty {
@@ -93,7 +93,7 @@ enum AsideCommands {
       for commands in truncated { invocation.console.line(commands.text) }
       if !showsAll, !names.isEmpty {
         let sets = "\(names.count) set\(names.count == 1 ? "" : "s")"
-        invocation.console.line("\(sets) of truncated commands, \(TruncatedCommands.mark): --all lists them")
+        invocation.console.line("\(sets) of truncated commands, \(TruncatedLogCommands.mark): --all lists them")
       }
     }
     return .ok
@@ -175,7 +175,7 @@ enum AsideCommands {
   }
 
   /// Data to export or discard: either a divergent history, or the commands removed by one truncation of the Raft log.
-  private struct SetAsideItem {
+  private struct RecoverableWrites {
     let id: String
     let keyspace: String
     let text: String
@@ -188,16 +188,17 @@ enum AsideCommands {
     let discard: (String) throws -> Void
   }
 
-  private static func find(_ invocation: Invocation) throws -> SetAsideItem {
+  private static func find(_ invocation: Invocation) throws -> RecoverableWrites {
     let (engine, directory) = try place(invocation)
     let id = invocation.required(0)
     let files = TruncatedFiles(directory, PosixFiles())
     let names = try files.list()
-    if let name = names.first(where: { $0.id == id }), let commands = try TruncatedCommands(name, in: files) {
-      return SetAsideItem(
+    if let name = names.first(where: { $0.id == id }), let commands = try TruncatedLogCommands(name, in: files) {
+      return RecoverableWrites(
         id: id, keyspace: name.keyspace, text: commands.text, unit: "command", export: commands.export,
         isDamaged: commands.isDamaged,
-        lines: { values, write in for record in commands.records { try write(TruncatedCommands.line(record, values)) }
+        lines: { values, write in
+          for record in commands.records { try write(TruncatedLogCommands.line(record, values)) }
         },
         noteExport: { try files.noteExport(of: name, $0) }, discard: { try files.discard(name, $0) })
     }
@@ -207,7 +208,7 @@ enum AsideCommands {
       let hint = names.isEmpty ? others : "see 'quartet aside list --all'"
       throw CommandFailure(.notApplied, "notFound", "this node has no writes with the id '\(id)': \(hint)")
     }
-    return SetAsideItem(
+    return RecoverableWrites(
       id: id, keyspace: history.keyspace, text: text(history), unit: "change", export: history.export,
       lines: { values, write in
         do {

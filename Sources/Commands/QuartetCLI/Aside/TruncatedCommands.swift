@@ -4,7 +4,7 @@ import QuartetModel
 import QuartetStorage
 
 /// The uncommitted commands that a node removed in one truncation of its Raft log, formatted for `quartet aside`.
-struct TruncatedCommands {
+struct TruncatedLogCommands {
   static let mark = "perhaps never acknowledged"
 
   let name: TruncatedFiles.Name

@@ -31,10 +31,10 @@ enum BackupPruneCommand {
     let keep = try invocation.interval("--keep") ?? defaultKeep
     let repositories = try Repository.all(in: invocation.required(0))
     let now = Clock.wall()
-    let plans = try repositories.map { try Pruning($0, keep: keep, at: now) }
+    let plans = try repositories.map { try BackupPruner($0, keep: keep, at: now) }
     for warning in Set(repositories.flatMap(\.unreadWarnings)).sorted() { console.say("warning: \(warning)") }
     let cutoff = UTCText.time(plans[0].cutoff)
-    try checkProofs(of: repositories, plans, console)
+    try requireRecentTestRestore(of: repositories, plans, console)
 
     let series = plans.flatMap(\.series)
     let bytes = series.reduce(0) { $0 + $1.bytes }
@@ -72,8 +72,8 @@ enum BackupPruneCommand {
   }
 
   /// Warns of each keyspace without a recent successful test restore, and throws if no keyspace has had one.
-  private static func checkProofs(
-    of repositories: [Repository], _ plans: [Pruning], _ console: Console
+  private static func requireRecentTestRestore(
+    of repositories: [Repository], _ plans: [BackupPruner], _ console: Console
   ) throws(CommandFailure) {
     var warnings: [String] = []
     var isAnyProven = false

@@ -33,7 +33,7 @@ enum BackupVerifyCommand {
     action: .blocking { try run($0) })
 
   /// The results for all repositories together.
-  private struct Findings {
+  private struct VerificationTotals {
     var verdict = Repository.Verdict()
     /// The number of rows that the test restores produced, or nil if none was run.
     var restoredRows: Int?
@@ -67,7 +67,7 @@ enum BackupVerifyCommand {
     let scratch = RestoreCommand.scratchDirectory(invocation)
     if wantsTrial { try RestoreCommand.removeOnSignal(scratch) }
 
-    var findings = Findings()
+    var findings = VerificationTotals()
     for repository in try Repository.all(in: invocation.required(0)) {
       var verdict = try repository.verify(keyspaces, keys: keys) { count in
         guard count.isMultiple(of: filesPerProgressLine) else { return }
@@ -106,8 +106,8 @@ enum BackupVerifyCommand {
 
   private static func trial(
     of keyspaces: [String], from repository: Repository, keys: [PrivateKey], _ console: Console
-  ) -> Restoring {
-    var trial = Restoring()
+  ) -> RestoreJob {
+    var trial = RestoreJob()
     trial.repositories = [repository]
     trial.keys = keys
     trial.progress = RestoreProgress.reporter(on: console)
@@ -118,11 +118,11 @@ enum BackupVerifyCommand {
   /// Runs the test restore, and records its success in the repository for `backup prune`. Faults are added to
   /// `verdict`. Returns an empty array if the restore failed.
   private static func prove(
-    _ repository: Repository, by trial: Restoring, _ keyFile: IndexKeyFile?, in work: WorkDirectory,
+    _ repository: Repository, by trial: RestoreJob, _ keyFile: IndexKeyFile?, in work: WorkDirectory,
     _ verdict: inout Repository.Verdict
-  ) throws -> [Restoring.Report] {
+  ) throws -> [RestoreJob.Report] {
     defer { withExtendedLifetime(work) {} }
-    let reports: [Restoring.Report]
+    let reports: [RestoreJob.Report]
     do {
       reports = try trial.run(in: work.path).reports
     } catch let error as ArchiveError {
@@ -130,7 +130,7 @@ enum BackupVerifyCommand {
       return []
     }
     if let keyFile {
-      let misfits = try RestoredStates(in: work.path).misfits(of: keyFile, readsAllRows: true)
+      let misfits = try RestoredStateReader(in: work.path).misfits(of: keyFile, readsAllRows: true)
       verdict.faults += misfits.map { ArchiveError(.wrongKey, $0) }
       // Record no success if the key file does not match the restored data. That would allow older backup series to be
       // pruned, and they may be the only ones that the key file can decrypt.
@@ -149,7 +149,7 @@ enum BackupVerifyCommand {
 
   // MARK: Output
 
-  private static func text(_ findings: Findings, took: Interval) -> String {
+  private static func text(_ findings: VerificationTotals, took: Interval) -> String {
     let verdict = findings.verdict
     var lines = verdict.faults.flatMap { "FAULT  \($0)".split(separator: "\n").map(String.init) }
     lines += verdict.notes.map { "note   \($0)" }
@@ -158,7 +158,7 @@ enum BackupVerifyCommand {
     return lines.page
   }
 
-  private static func conclusion(_ findings: Findings) -> String {
+  private static func conclusion(_ findings: VerificationTotals) -> String {
     let faultCount = findings.verdict.faults.count
     let codes = Set(findings.verdict.faults.map(\.code))
     if faultCount > 0, codes.isSubset(of: [.wrongKey, .unreadable]) {
@@ -184,7 +184,7 @@ enum BackupVerifyCommand {
     return "None is corrupt or missing. To test a restore as well, add --key."
   }
 
-  private static func json(_ findings: Findings, took: Interval) -> JSONValue {
+  private static func json(_ findings: VerificationTotals, took: Interval) -> JSONValue {
     let verdict = findings.verdict
     var restoredRows = JSONValue.null
     if let rows = findings.restoredRows { restoredRows = .integer(rows) }

@@ -95,7 +95,7 @@ enum RestoreCommand {
     return report.undone.unreadable == 0 && report.keyMisfits.isEmpty ? .ok : .partly
   }
 
-  private static func restore(_ restoring: Restoring, into target: String, _ keys: IndexKeyFile?) throws
+  private static func restore(_ restoring: RestoreJob, into target: String, _ keys: IndexKeyFile?) throws
     -> RestoreReport
   {
     let work = try WorkDirectory(for: target)
@@ -105,7 +105,7 @@ enum RestoreCommand {
     let begun = Clock.now()
     let undone = UndoneRequestCounter(list: list, keys: keys)
     var report = try run(restoring, in: work.path, undone, target: target)
-    let states = try RestoredStates(in: work.path)
+    let states = try RestoredStateReader(in: work.path)
     try list.finish(progress: { restoring.progress(UndoneRequestsFile.name, $0, $1) }) { key, keyspace in
       guard let value = try states.value(of: key, in: keyspace), let nation = Nation(keyspace) else { return nil }
       return undone.opened(value, at: key, of: nation)
@@ -114,11 +114,11 @@ enum RestoreCommand {
     report.took = Clock.now() - begun
 
     try LocalFiles.replace("\(work.path)/\(reportName)", with: Array(report.text.utf8))
-    try work.publish([UndoneRequestsFile.name, reportName] + Restoring.keyspaces.map(Restoring.fileName))
+    try work.publish([UndoneRequestsFile.name, reportName] + RestoreJob.keyspaces.map(RestoreJob.fileName))
     return report
   }
 
-  private static func plan(_ restoring: Restoring, scratch: String, _ keys: IndexKeyFile?) throws -> RestoreReport {
+  private static func plan(_ restoring: RestoreJob, scratch: String, _ keys: IndexKeyFile?) throws -> RestoreReport {
     var restoring = restoring
     restoring.isPlan = true
 
@@ -133,7 +133,7 @@ enum RestoreCommand {
   }
 
   private static func run(
-    _ restoring: Restoring, in directory: String, _ undone: UndoneRequestCounter, target: String?
+    _ restoring: RestoreJob, in directory: String, _ undone: UndoneRequestCounter, target: String?
   ) throws -> RestoreReport {
     var restoring = restoring
     restoring.undoRows = undone.add
@@ -168,8 +168,8 @@ enum RestoreCommand {
   // MARK: Options
 
   /// Returns the restore that the command line describes.
-  private static func restoring(_ invocation: Invocation) throws -> Restoring {
-    var restoring = Restoring()
+  private static func restoring(_ invocation: Invocation) throws -> RestoreJob {
+    var restoring = RestoreJob()
     restoring.points = try points(invocation)
     restoring.writer = invocation.text("--writer")
     restoring.leftOut = words("--without", invocation)
@@ -202,11 +202,11 @@ enum RestoreCommand {
     }
   }
 
-  private static func addSources(to restoring: inout Restoring, _ invocation: Invocation) throws {
+  private static func addSources(to restoring: inout RestoreJob, _ invocation: Invocation) throws {
     let paths = Set(try invocation.command.arguments.map(LocalFiles.absolute))
     let expectsOnlyNodes = invocation.has("--from-node") && !invocation.has("--key")
     for path in paths.sorted() {
-      if Restoring.isNodeDirectory(path) {
+      if RestoreJob.isNodeDirectory(path) {
         restoring.nodeDirectories.append(path)
       } else if paths.count > 1, path.hasSuffix("/lost+found") {
         // Skip lost+found, which a shell pattern such as survivors/* matches at the root of a volume.
@@ -225,15 +225,15 @@ enum RestoreCommand {
   }
 
   static func keyspaces(_ invocation: Invocation) throws(CommandFailure) -> [String] {
-    guard let name = invocation.text("--keyspace") else { return Restoring.keyspaces }
-    guard Restoring.keyspaces.contains(name) else {
-      throw .usage("--keyspace takes one of \(Restoring.keyspaces.joined(separator: ", "))")
+    guard let name = invocation.text("--keyspace") else { return RestoreJob.keyspaces }
+    guard RestoreJob.keyspaces.contains(name) else {
+      throw .usage("--keyspace takes one of \(RestoreJob.keyspaces.joined(separator: ", "))")
     }
-    return Restoring.keyspaces.filter { $0 == name || $0 == "system" }
+    return RestoreJob.keyspaces.filter { $0 == name || $0 == "system" }
   }
 
   /// Returns the recovery point of each keyspace to restore. `--at` overrides `--time`.
-  private static func points(_ invocation: Invocation) throws(CommandFailure) -> [String: Restoring.Point] {
+  private static func points(_ invocation: Invocation) throws(CommandFailure) -> [String: RestoreJob.Point] {
     let common = try commonPoint(invocation)
     var points = Dictionary(uniqueKeysWithValues: try keyspaces(invocation).map { ($0, common) })
     guard let list = invocation.text("--at") else { return points }
@@ -253,7 +253,7 @@ enum RestoreCommand {
     return points
   }
 
-  private static func commonPoint(_ invocation: Invocation) throws(CommandFailure) -> Restoring.Point {
+  private static func commonPoint(_ invocation: Invocation) throws(CommandFailure) -> RestoreJob.Point {
     guard let time = try AuditCommand.time("--time", invocation) else { return .end }
     let isInFuture = time.milliseconds > Clock.wall().milliseconds
     if isInFuture {

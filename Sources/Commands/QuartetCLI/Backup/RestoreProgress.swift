@@ -15,7 +15,7 @@ struct RestoreProgress {
 
   private init(console: Console) { self.console = console }
 
-  /// Returns a function for `Restoring.progress`.
+  /// Returns a function for `RestoreJob.progress`.
   static func reporter(on console: Console) -> (String, Int, Int?) -> Void {
     var progress = RestoreProgress(console: console)
     return { keyspace, done, total in progress.update(keyspace, done: done, total: total) }

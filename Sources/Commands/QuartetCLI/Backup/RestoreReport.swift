@@ -5,8 +5,8 @@ import QuartetRestore
 
 /// The report that `quartet restore` prints and saves as `report.txt`. With `--plan` it is only printed.
 struct RestoreReport {
-  let outcome: Restoring.Outcome
-  let points: [String: Restoring.Point]
+  let outcome: RestoreJob.Outcome
+  let points: [String: RestoreJob.Point]
   let undone: UndoneRequestCounter
   /// The output directory (`--into`), or nil with `--plan`.
   let directory: String?
@@ -14,10 +14,10 @@ struct RestoreReport {
   /// The reasons why services could not read the restored data with the given key file. Empty if none were found.
   var keyMisfits: [String] = []
 
-  private var keyspaces: [Restoring.Report] { outcome.reports }
-  private var access: RestoredAccess? { keyspaces.lazy.compactMap(\.access).first }
+  private var keyspaces: [RestoreJob.Report] { outcome.reports }
+  private var access: RestoredAccessReport? { keyspaces.lazy.compactMap(\.access).first }
   private var isPlan: Bool { directory == nil }
-  private var restored: [Restoring.Report] { keyspaces.filter { points[$0.keyspace] != nil } }
+  private var restored: [RestoreJob.Report] { keyspaces.filter { points[$0.keyspace] != nil } }
   private var rows: Int { keyspaces.reduce(0) { $0 + $1.rows } }
 
   /// The time given with `--time`, taken from the recovery point of `system`, which every restore includes.
@@ -38,21 +38,21 @@ struct RestoreReport {
   // MARK: Losses and warnings
 
   /// Returns the report's sentences on which writes of a keyspace are undone or may be lost.
-  private static func statement(of report: Restoring.Report) -> String {
+  private static func statement(of report: RestoreJob.Report) -> String {
     let statement = report.isBeforeEnd ? statementBeforeEnd(of: report) : statementAtEnd(of: report)
     guard report.seen > report.known else { return statement }
     return "\(statement) The cluster had reached revision \(report.seen), but no intact file has the revisions after "
       + "\(report.known): add any other source that you have."
   }
 
-  private static func statementBeforeEnd(of report: Restoring.Report) -> String {
+  private static func statementBeforeEnd(of report: RestoreJob.Report) -> String {
     let firstUndone = report.revision.rawValue + 1
     let limit = text(report.completeUntil) ?? "these"
     return "\(report.keyspace): the revisions \(firstUndone) to \(report.known) are undone. "
       + "Requests after \(limit) may be missing from the sources, and would run again if retried."
   }
 
-  private static func statementAtEnd(of report: Restoring.Report) -> String {
+  private static func statementAtEnd(of report: RestoreJob.Report) -> String {
     var certainty = "\(report.keyspace): certain through revision \(report.certain)"
     if let until = text(report.completeUntil) { certainty += " and until \(until)" }
 
@@ -138,7 +138,7 @@ struct RestoreReport {
 
   /// Formats the best independent confirmation of a keyspace's data: the other source that confirms the highest
   /// revision, and that revision.
-  private static func witness(of report: Restoring.Report) -> String {
+  private static func witness(of report: RestoreJob.Report) -> String {
     let others = report.confirmed.filter { $0.key != report.source }
     // The name breaks a tie, so that the text does not depend on the dictionary's order.
     let furthest = others.max { ($0.value, $0.key) < ($1.value, $1.key) }
@@ -194,7 +194,7 @@ struct RestoreReport {
   /// Returns null with `--plan`, which does not read enough data to count rows and keys.
   private func unlessPlan(_ count: JSONValue) -> JSONValue { isPlan ? .null : count }
 
-  private func json(of report: Restoring.Report) -> JSONValue {
+  private func json(of report: RestoreJob.Report) -> JSONValue {
     let confirmed = report.confirmed.sorted { $0.key < $1.key }.map {
       JSONMember($0.key, .integer($0.value.rawValue))
     }
@@ -221,7 +221,7 @@ struct RestoreReport {
   }
 }
 
-extension Restoring.Report {
+extension RestoreJob.Report {
   /// True if the sources have revisions after the recovery point. The restore undoes those.
   fileprivate var isBeforeEnd: Bool { revision < known }
 }

@@ -2,7 +2,7 @@ import QuartetJSON
 import QuartetRestore
 
 /// Formats the section of the restore report that lists who has access to the new cluster.
-extension RestoredAccess {
+extension RestoredAccessReport {
   var lines: [String] {
     var lines = ["Who has access:", "  administrators: \(administratorsText)"]
     lines += changers.map { "  \($0.text)" }
@@ -35,7 +35,7 @@ extension RestoredAccess {
   }
 }
 
-extension RestoredAccess.DroppedRoles {
+extension RestoredAccessReport.DroppedRoles {
   fileprivate var text: String {
     "\(name) as \(roles.joined(separator: " and ")), \(cause.rawValue)" + (by.isEmpty ? "" : " by \(by)")
   }
@@ -48,7 +48,7 @@ extension RestoredAccess.DroppedRoles {
   }
 }
 
-extension RestoredAccess.BlockedIdentity {
+extension RestoredAccessReport.BlockedIdentity {
   fileprivate var text: String {
     name + (isAfterPoint ? ", after the recovery point" : ", before the recovery point")
       + (by.isEmpty ? "" : " by \(by)")
@@ -57,7 +57,7 @@ extension RestoredAccess.BlockedIdentity {
   fileprivate var json: JSONValue { ["name": .string(name), "by": .string(by), "after_point": .bool(isAfterPoint)] }
 }
 
-extension RestoredAccess.MetadataAuthor {
+extension RestoredAccessReport.MetadataAuthor {
   fileprivate var text: String {
     "after the recovery point, \(name) has changed \(subjects.joined(separator: ", "))"
       + (isIgnored ? ". These changes are ignored" : "")

@@ -3,7 +3,7 @@ import QuartetEncounters
 import QuartetModel
 import QuartetRestore
 
-extension RestoredStates {
+extension RestoredStateReader {
   /// Checks the key file against the restored data, and returns a message for each mismatch that would stop services.
   /// - Parameter readsAllRows: if true, scans all rows to check every data key in use. If false, checks only each
   ///   nation's key fingerprint, which identifies the newest data key.

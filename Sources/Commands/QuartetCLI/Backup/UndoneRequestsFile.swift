@@ -27,7 +27,7 @@ final class UndoneRequestsFile {
   }
 
   /// Sort ranks for requests that have no clinical priority. They start at 100, to sort after those that have one.
-  private enum FallbackRank: UInt8 {
+  private enum FallbackSortRank: UInt8 {
     case cancellation = 100
     case other, call
 
@@ -47,7 +47,7 @@ final class UndoneRequestsFile {
   private var count: UInt64 = 0
   /// A cache of details, keyed by a request's subjects and nation. The requests of one call are close together in the
   /// history, and have the same details.
-  private var recentDetails: [[String]: (last: UndoneDetails, restored: UndoneDetails)] = [:]
+  private var recentDetails: [[String]: (last: UndoneOperationDetails, restored: UndoneOperationDetails)] = [:]
 
   /// - Parameter directory: where `undone.csv` and the temporary tables are written.
   init(in directory: String) throws {
@@ -57,7 +57,7 @@ final class UndoneRequestsFile {
   }
 
   func keepDetails(_ rows: [StateRow], of nation: Nation) throws {
-    for row in rows where UndoneDetails.mayNeed(row.key) {
+    for row in rows where UndoneOperationDetails.mayNeed(row.key) {
       guard let value = row.value else { continue }
       try laterRows.put(value.bytes, at: [nation.rawValue] + row.key.bytes)
     }
@@ -79,14 +79,14 @@ final class UndoneRequestsFile {
       operation.change,
       operation.unitsOnTask.joined(separator: " "),
     ]
-    try wait(cells, subjects: operation.subjects, unranked: FallbackRank(operation.effects))
+    try wait(cells, subjects: operation.subjects, unranked: FallbackSortRank(operation.effects))
   }
 
   func add(plainWrite request: Identifier, in keyspace: String, at revision: Revision) throws {
     try wait(["", keyspace, "\(revision)", "", "kv", request.hex], subjects: [], unranked: .other)
   }
 
-  private func wait(_ cells: [String], subjects: [String], unranked: FallbackRank) throws {
+  private func wait(_ cells: [String], subjects: [String], unranked: FallbackSortRank) throws {
     let line: JSONValue = [
       "cells": .array(cells.map { .string($0) }), "subjects": .array(subjects.map { .string($0) }),
       "unranked": .integer(unranked.rawValue),
@@ -105,8 +105,8 @@ final class UndoneRequestsFile {
   /// - Parameter progress: receives the number of finished lines, and the total.
   /// - Parameter restored: returns the restored value of a key in the named keyspace.
   func finish(progress: (Int, Int) -> Void = { _, _ in }, restored: @escaping (Key, String) throws -> Value?) throws {
-    let atPoint: UndoneDetails.Lookup = { key, nation in try restored(key, nation.description)?.bytes }
-    let atEnd: UndoneDetails.Lookup = { [laterRows] key, nation in
+    let atPoint: UndoneOperationDetails.Lookup = { key, nation in try restored(key, nation.description)?.bytes }
+    let atEnd: UndoneOperationDetails.Lookup = { [laterRows] key, nation in
       try laterRows.value(at: [nation.rawValue] + key.bytes) ?? atPoint(key, nation)
     }
     let sorted = try ScratchTable(path: "\(directory)/sorted-lines.db")
@@ -124,7 +124,7 @@ final class UndoneRequestsFile {
   }
 
   private func complete(
-    _ line: JSONValue, atPoint: @escaping UndoneDetails.Lookup, atEnd: @escaping UndoneDetails.Lookup
+    _ line: JSONValue, atPoint: @escaping UndoneOperationDetails.Lookup, atEnd: @escaping UndoneOperationDetails.Lookup
   ) throws -> (cells: [String], part: FollowUpSection, rank: UInt8) {
     var cells = (line["cells"]?.array ?? []).compactMap(\.string)
     let subjects = (line["subjects"]?.array ?? []).compactMap(\.string)
@@ -147,15 +147,15 @@ final class UndoneRequestsFile {
   }
 
   private func details(
-    of subjects: [String], in nation: Nation, atPoint: @escaping UndoneDetails.Lookup,
-    atEnd: @escaping UndoneDetails.Lookup
-  ) throws -> (last: UndoneDetails, restored: UndoneDetails) {
+    of subjects: [String], in nation: Nation, atPoint: @escaping UndoneOperationDetails.Lookup,
+    atEnd: @escaping UndoneOperationDetails.Lookup
+  ) throws -> (last: UndoneOperationDetails, restored: UndoneOperationDetails) {
     let key = subjects + [nation.description]
     if let known = recentDetails[key] { return known }
     if recentDetails.count >= Self.recentDetailsMax { recentDetails = [:] }
 
-    let last = try UndoneDetails(of: subjects, in: nation, lookup: atEnd)
-    let restored = try UndoneDetails(of: Array(subjects.prefix(1)), in: nation, lookup: atPoint)
+    let last = try UndoneOperationDetails(of: subjects, in: nation, lookup: atEnd)
+    let restored = try UndoneOperationDetails(of: Array(subjects.prefix(1)), in: nation, lookup: atPoint)
     recentDetails[key] = (last, restored)
     return (last, restored)
   }

@@ -12,8 +12,8 @@ enum CertCommands {
       .init("quartet cert authority a --root pki", "Once for each supplier."),
       .init("quartet cert node england-1 --nation england --authority pki/a", "For each node; again to renew."),
     ],
-    children: IssueCommands.all + [
-      RenewCommand.spec, ShowCertificate.spec, CheckCertificate.spec, RevokeCommands.revoke, RevokeCommands.revoked,
+    children: CertIssueCommands.all + [
+      RenewCommand.spec, CertShowCommand.spec, CertCheckCommand.spec, RevokeCommands.revoke, RevokeCommands.revoked,
     ])
 
   static let topic = """

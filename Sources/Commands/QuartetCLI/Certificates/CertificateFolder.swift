@@ -49,7 +49,7 @@ struct CertificateFolder {
       try LocalFiles.replace(aside.certificate, with: try LocalFiles.contents(of: files.certificate))
       // Move the key file aside too, unless the administrator has already replaced it with the new certificate's key.
       if LocalFiles.exists(files.key), (try? PrivateKey(path: files.key))?.belongs(to: chain[0]) != true {
-        try LocalFiles.moveKeeping(files.key, to: aside.key)
+        try LocalFiles.moveWithoutOverwriting(files.key, to: aside.key)
       }
       replaced = aside.certificate
     }

@@ -11,7 +11,7 @@ struct CertificateIssuance {
   /// Allows a new name that is not a valid domain name, which Java rejects. A renewal keeps its name regardless.
   var allowsAnyName = false
 
-  struct Issued {
+  struct IssuedCertificate {
     var certificate: Certificate
     var hasNewKey: Bool
     /// The path where the previous certificate was kept, if the key has changed.
@@ -24,7 +24,7 @@ struct CertificateIssuance {
   init(into folder: CertificateFolder) { self.folder = folder }
 
   @discardableResult
-  func root(of cluster: String) throws -> Issued {
+  func root(of cluster: String) throws -> IssuedCertificate {
     guard TLSName.isHost(cluster), cluster.utf8.count <= 128 else {
       throw CommandFailure.usage("--cluster must be a lower-case DNS name, such as encounters.example")
     }
@@ -35,7 +35,7 @@ struct CertificateIssuance {
     }
     let root = try Issuer(rootOf: cluster, Validity(days: days ?? 3_650))
     _ = try folder.store([root.certificate], key: root.key, root: root.certificate)
-    return Issued(certificate: root.certificate, hasNewKey: true)
+    return IssuedCertificate(certificate: root.certificate, hasNewKey: true)
   }
 
   /// Issues or renews a supplier's intermediate CA.
@@ -44,7 +44,7 @@ struct CertificateIssuance {
   func authority(
     of supplier: String, permitting: [String] = [], request: String? = nil, ofAdministrators: Bool = false,
     by root: CertificateFolder
-  ) throws -> Issued {
+  ) throws -> IssuedCertificate {
     let label = TLSName.label(ofSupplier: supplier)
     guard TLSName.isHost(label), supplier.utf8.count <= 63 else {
       throw CommandFailure.usage("SUPPLIER must be 1 to 63 letters and digits, optionally separated by '-' or '.'")
@@ -65,7 +65,7 @@ struct CertificateIssuance {
   func holder(
     _ kind: TLSName.Kind, _ text: String, nation: Nation? = nil, addresses: [String] = [],
     by authority: CertificateFolder
-  ) throws -> Issued {
+  ) throws -> IssuedCertificate {
     let (issuer, host, root) = try authority.issuer()
     guard let name = TLSName(host: host, kind: kind, nation: nation, name: text) else {
       let allowed = kind == .node ? "lower-case letters, digits and '-'" : "letters, digits, '-', '_' and dots between"
@@ -118,12 +118,13 @@ struct CertificateIssuance {
     return (.key(key), key)
   }
 
-  private func store(_ chain: [Certificate], key: PrivateKey?, root: Certificate) throws -> Issued {
+  private func store(_ chain: [Certificate], key: PrivateKey?, root: Certificate) throws -> IssuedCertificate {
     do {
       try TrustedRoots([root]).verify(chain)
     } catch {
       throw CommandFailure(.notApplied, "notValid", "nothing was written: \(error)")
     }
-    return Issued(certificate: chain[0], hasNewKey: key != nil, replaced: try folder.store(chain, key: key, root: root))
+    return IssuedCertificate(
+      certificate: chain[0], hasNewKey: key != nil, replaced: try folder.store(chain, key: key, root: root))
   }
 }

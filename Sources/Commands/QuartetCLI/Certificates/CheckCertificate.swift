@@ -5,7 +5,7 @@ import QuartetNetwork
 import QuartetOperating
 
 /// `quartet cert check`
-enum CheckCertificate {
+enum CertCheckCommand {
   static let spec = CommandSpec(
     "check", "Test your certificate against a node, and show the node's",
     discussion: "Exit code 0 if each side accepts the other, 1 if not, 69 if the node is unreachable.",

@@ -5,7 +5,7 @@ import QuartetNetwork
 import QuartetSystem
 
 /// `quartet cert root`, `authority`, `node`, `service` and `person`.
-enum IssueCommands {
+enum CertIssueCommands {
   static let all = [
     root, authority,
     holder(.node, "Issue or renew a node's certificate", "england-1 --nation england --address 10.1.3.2"),
@@ -114,7 +114,7 @@ enum IssueCommands {
 
   private static func issue(
     into directory: String, _ stem: String, _ invocation: Invocation,
-    _ make: (CertificateIssuance) throws -> CertificateIssuance.Issued
+    _ make: (CertificateIssuance) throws -> CertificateIssuance.IssuedCertificate
   ) throws -> ExitCode {
     let directory = invocation.has("--out") ? try need("--out", invocation) : directory
     var issuing = CertificateIssuance(into: CertificateFolder(directory, stem: stem))

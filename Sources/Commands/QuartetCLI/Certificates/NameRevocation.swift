@@ -7,7 +7,7 @@ import QuartetRights
 
 /// `quartet cert revoke NAME`: revokes a principal by name, for when the compromised key is not known. Every
 /// certificate with that name is refused, except those whose keys were allowed with `--accept`.
-enum NameRevocation {
+enum RevokeByNameCommand {
   static func run(_ name: Principal, _ invocation: Invocation) async throws -> ExitCode {
     guard name.kind != .token else { throw CommandFailure.usage("that is a token: run 'quartet token revoke \(name)'") }
     guard let caller = try invocation.credentials() else {
@@ -35,7 +35,7 @@ enum NameRevocation {
         let check = RevocationCheck(
           Revocations(names: [name.description: Set(row?.accepted ?? [])]), kind: name.kind, caller: caller)
         try check.checkCallerKeepsAccess()
-        out = try await check.nodesTakenOut(of: cluster, revoked: editor.rows.revocations, client)
+        out = try await check.excludedNodes(of: cluster, revoked: editor.rows.revocations, client)
       }
       if row != old {
         let change: ControlRows.Change = row.map { .revokedName(name, $0) } ?? .deletion(.revokedName(name))

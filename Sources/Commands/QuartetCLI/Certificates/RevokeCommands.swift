@@ -48,7 +48,7 @@ enum RevokeCommands {
   private static func change(_ invocation: Invocation) async throws -> ExitCode {
     if access(invocation.required(0), F_OK) != 0, let name = Principal(Invocation.principalText(invocation.required(0)))
     {
-      return try await NameRevocation.run(name, invocation)
+      return try await RevokeByNameCommand.run(name, invocation)
     }
     guard !invocation.has("--accept") else {
       throw CommandFailure.usage("--accept can be used only when revoking a name, not a file or key")
@@ -76,7 +76,7 @@ enum RevokeCommands {
       guard before.revoked[hash] == nil else {
         return report(hash, "\(name) was already revoked", false, [], invocation)
       }
-      let out = try await check.nodesTakenOut(of: cluster, revoked: before.revocations, client)
+      let out = try await check.excludedNodes(of: cluster, revoked: before.revocations, client)
       let row = RevokedRow(name: name, by: check.caller.name.uri, at: UTCText.time(Clock.wall()), reason: reason)
       // Make the write conditional on the caller's own chain not being revoked meanwhile, so that two administrators
       // cannot revoke each other concurrently.
@@ -136,13 +136,13 @@ enum RevokeCommands {
           "reason": .string(row.reason), "nodes_with_new_key": .array(successors(row).map { .string($0) }),
         ]
       }
-      invocation.console.json(["revoked": .array(list), "names": .array(names.map(NameRevocation.json))])
+      invocation.console.json(["revoked": .array(list), "names": .array(names.map(RevokeByNameCommand.json))])
       return .ok
     }
     let suppliers = rows.suppliers.values.map(\.name).sorted()
     if found.isEmpty, names.isEmpty, suppliers.isEmpty { invocation.console.line("Nothing is revoked.") }
     for name in suppliers { invocation.console.line("all credentials that supplier \(name) had when it was isolated") }
-    for line in names.flatMap(NameRevocation.lines) { invocation.console.line(line) }
+    for line in names.flatMap(RevokeByNameCommand.lines) { invocation.console.line(line) }
     for (hash, row) in found {
       let back = successors(row).joined(separator: ", ")
       invocation.console.line(back.isEmpty ? row.name : "a former key of \(row.name)")

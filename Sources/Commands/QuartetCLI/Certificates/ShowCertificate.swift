@@ -3,7 +3,7 @@ import QuartetNetwork
 import QuartetSystem
 
 /// `quartet cert show`
-enum ShowCertificate {
+enum CertShowCommand {
   static let spec = CommandSpec(
     "show", "Show and validate a certificate file",
     discussion: """

@@ -20,7 +20,9 @@ struct DevBackups: Sendable {
       throw refusal
     }
     if let restored,
-      let missing = Restoring.keyspaces.map(Restoring.fileName).first(where: { !LocalFiles.exists("\(restored)/\($0)") }
+      let missing = RestoreJob.keyspaces.map(RestoreJob.fileName).first(where: {
+        !LocalFiles.exists("\(restored)/\($0)")
+      }
       )
     {
       throw CommandFailure.badData(
@@ -44,12 +46,12 @@ struct DevBackups: Sendable {
   /// key is kept, because earlier backups need it.
   func prepare(for nodes: [NodeDescription]) throws {
     if let restored {
-      if let used = nodes.map({ layout.data($0.id.name) }).first(where: Restoring.isNodeDirectory) {
+      if let used = nodes.map({ layout.data($0.id.name) }).first(where: RestoreJob.isNodeDirectory) {
         throw CommandFailure.usage(
           "'\(used)' has data already: choose another --data, remove it with --fresh, or omit --restored to keep using it"
         )
       }
-      for node in nodes { try Restoring.copyStates(from: restored, to: layout.data(node.id.name)) }
+      for node in nodes { try RestoreJob.copyStates(from: restored, to: layout.data(node.id.name)) }
     }
     guard let repository else { return }
     try LocalFiles.makeDirectory(repository)

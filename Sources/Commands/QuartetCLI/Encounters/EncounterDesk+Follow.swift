@@ -17,7 +17,7 @@ extension EncounterDesk {
     let limit = try limit()
     try noteList()
     async let _ = invocation.store(accesses)
-    var lag = LagNotice(console)
+    var lag = WatchLagReporter(console)
     var places: [ResourceID: String] = [:]
     var shown: (free: [Bool], isBehind: Bool)?
     for try await update in feed {
@@ -50,7 +50,7 @@ extension EncounterDesk {
       } else {
         if redraws {
           console.clearScreen()
-          lag = LagNotice(console)
+          lag = WatchLagReporter(console)
         }
         lag.note(isBehind: update.isBehind, through: update.revision)
         printQueue(items, at: now, places: service.map { _ in places })

@@ -172,7 +172,7 @@ struct FHIRExport {
       var gaps = ExportCoverage(subjects: subjects)
       if let encounter {
         gaps.archived = try await store.archiveWarnings(about: [encounter], timeout: timeout)
-      } else if types == nil || !ArchivedParts.types.union([R4.Encounter.type]).isDisjoint(with: types ?? []) {
+      } else if types == nil || !ArchivableResources.types.union([R4.Encounter.type]).isDisjoint(with: types ?? []) {
         gaps.archived = try await store.archiveWarnings(in: nation.map { [$0] } ?? Nation.allCases, timeout: timeout)
       }
       return (selection, gaps)

@@ -45,7 +45,7 @@ enum WatchCommand {
       if let after, after > newest {
         throw CommandFailure.usage("--after is beyond the newest revision of \(store.name), which is \(newest)")
       }
-      var lag = LagNotice(console)
+      var lag = WatchLagReporter(console)
       let options = WatchOptions(wantsPrevious: invocation.has("--previous"))
       for try await var update in store.watch(range, after: after, options: options) {
         if update.changes.count >= left {
@@ -81,7 +81,7 @@ enum WatchCommand {
 }
 
 /// Says once that a watch is behind, and once that it has caught up.
-struct LagNotice {
+struct WatchLagReporter {
   private let console: Console
   private var wasBehind = false
 

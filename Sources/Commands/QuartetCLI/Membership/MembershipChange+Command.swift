@@ -39,7 +39,7 @@ extension MembershipChange {
       if asksFirst {
         let placement =
           (price.isEmpty ? [] : ["This gives a nation a local quorum, with the trade-offs listed above."])
-          + nationsGivenUp.map { "Afterwards \($0) cannot write when it is cut off." }
+          + nationsLosingLocalQuorum.map { "Afterwards \($0) cannot write when it is cut off." }
         try Confirmation(removed: removed, goalsBefore: record.rows.goals, goalsAfter: goals, placement: placement)
           .obtain(invocation.console)
       }

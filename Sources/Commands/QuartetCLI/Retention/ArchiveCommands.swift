@@ -67,7 +67,7 @@ extension EncounterDesk {
     options.callsPerSecond = try invocation.integer("--rate", in: 1...10_000) ?? options.callsPerSecond
     options.isPlan = invocation.has("--plan")
     let storage: ArchiveStorage = try archiveStorage(invocation.command.arguments)
-    let cluster: RetentionCluster<AnyKeyspace> = try retention()
+    let cluster: RetentionClient<AnyKeyspace> = try retention()
     if !options.isPlan, try await !cluster.hasArchive() {
       try confirm(
         "This starts archiving. Quartet 0.4.0 and earlier silently omit archived tasks, medicines and accesses. "

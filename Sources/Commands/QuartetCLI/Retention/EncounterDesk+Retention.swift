@@ -33,8 +33,8 @@ extension EncounterDesk {
     return agent
   }
 
-  func retention() throws -> RetentionCluster<AnyKeyspace> {
-    RetentionCluster(store, as: try retentionAgent(), timeout: try invocation.timeout())
+  func retention() throws -> RetentionClient<AnyKeyspace> {
+    RetentionClient(store, as: try retentionAgent(), timeout: try invocation.timeout())
   }
 
   func archiveStorage(_ directories: [String]) throws -> ArchiveStorage {

@@ -9,7 +9,7 @@ struct Resolver {
   /// The result of a lookup: IP addresses, whose ports are ignored.
   typealias Answer = Result<[Address], AddressProblem>
 
-  struct Name {
+  struct CachedHost {
     /// When the lookup that is under way began.
     var asked: Moment?
     /// The result of the last successful lookup. Failures do not clear it, so that reconnecting works during a DNS
@@ -25,7 +25,7 @@ struct Resolver {
 
   /// The blocking lookup function. Tests replace it with a stub.
   var lookUp: @Sendable (String) -> Answer = { Resolver.askSystem($0) }
-  var names: [String: Name] = [:]
+  var names: [String: CachedHost] = [:]
   /// The number of dials to each host name and port, used to rotate among its IP addresses.
   var dialCounts: [Address: Int] = [:]
   private let answers: Mailbox<(name: String, answer: Answer)>
@@ -35,7 +35,7 @@ struct Resolver {
   /// Begins a lookup unless one is under way. Returns when to stop waiting for it.
   mutating func ask(_ name: String, at now: Moment) -> Moment {
     if let asked = names[name]?.asked { return asked + Self.patience }
-    names[name, default: Name()].asked = now
+    names[name, default: CachedHost()].asked = now
     do {
       _ = try WorkerThread(name: "lookup") { [answers, lookUp] in answers.put((name, lookUp(name))) }
     } catch {

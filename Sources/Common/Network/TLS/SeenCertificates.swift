@@ -22,7 +22,7 @@ package final class SeenCertificates: Sendable {
 
   /// The scope of the `holdersMax` limit. A supplier can issue any number of names, so each supplier has separate
   /// limits for its nodes, services and persons.
-  private struct Group: Hashable {
+  private struct SupplierAndKind: Hashable {
     let supplier: String
     let kind: Principal.Kind
 
@@ -30,8 +30,8 @@ package final class SeenCertificates: Sendable {
   }
 
   private struct State {
-    var holders: [Group: [Principal: Holder]] = [:]
-    var overflowed: Set<Group> = []
+    var holders: [SupplierAndKind: [Principal: Holder]] = [:]
+    var overflowed: Set<SupplierAndKind> = []
   }
 
   /// The maximum number of holders that are remembered for each supplier and kind of principal.
@@ -45,7 +45,7 @@ package final class SeenCertificates: Sendable {
   /// that expires last.
   package func note(_ identity: TLSIdentity, at now: WallTime) {
     let name = identity.name.principal
-    let group = Group(name)
+    let group = SupplierAndKind(name)
     state.withLock { state in
       state.holders[group, default: [:]][name] = Holder(identity: identity, lastSeen: now)
       guard state.holders[group, default: [:]].count > Self.holdersMax else { return }
@@ -64,7 +64,7 @@ package final class SeenCertificates: Sendable {
   /// warning must last as long as the connection.
   package func noteConnected(_ names: some Sequence<Principal>, at now: WallTime) {
     state.withLock { state in
-      for name in names { state.holders[Group(name)]?[name]?.lastSeen = now }
+      for name in names { state.holders[SupplierAndKind(name)]?[name]?.lastSeen = now }
     }
   }
 

@@ -10,16 +10,16 @@ public final class TLSCredentials: Sendable {
 
   private struct State {
     var context: TLSContext
-    var contents: Contents?
+    var contents: PEMFileContents?
     var revocations = Revocations()
-    var watchers: [Watcher] = []
+    var watchers: [RevocationSubscriber] = []
   }
 
-  private struct Watcher {
+  private struct RevocationSubscriber {
     weak var mailbox: Mailbox<Handshakes.HandshakeEvent>?
   }
 
-  private struct Contents: Equatable {
+  private struct PEMFileContents: Equatable {
     let root: SmallFile
     let certificate: SmallFile
     let key: SmallFile
@@ -46,7 +46,7 @@ public final class TLSCredentials: Sendable {
 
   /// Loads the files without verifying the certificate. The peer does that, by its own clock and roots.
   public init(_ files: TLSFiles) throws(TLSError) {
-    let contents = try Contents(files)
+    let contents = try PEMFileContents(files)
     let loaded = try contents.load()
     self.files = files
     name = loaded.name
@@ -68,7 +68,7 @@ public final class TLSCredentials: Sendable {
   @discardableResult
   public func reload() throws(TLSError) -> Bool {
     guard let files else { return false }
-    let contents = try Contents(files)
+    let contents = try PEMFileContents(files)
     guard contents != state.withLock({ $0.contents }) else { return false }
     let loaded = try contents.load()
     guard loaded.name == name else {
@@ -117,7 +117,7 @@ public final class TLSCredentials: Sendable {
   func reportRevocations(to mailbox: Mailbox<Handshakes.HandshakeEvent>) {
     state.withLock { state in
       state.watchers.removeAll { $0.mailbox == nil || $0.mailbox === mailbox }
-      state.watchers.append(Watcher(mailbox: mailbox))
+      state.watchers.append(RevocationSubscriber(mailbox: mailbox))
     }
   }
 }

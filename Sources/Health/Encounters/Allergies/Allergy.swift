@@ -28,7 +28,7 @@ extension R4 {
     public var encounter: ResourceID? { referenced("encounter", Encounter.type) }
 
     /// True if prescribers must be warned of this allergy. An allergy without a status counts as active.
-    public var isActive: Bool { ending == nil && !statesAbsence }
+    public var isActive: Bool { ending == nil && !meansNoKnownAllergy }
 
     /// The status code that marks the allergy as ended, or nil if it has not ended.
     var ending: String? {
@@ -50,7 +50,7 @@ extension R4 {
       "no known drug allergies",
     ]
 
-    private var statesAbsence: Bool {
+    private var meansNoKnownAllergy: Bool {
       let codes = json["code"]?.codes ?? []
       if codes.isEmpty, json["reaction"] == nil, let text = json["code"]?["text"]?.string {
         return Self.absenceTexts.contains(Self.words(text).joined(separator: " "))
@@ -68,7 +68,7 @@ extension R4 {
 
     /// Returns true if the medicine shares a code with one of the allergy's substances, or its name contains a
     /// substance's name. Drug classes and ingredients are not considered.
-    func isTo(_ medicine: JSONValue) -> Bool {
+    func matchesMedicine(_ medicine: JSONValue) -> Bool {
       let names = medicine.names.map(Self.words)
       return substances.contains { substance in
         medicine.sharesCodeOrName(with: substance)

@@ -108,7 +108,7 @@ extension EncounterStore {
   /// archived resource of a call leaves nothing behind under its own id.
   package func mentioningArchive(in error: EncounterError, timeout: Interval) async -> EncounterError {
     guard error.code == .notFound, let missing = error.about.first.flatMap({ LocalReference($0) }),
-      ArchivedParts.types.contains(missing.type),
+      ArchivableResources.types.contains(missing.type),
       (try? await archiveWarnings(in: missing.id.home.map { [$0] } ?? Nation.allCases, timeout: timeout))?.isEmpty
         == false
     else { return error }
@@ -126,13 +126,13 @@ extension StoreResources: CheckedFirst {
   func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
   {
     let ids: [Key] = resources.compactMap { json in
-      guard let type = json.resourceType, ArchivedParts.types.contains(type),
+      guard let type = json.resourceType, ArchivableResources.types.contains(type),
         let id = ResourceID(json["id"]?.string ?? "")
       else { return nil }
       return id.isMadeHere ? nil : Keys.archivedID(type, id)
     }
     let given: [String?] = resources.filter { $0.resourceType == R4.Encounter.type }.map { $0["id"]?.string }
-    let calls: [ResourceID] = resources.filter { ArchivedParts.includes($0, isImported: true) }
+    let calls: [ResourceID] = resources.filter { ArchivableResources.includes($0, isImported: true) }
       .compactMap(\.encounterReferred).filter { !given.contains($0.text) }
     let abroad: [ResourceID] = calls.filter { $0.home ?? nation != nation }
     // Ignore read failures for calls in other nations, so that an outage there does not stop the import. The resource

@@ -3,7 +3,7 @@ package import QuartetJSON
 
 /// Defines which resources are archived with their call. All others stay in the cluster, because they may matter for
 /// later care.
-package enum ArchivedParts {
+package enum ArchivableResources {
   package static let types: Set<String> = [
     "Appointment", "CarePlan", "Communication", "Condition", "Location", "MedicationDispense", "MedicationRequest",
     "Observation", "Procedure", "QuestionnaireResponse", "ServiceRequest", "Slot", "Task",

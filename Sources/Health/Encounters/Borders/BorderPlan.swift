@@ -29,13 +29,13 @@ enum BorderPlan: Sendable {
   func mark(_ request: Identifier) -> any EncounterOperation {
     switch self {
     case .task(let task, let service, let reason):
-      MarkIntent<R4.Task>(
+      RecordCrossingIntent<R4.Task>(
         subject: task, nation: service.nation, target: service.code, reason: reason, request: request.hex)
     case .booking(let booking, let slot, let reason):
-      MarkIntent<R4.Appointment>(
+      RecordCrossingIntent<R4.Appointment>(
         subject: booking, nation: slot.home ?? .england, target: slot.text, reason: reason, request: request.hex)
     case .record(let duplicate, let survivor):
-      MarkIntent<R4.Patient>(
+      RecordCrossingIntent<R4.Patient>(
         subject: duplicate, nation: survivor.home ?? .england, target: survivor.text, reason: "", request: request.hex)
     }
   }

@@ -19,7 +19,7 @@ protocol BorderSubject: R4Resource {
 }
 
 /// The first step of a request that spans two nations: stores the intent in the original resource, without ending it.
-struct MarkIntent<Subject: BorderSubject>: EncounterOperation {
+struct RecordCrossingIntent<Subject: BorderSubject>: EncounterOperation {
   static var name: String { "mark\(Subject.type)" }
   var subject: ResourceID
   var nation: Nation

@@ -72,7 +72,7 @@ public struct AmendEncounter: EncounterOperation {
     guard call != loaded.resource else {
       // Nothing has changed, but still flag the tasks that were handed to another nation for synchronisation. An
       // earlier, identical amendment may not have reached them.
-      try view.nameHandedOverTasks(of: encounter)
+      try view.flagHandedOverTasksForSync(of: encounter)
       return arranged
     }
     arranged.encounter = try view.update(loaded, call)

@@ -71,7 +71,7 @@ extension DecisionView {
 
   /// Adds a `not-updated` warning for each task that was handed to another nation. The follow-up step after the
   /// transaction synchronises the tasks in these warnings.
-  mutating func nameHandedOverTasks(of encounter: ResourceID) throws(DecisionStop) {
+  mutating func flagHandedOverTasksForSync(of encounter: ResourceID) throws(DecisionStop) {
     warnings += try work(of: encounter, in: home).compactMap { HandedOver($0.value) }.map { .notUpdated($0.successor) }
   }
 

@@ -128,7 +128,7 @@ extension R4.Encounter {
   }
 
   /// Copies what is known of the incident from the encounter that this one continues.
-  mutating func takeFacts(from earlier: R4.Encounter, place: ResourceID?) {
+  mutating func copyIncidentDetails(from earlier: R4.Encounter, place: ResourceID?) {
     json.setMember("reasonCode", to: earlier.json["reasonCode"])
     let facts = earlier.json.elements("extension").filter {
       [Self.telephoneURL, Self.noteURL, Self.duplicatePatientURL, Self.withheldURL].contains($0["url"]?.string)

@@ -59,13 +59,13 @@ extension DecisionView {
     known.json.setMember("id", to: nil)
     var completed = known
     completed.json = known.json.overlaid(with: stated.json)
-    let meant = isCorrection && stated.hasWords ? stated : completed
+    let meant = isCorrection && stated.namesStreetOrPlace ? stated : completed
     if known.isSamePlace(as: meant) { return (meant, true) }
     if try isPaper(olderThan: R4.Location.type, id) {
       warnings.append(.newerThanPaper("address", of: call.reference))
       return (known, true)
     }
-    guard known.hasWords, !stated.hasWords else {
+    guard known.namesStreetOrPlace, !stated.namesStreetOrPlace else {
       guard !isCorrection, call.resource.place != nil else { return (stated, false) }
       return try keepsAmendedPlace(of: call, against: stated) ? (known, true) : (stated, false)
     }
@@ -99,7 +99,7 @@ extension DecisionView {
       guard let old = try loadUnlessDamaged(R4.Location.self, id)?.resource else { continue }
       var restated: R4.Location = old
       restated.json = old.json.overlaid(with: stated.json)
-      guard old.hasWords, old.isSamePlace(as: restated) else {
+      guard old.namesStreetOrPlace, old.isSamePlace(as: restated) else {
         if !isBeforeAmendment { isBeforeAmendment = try isFromAmendment(id) }
         continue
       }
@@ -128,7 +128,7 @@ extension R4.Location {
 
   /// True if the location has a name, description, street or parent location, and not just a postcode, town or
   /// coordinates.
-  fileprivate var hasWords: Bool {
+  fileprivate var namesStreetOrPlace: Bool {
     let texts = [json["name"], json["description"], json["address"]?["text"], json["address"]?["line"]?[0]]
     return texts.contains { $0?.string?.unlessBlank != nil } || json["partOf"] != nil
   }

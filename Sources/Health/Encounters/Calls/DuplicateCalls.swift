@@ -17,8 +17,8 @@ struct MergeDuplicateCall: EncounterOperation {
 
   // `prepared(in:_:)` fetches the following in advance, because `decide` cannot look them up itself.
   private var tasks: [R4.Task] = []
-  private var own: Details?
-  private var other: Details?
+  private var own: ComparedCallDetails?
+  private var other: ComparedCallDetails?
   /// False if the duplicate has a different patient who may be restricted. That patient's details must not be copied to
   /// a call that anybody may read.
   private var mayCopyDetails: Bool = false
@@ -27,7 +27,7 @@ struct MergeDuplicateCall: EncounterOperation {
 
   private enum CodingKeys: CodingKey { case duplicate, kept }
 
-  private struct Details {
+  private struct ComparedCallDetails {
     var call: R4.Encounter
     var place: String?
     var patient: RowAddress?
@@ -207,14 +207,14 @@ extension MergeDuplicateCall: Prepared, Reducible, FollowedUp {
   }
 
   private func details<Store>(of id: ResourceID, in store: EncounterStore<Store>, _ clock: Deadline)
-    async throws(EncounterError) -> Details
+    async throws(EncounterError) -> ComparedCallDetails
   {
     var reader = RecordReader(store) { clock.rest / 2 }
     reader.takesLastKnown = true
     guard let stored = try await reader.find(R4.Encounter.type, id, near: duplicate.home),
       let call = R4.Encounter(json: stored.json)
     else { throw .notFound(R4.Encounter.type, id) }
-    var details = Details(call: call)
+    var details = ComparedCallDetails(call: call)
     if let latest = call.latestPlace(among: await store.requests(of: stored.id, clock)) {
       details.place = try await reader.find(R4.Location.type, latest, near: stored.nation)?.json.placeText
     }
@@ -285,7 +285,7 @@ extension EncounterStore {
 
 extension RequestRecord {
   /// True if this request cancelled a call, and deferred any merge into the kept call to a second transaction.
-  var leavesJoinForLater: Bool {
+  var defersDuplicateMerge: Bool {
     operation == CancelEncounter.name && !writes.isEmpty && warnings.contains { $0.code == .unfinished }
   }
 }

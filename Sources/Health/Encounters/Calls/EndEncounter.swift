@@ -184,7 +184,7 @@ extension CancelEncounter: Prepared, Reducible, FollowedUp {
     prepared.join = await MergeDuplicateCall(encounter, into: duplicateOf).prepared(in: store, clock)
     if let call = prepared.join?.duplicateAsRead, call.status == .cancelled, call.duplicateOf == duplicateOf {
       let records = try? await store.records(thatWrote: R4.Encounter.type, encounter, clock)
-      prepared.resumed = records?.last(where: \.leavesJoinForLater)?.request
+      prepared.resumed = records?.last(where: \.defersDuplicateMerge)?.request
     }
     return prepared
   }

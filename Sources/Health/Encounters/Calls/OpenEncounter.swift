@@ -109,7 +109,7 @@ public struct ReopenEncounter: EncounterOperation {
     var draft = R4.Encounter(.virtual)
     if let `class` = old.resource.json["class"] { draft.json.setMember("class", to: `class`) }
     draft.json.setMember("partOf", to: .reference(R4.Encounter.type, encounter))
-    draft.takeFacts(from: old.resource, place: old.resource.latestPlace(among: requests))
+    draft.copyIncidentDetails(from: old.resource, place: old.resource.latestPlace(among: requests))
     if old.resource.archiveFile != nil {
       let text =
         "the earlier call is archived, so its complaint, address, telephone, danger and notes are missing: ask for them"

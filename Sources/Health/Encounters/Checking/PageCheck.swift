@@ -35,7 +35,7 @@ struct PageCheck<Store: KeyValueStore> {
   /// Loads a keyspace's timeline and encryption state. Call this before checking its first page.
   mutating func begin(_ nation: Nation) async throws(EncounterError) {
     var reader = reader
-    try await store.reading { () async throws(QuartetError) in try await reader.learnTimes(of: nation) }
+    try await store.reading { () async throws(QuartetError) in try await reader.loadTimeline(of: nation) }
     self.reader = reader
     check.timeline = reader.timeline
     check.isEncrypted = store.store(of: nation).cipher.currentKeyID != 0
@@ -55,7 +55,7 @@ struct PageCheck<Store: KeyValueStore> {
   // MARK: One page
 
   private mutating func look(at rows: [KeyValue], of nation: Nation, _ page: inout Page) async throws(EncounterError) {
-    try await learnBodies(of: rows, nation)
+    try await prefetchBodyExistence(of: rows, nation)
     var doubtful: [RowReader<Store>.RowWithFindings] = []
     var place = 0
     while place < rows.count {
@@ -70,14 +70,14 @@ struct PageCheck<Store: KeyValueStore> {
     place = 0
     while place < doubtful.count {
       let end = min(place + Limits.readKeysMax, doubtful.count)
-      try await lookAgain(at: Array(doubtful[place..<end]), of: nation, &page)
+      try await recheckRows(at: Array(doubtful[place..<end]), of: nation, &page)
       place = end
     }
   }
 
   /// Prefetches whether each head row (`v/`) in the page has its resource row (`r/`). Existence is all that the rule
   /// needs, so one keys-only range read covers the page.
-  private mutating func learnBodies(of rows: [KeyValue], _ nation: Nation) async throws(EncounterError) {
+  private mutating func prefetchBodyExistence(of rows: [KeyValue], _ nation: Nation) async throws(EncounterError) {
     let prefix = Array("v/".utf8)
     let bodies = rows.filter { $0.key.bytes.starts(with: prefix) }.map {
       Key(Array("r/".utf8) + $0.key.bytes.dropFirst(2))
@@ -96,7 +96,7 @@ struct PageCheck<Store: KeyValueStore> {
 
   // MARK: Rechecking suspect rows
 
-  private mutating func lookAgain(
+  private mutating func recheckRows(
     at doubtful: [RowReader<Store>.RowWithFindings], of nation: Nation, _ page: inout Page
   ) async throws(EncounterError) {
     var now = try await reader.asItIs(doubtful.map(\.row.key), of: nation)

@@ -12,9 +12,9 @@ extension RowCheck {
     // Skip a resource that changed in the last minute, because its request may still be in progress.
     guard !head.isImported, now.seconds(since: head.at) >= BorderIntent.patience else { return }
     switch name.type {
-    case R4.Task.type: checkTaken(name, facts)
+    case R4.Task.type: checkOriginalTaskEnded(name, facts)
     case R4.Appointment.type: checkBookedTwice(name, facts)
-    case R4.Patient.type: checkAnnounced(name, facts)
+    case R4.Patient.type: checkMergeCompleted(name, facts)
     default: break
     }
   }
@@ -26,7 +26,7 @@ extension RowCheck {
 
   /// Reports a handover that did not end the original task, so that both tasks are open or completed. Two services
   /// would then send, or have sent, an ambulance.
-  private mutating func checkTaken(_ name: ResourceName, _ facts: CheckedFields) {
+  private mutating func checkOriginalTaskEnded(_ name: ResourceName, _ facts: CheckedFields) {
     func isAnswered(_ facts: CheckedFields) -> Bool {
       let status = facts.status.flatMap { TaskStatus(rawValue: $0) }
       return status?.isOpen == true || status == .completed
@@ -61,7 +61,7 @@ extension RowCheck {
 
   /// Reports an incomplete merge: this record says that it replaces another nation's record, which shows no sign of the
   /// merge.
-  private mutating func checkAnnounced(_ name: ResourceName, _ facts: CheckedFields) {
+  private mutating func checkMergeCompleted(_ name: ResourceName, _ facts: CheckedFields) {
     for id in facts.replaced {
       guard let home = id.home, home != nation, let other = self.facts(name.type, id), other.successor == nil,
         other.intent == nil

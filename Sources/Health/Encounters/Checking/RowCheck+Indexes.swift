@@ -76,7 +76,8 @@ extension RowCheck {
         continue
       }
       let name = ResourceName(type: type, id: id)
-      let entries = key.isOfCalls ? rows.call(id, of: nation).entries : rows.body(name, of: nation)?.entries ?? []
+      let entries =
+        key.isRecentCallIndex ? rows.call(id, of: nation).entries : rows.body(name, of: nation)?.entries ?? []
       let place = entries.first { $0.key == key }?.place
       guard case .shared(let expected, let kind)? = place else {
         isRight = false

@@ -21,7 +21,7 @@ extension RowCheck {
   }
 }
 
-extension CheckedRows: LinkRows {
+extension CheckedRows: PatientLinkRows {
   mutating func subject(of encounter: ResourceID, version: UInt64?, in nation: Nation) -> JSONValue? {
     let name = ResourceName(type: R4.Encounter.type, id: encounter)
     guard let version else { return body(name, of: nation)?.facts.subject }

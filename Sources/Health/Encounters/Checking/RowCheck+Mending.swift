@@ -55,7 +55,7 @@ extension RowCheck {
     var sources: [(at: Instant, key: Key, revision: Revision)] = []
     for id in ids.sorted().compactMap({ ResourceID($0, at: nation) }) {
       let name = ResourceName(type: type, id: id)
-      let call = key.isOfCalls ? rows.call(id, of: nation) : nil
+      let call = key.isRecentCallIndex ? rows.call(id, of: nation) : nil
       let entries = call?.entries ?? rows.body(name, of: nation)?.entries ?? []
       for case .shared(let entry, let kind) in entries.filter({ $0.key == key }).map(\.place) {
         if kind == .calls, entry.at <= horizon { continue }
@@ -67,7 +67,7 @@ extension RowCheck {
       }
     }
     // Years of calls can map to the same row, so make the repair depend only on the calls that the row still lists.
-    if key.isOfCalls { sources.removeAll { $0.at <= row.horizon } }
+    if key.isRecentCallIndex { sources.removeAll { $0.at <= row.horizon } }
     return IndexRowRepair(
       bytes: row.bytes, sources: Dictionary(sources.map { ($0.key, $0.revision) }) { first, _ in first })
   }

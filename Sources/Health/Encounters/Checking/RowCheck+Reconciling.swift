@@ -42,7 +42,7 @@ extension RowCheck {
   /// Checks that a cancelled duplicate's deferred merge into the kept call has run. Skipped once the kept call has
   /// ended.
   mutating func checkJoin(_ record: RequestRecord) {
-    guard record.leavesJoinForLater, let duplicate = record.encounter,
+    guard record.defersDuplicateMerge, let duplicate = record.encounter,
       let kept = facts(R4.Encounter.type, duplicate)?.duplicateOf, let home = kept.home,
       facts(R4.Encounter.type, kept)?.status.flatMap({ EncounterStatus(rawValue: $0) })?.isTerminal == false
     else { return }

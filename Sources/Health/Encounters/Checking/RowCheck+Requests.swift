@@ -27,7 +27,8 @@ extension RowCheck {
         9, "a request's record lists version \(write.version), which that request did not write",
         [label, write.reference])
     }
-    if !record.writes.isEmpty, owesMessage(record), !record.writes.contains(where: { $0.type == R4.Communication.type })
+    if !record.writes.isEmpty, requiresOutboxMessage(record),
+      !record.writes.contains(where: { $0.type == R4.Communication.type })
     {
       report(12, "the request should have queued an outbox message, but did not", [label])
     }
@@ -37,7 +38,7 @@ extension RowCheck {
     }
   }
 
-  private mutating func owesMessage(_ record: RequestRecord) -> Bool {
+  private mutating func requiresOutboxMessage(_ record: RequestRecord) -> Bool {
     switch record.operation {
     case CloseEncounter.name: return true
     case IssuePrescription.name, CancelPrescription.name, CancelItem.name:

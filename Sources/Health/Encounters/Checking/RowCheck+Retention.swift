@@ -6,7 +6,7 @@ extension RowCheck {
   mutating func departure(of reference: LocalReference, from homes: [Nation]) -> String? {
     for home in homes {
       if rows.isThere(Keys.erased(reference.type, reference.id, rows.secrets), of: home) { return "was erased" }
-      if ArchivedParts.types.contains(reference.type), rows.isThere(Keys.archiveHorizon, of: home) {
+      if ArchivableResources.types.contains(reference.type), rows.isThere(Keys.archiveHorizon, of: home) {
         return "may be archived"
       }
     }
@@ -14,7 +14,7 @@ extension RowCheck {
   }
 
   /// Replaces the faults of a partly archived or partly recalled call with a single note.
-  mutating func excuseUnfinishedMoves() {
+  mutating func suppressFaultsOfArchiveMoves() {
     guard found.faults.contains(where: { !$0.isNote }) || !found.idle.isEmpty else { return }
     for home in Nation.allCases {
       for key in rows.keys(Keys.archiving.start, of: home) {

@@ -25,7 +25,7 @@ extension RowCheck {
   mutating func checkOldBody(_ name: ResourceName, _ version: UInt64, _ bytes: [UInt8]) {
     found.versions += 1
     if (try? JSONValue(parsing: bytes)) == nil { report(5, "the body of version \(version) is not JSON", name) }
-    checkPlace(name, version)
+    checkHistoryPosition(name, version)
   }
 
   mutating func checkOldHead(_ name: ResourceName, _ version: UInt64, _ bytes: [UInt8]) {
@@ -35,7 +35,7 @@ extension RowCheck {
     }
     guard rows.isThere(Keys.oldBody(name.type, name.id, version), of: nation) else {
       found.versions += 1
-      return checkPlace(name, version)
+      return checkHistoryPosition(name, version)
     }
     guard let head, head.version == version, let facts = rows.oldFacts(name, version, of: nation),
       let current = rows.head(name, of: nation)?.head
@@ -44,7 +44,7 @@ extension RowCheck {
   }
 
   /// Checks that a version in the history belongs to an existing resource, and is older than its current version.
-  private mutating func checkPlace(_ name: ResourceName, _ version: UInt64) {
+  private mutating func checkHistoryPosition(_ name: ResourceName, _ version: UInt64) {
     guard let row = rows.head(name, of: nation) else {
       // If the resource's body exists, `checkResource` reports the missing head.
       if !rows.isThere(Keys.body(name.type, name.id), of: nation) {

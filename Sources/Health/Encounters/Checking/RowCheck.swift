@@ -60,7 +60,7 @@ struct RowCheck {
     case "ix", "q", "u", "ob", "quartet": checkIndexRow(row)
     default: report(15, "a row has a key that no operation writes", [])
     }
-    if rows.isComplete { excuseUnfinishedMoves() }
+    if rows.isComplete { suppressFaultsOfArchiveMoves() }
     // Discard index faults if a resource could not be decrypted. Its correct index rows are unknown, and a rebuild
     // based on these faults would remove its task from the queue.
     if rows.hasMetUnopened {

@@ -28,7 +28,7 @@ struct RowReader<Store: KeyValueStore>: Sendable {
     self.limits = limits
   }
 
-  mutating func learnTimes(of nation: Nation) async throws(QuartetError) {
+  mutating func loadTimeline(of nation: Nation) async throws(QuartetError) {
     let sample = RangeQuery(range: Keys.requests, limit: ClusterTimeline.sampleMax)
     let rows = try await store.store(of: nation).range(sample, options: ReadOptions(timeout: timeout)).value.items
     timeline = ClusterTimeline(rows, of: nation)

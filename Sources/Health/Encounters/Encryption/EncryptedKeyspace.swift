@@ -13,7 +13,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   let nation: Nation
   let cipher: KeyspaceCipher
   let report: (@Sendable (DamagedRow) -> Void)?
-  /// If true, range reads keep the undecryptable index rows that `isBadPointer` would drop. Only the checker sets this.
+  /// If true, range reads keep the undecryptable index rows that `isUndecryptableIndexRow` would drop. Only the checker sets this.
   let keepsBadRows: Bool
   let shared: SharedByCopies
   /// If set, reads fall back to stale data when the nation is partitioned. Only ``EncounterStore/watchedStore(of:)``
@@ -62,7 +62,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     case (.range(let range), .range(var found)):
       let last = found.items.last?.key
       try opener.open(&found.items, of: range)
-      if !keepsBadRows, !opener.bad.isEmpty { found.items.removeAll(where: Self.isBadPointer) }
+      if !keepsBadRows, !opener.bad.isEmpty { found.items.removeAll(where: Self.isUndecryptableIndexRow) }
       if found.items.isEmpty, found.more, let last { next = range.continued(after: last, at: reply.revision) }
       reply.staleValue = .range(found)
     case (.rows(let keys, _), .range(var found)):
@@ -88,7 +88,7 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
 
   /// Returns true for a row of the by-encounter index that fails decryption. Such rows are dropped: readers use only
   /// their keys, so a forged one could add another patient's resource to an encounter.
-  private static func isBadPointer(_ row: KeyValue) -> Bool {
+  private static func isUndecryptableIndexRow(_ row: KeyValue) -> Bool {
     RowCipher.Fault(standIn: row.value?.bytes) != nil && row.key.bytes.starts(with: "ix/enc/".utf8)
   }
 
@@ -124,9 +124,9 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
     // Make the write conditional on the key fingerprint row, and retry if that has changed. Otherwise a row could be
     // written with the old key after a key rotation has already scanned past it.
     while true {
-      if cipher.hasUnopenedSeal { try await readSeal(reading) }
+      if cipher.hasUnreadableFingerprint { try await readSeal(reading) }
       let seal = cipher.sealCompare
-      guard !cipher.hasUnopenedSeal else {
+      guard !cipher.hasUnreadableFingerprint else {
         let message = "these keys cannot decrypt the key fingerprint of '\(nation)': use the current key file"
         throw QuartetError(code: .wrongDataKeys, outcome: .notApplied, message: message)
       }

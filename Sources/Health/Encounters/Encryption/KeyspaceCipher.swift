@@ -45,7 +45,7 @@ package final class KeyspaceCipher: Sendable {
   /// The id of the key that encrypts new values, or zero if they are stored as plaintext.
   var currentKeyID: UInt32 { state.withLock { $0.rows.keys.forms[$0.place ?? 0].keyID } }
 
-  var hasUnopenedSeal: Bool { state.withLock { $0.seal?.plain == .zero } }
+  var hasUnreadableFingerprint: Bool { state.withLock { $0.seal?.plain == .zero } }
 
   /// A transaction condition that the key fingerprint row is unchanged since it was last seen.
   var sealCompare: Compare {

@@ -8,7 +8,7 @@ enum ValueCompression {
   private static let packedBytesMin: Int = 256
 
   /// Reusable zlib streams. Allocating them takes longer than compressing one value.
-  private final class Streams {
+  private final class ZlibStreams {
     let deflating: UnsafeMutablePointer<z_stream> = .allocate(capacity: 1)
     let inflating: UnsafeMutablePointer<z_stream> = .allocate(capacity: 1)
 
@@ -25,13 +25,13 @@ enum ValueCompression {
   /// An entry of the stream pool. Only one thread uses it at a time, which makes it safe to send. The pool grows only
   /// to the peak number of concurrent users.
   private struct PooledStreams: @unchecked Sendable {
-    let streams: Streams
+    let streams: ZlibStreams
   }
 
   private static let idle: Mutex<[PooledStreams]> = Mutex([])
 
-  private static func withStreams<Result>(_ work: (Streams) -> Result) -> Result {
-    let lent = idle.withLock { $0.popLast() } ?? PooledStreams(streams: Streams())
+  private static func withStreams<Result>(_ work: (ZlibStreams) -> Result) -> Result {
+    let lent = idle.withLock { $0.popLast() } ?? PooledStreams(streams: ZlibStreams())
     defer { idle.withLock { $0.append(lent) } }
     return work(lent.streams)
   }

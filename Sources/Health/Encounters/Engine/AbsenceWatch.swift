@@ -23,7 +23,7 @@ package final class AbsenceWatch: Sendable {
 
   private typealias Answer = StaleReply<ReadResult.Value>
 
-  private enum RacedRead: Sendable {
+  private enum ReadRaceResult: Sendable {
     case fresh(Result<Answer, QuartetError>)
     case old(Answer)
     case nothing
@@ -46,9 +46,9 @@ package final class AbsenceWatch: Sendable {
     guard options.timeout ?? .zero <= Self.timeoutMax, recent.finding(of: store.name) != .heard else {
       return try await Self.fresh(query, store, options).get()
     }
-    let result = await withTaskGroup(of: RacedRead.self, returning: Result<Answer, QuartetError>.self) { group in
+    let result = await withTaskGroup(of: ReadRaceResult.self, returning: Result<Answer, QuartetError>.self) { group in
       group.addTask { .fresh(await Self.fresh(query, store, options)) }
-      group.addTask { await self.oldAnswer(query, store, options).map(RacedRead.old) ?? .nothing }
+      group.addTask { await self.staleAnswerIfPartitioned(query, store, options).map(ReadRaceResult.old) ?? .nothing }
       defer { group.cancelAll() }
       while true {
         switch await group.next() {
@@ -67,7 +67,8 @@ package final class AbsenceWatch: Sendable {
   }
 
   /// Returns a stale answer if the keyspace appears to be partitioned, and nil otherwise.
-  private func oldAnswer(_ query: ReadRequest.Query, _ store: some KeyValueStore, _ options: ReadOptions) async
+  private func staleAnswerIfPartitioned(_ query: ReadRequest.Query, _ store: some KeyValueStore, _ options: ReadOptions)
+    async
     -> Answer?
   {
     let isKnown = recent.finding(of: store.name) == .away

@@ -10,18 +10,18 @@ final class ClusterTimes: Sendable {
     case none
   }
 
-  private struct Reading {
+  private struct ClusterTimeSample {
     var time: Instant?
     var at: ContinuousClock.Instant
   }
 
   /// How long a reading is used. Two monotonic clocks drift apart by a few milliseconds in that time.
   private static let validity = Duration.seconds(60)
-  private let readings = Mutex<[Nation: Reading]>([:])
+  private let readings = Mutex<[Nation: ClusterTimeSample]>([:])
 
   func learn(_ origin: Origin, of nation: Nation) {
     let time = origin.clusterTime.flatMap { Instant(milliseconds: $0.milliseconds) }
-    readings.withLock { $0[nation] = Reading(time: time, at: .now) }
+    readings.withLock { $0[nation] = ClusterTimeSample(time: time, at: .now) }
   }
 
   /// Returns the estimated cluster time, which lags the true one by the network delay. Nil if there is no recent

@@ -17,14 +17,14 @@ package struct RecentRows: Sendable {
     var address: RowAddress
   }
 
-  private struct Generations {
+  private struct RowCacheGenerations {
     var young: [RowCacheKey: PinnedRow] = [:]
     var old: [RowCacheKey: PinnedRow] = [:]
     var youngBytes = 0
   }
 
   private final class RowCacheStorage: Sendable {
-    let generations = Mutex(Generations())
+    let generations = Mutex(RowCacheGenerations())
   }
 
   private var memory = RowCacheStorage()
@@ -55,7 +55,7 @@ package struct RecentRows: Sendable {
     memory.generations.withLock { rows in
       rows.young[RowCacheKey(caller: caller, address: address)] = row
       rows.youngBytes += Self.entryBytes + address.key.bytes.count + (row.bytes?.count ?? 0)
-      if rows.youngBytes > Self.bytesMax { rows = Generations(old: rows.young) }
+      if rows.youngBytes > Self.bytesMax { rows = RowCacheGenerations(old: rows.young) }
     }
   }
 

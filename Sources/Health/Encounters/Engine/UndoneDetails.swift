@@ -4,7 +4,7 @@ import QuartetJSON
 
 /// The details that a control room needs to follow up an operation that a restore has undone. They are the last known
 /// values, even if those are later than the recovery point. They are patient data.
-package struct UndoneDetails {
+package struct UndoneOperationDetails {
   /// Returns the last value that a key had in a nation's keyspace.
   package typealias Lookup = (Key, Nation) throws -> [UInt8]?
 

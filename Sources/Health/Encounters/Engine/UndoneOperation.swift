@@ -44,7 +44,7 @@ package struct UndoneOperation {
   package let unitsOnTask: [String]
   /// A description of the change, such as `C3 to C1`, with its reason.
   package let change: String
-  /// The resources that ``UndoneDetails`` describes, as Type/id. The main one comes first.
+  /// The resources that ``UndoneOperationDetails`` describes, as Type/id. The main one comes first.
   package let subjects: [String]
   /// The patient whom the operation erased, if any, as Type/id.
   package let erased: String?

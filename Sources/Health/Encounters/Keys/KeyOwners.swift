@@ -28,7 +28,7 @@ extension Keys {
 
   /// Returns the type of the resources that a shared index row lists, or nil if the key is not that of a shared row.
   static func type(ofEntriesIn key: Key) -> String? {
-    if key.isOfCalls { return R4.Encounter.type }
+    if key.isRecentCallIndex { return R4.Encounter.type }
     if key.bytes.starts(with: Array("ix/open/".utf8)) { return R4.Task.type }
     return key.bytes.starts(with: Array("ix/rxi/".utf8)) ? R4.MedicationRequest.type : nil
   }
@@ -49,5 +49,5 @@ extension Key {
 
   /// True for a key of the recent-call indexes. These are derived from callers' hashed details (`rc/`), not from
   /// encounters.
-  var isOfCalls: Bool { Self.calls.contains { bytes.starts(with: $0) } }
+  var isRecentCallIndex: Bool { Self.calls.contains { bytes.starts(with: $0) } }
 }

@@ -3,9 +3,9 @@ import QuartetClient
 package import QuartetJSON
 package import QuartetModel
 
-/// A cache of ``LinkRows`` that is filled in rounds: lookups record the keys that are missing, and the caller fetches
+/// A cache of ``PatientLinkRows`` that is filled in rounds: lookups record the keys that are missing, and the caller fetches
 /// those and tries again.
-package struct FetchedLinkRows: LinkRows, Sendable {
+package struct PatientLinkRowCache: PatientLinkRows, Sendable {
   private var rows: [RowAddress: [UInt8]?] = [:]
   private var lacking: Set<RowAddress> = []
   /// The nations that did not answer. No further reads are sent to them.
@@ -55,7 +55,7 @@ package struct FetchedLinkRows: LinkRows, Sendable {
     json(Keys.body(R4.Patient.type, patient), nation).flatMap { R4.Patient(json: $0) }?.replacedBy
   }
 
-  private mutating func standingUnlessSilent(of resource: JSONValue, in nation: Nation) -> PatientLinkStatus {
+  private mutating func linkStatusIfReachable(of resource: JSONValue, in nation: Nation) -> PatientLinkStatus {
     hasMissedCall = false
     let standing = standing(of: resource, in: nation)
     return hasMissedCall ? .unknown : standing
@@ -64,7 +64,7 @@ package struct FetchedLinkRows: LinkRows, Sendable {
   /// Returns the patient link and call status of a prescription or booking. Both use the call's row, so the status
   /// needs no extra read.
   fileprivate mutating func standing(ofOrder order: JSONValue, in nation: Nation) -> OrderCallStatus {
-    let link = standingUnlessSilent(of: order, in: nation)
+    let link = linkStatusIfReachable(of: order, in: nation)
     let call = order.encounterReferred.flatMap { json(Keys.body(R4.Encounter.type, $0), $0.home ?? nation) }
     return OrderCallStatus(link: link, callStatus: call.flatMap { R4.Encounter(json: $0) }?.status)
   }
@@ -86,14 +86,14 @@ package struct FetchedLinkRows: LinkRows, Sendable {
   package mutating func standings(of resources: [(json: JSONValue, nation: Nation)], reading read: Read) async
     -> [PatientLinkStatus]
   {
-    await answer({ rows in resources.map { rows.standingUnlessSilent(of: $0.json, in: $0.nation) } }, reading: read)
+    await answer({ rows in resources.map { rows.linkStatusIfReachable(of: $0.json, in: $0.nation) } }, reading: read)
   }
 
   /// Looks up an order's patient link and call status from within an operation's `decide`. Reads from other nations are
   /// optional, so that an outage there does not block the operation.
   static func standing(ofOrder resource: JSONValue, in view: inout DecisionView) throws(DecisionStop) -> OrderCallStatus
   {
-    var links = FetchedLinkRows()
+    var links = PatientLinkRowCache()
     while true {
       let standing = links.standing(ofOrder: resource, in: view.home)
       if links.isComplete { return standing }
@@ -121,13 +121,13 @@ extension EncounterStore {
   }
 
   func standings(of resources: [(json: JSONValue, nation: Nation)], _ clock: Deadline) async -> [PatientLinkStatus] {
-    var rows = FetchedLinkRows()
+    var rows = PatientLinkRowCache()
     return await rows.standings(of: resources) { await linkRows($1, of: $0, clock) }
   }
 
   func standings(ofOrders orders: [(json: JSONValue, nation: Nation)], _ clock: Deadline) async -> [OrderCallStatus] {
-    var rows = FetchedLinkRows()
-    let read: FetchedLinkRows.Read = { await linkRows($1, of: $0, clock) }
+    var rows = PatientLinkRowCache()
+    let read: PatientLinkRowCache.Read = { await linkRows($1, of: $0, clock) }
     return await rows.answer({ rows in orders.map { rows.standing(ofOrder: $0.json, in: $0.nation) } }, reading: read)
   }
 }

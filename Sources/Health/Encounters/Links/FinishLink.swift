@@ -30,7 +30,7 @@ extension FinishLink: FollowedUp {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Written>
   ) async {
-    var steps = LinkSteps(store: store, encounter: encounter, request: request, clock: clock)
+    var steps = RelinkFollowUp(store: store, encounter: encounter, request: request, clock: clock)
     await steps.run()
     await steps.recheckPrescriptions()
     performed.result.resources = steps.written
@@ -43,7 +43,7 @@ extension LinkPatient: FollowedUp {
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Opened>
   ) async {
     guard performed.takeUnfinished() else { return }
-    var steps = LinkSteps(store: store, encounter: encounter, request: request, clock: clock)
+    var steps = RelinkFollowUp(store: store, encounter: encounter, request: request, clock: clock)
     await steps.run()
     await steps.recheckPrescriptions()
     await steps.warnOfDataLeftBehind()
@@ -53,12 +53,12 @@ extension LinkPatient: FollowedUp {
 
 /// An operation that fulfils a prescription or booking, and then completes any pending patient link of its call. The
 /// user who linked the call may have lacked permission to update the order.
-protocol FinishesLink: FollowedUp, Reducible {}
+protocol CompletesPatientLink: FollowedUp, Reducible {}
 
-extension RecordDispense: FinishesLink {}
-extension MarkAttendance: FinishesLink {}
+extension RecordDispense: CompletesPatientLink {}
+extension MarkAttendance: CompletesPatientLink {}
 
-extension FinishesLink {
+extension CompletesPatientLink {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Result>
   ) async {
@@ -68,7 +68,7 @@ extension FinishesLink {
     else { return }
     // Drop the steps' warnings: the caller may lack permission to relink the other resources. Until they are relinked,
     // reads derive the correct patient.
-    var steps = LinkSteps(store: store, encounter: encounter, request: request, clock: clock)
+    var steps = RelinkFollowUp(store: store, encounter: encounter, request: request, clock: clock)
     await steps.run()
   }
 }

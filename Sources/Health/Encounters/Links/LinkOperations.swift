@@ -11,7 +11,7 @@ struct RelinkResource: EncounterOperation {
 
   func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     guard let before = try view.stored(type, id) else { throw .refused(.notFound(type, id)) }
-    let standing = try FetchedLinkRows.standing(ofOrder: before.body, in: &view).link
+    let standing = try PatientLinkRowCache.standing(ofOrder: before.body, in: &view).link
     guard standing != .unknown else {
       throw .refused(EncounterError(.unavailable, "the resource's call cannot be read"))
     }

@@ -4,7 +4,7 @@ import QuartetJSON
 
 /// The work that follows linking a call to another patient: notifying pharmacies and clinics, and updating the call's
 /// resources. Each step is a separate transaction derived from stored state, so any client can resume the work.
-struct LinkSteps<Store: KeyValueStore> {
+struct RelinkFollowUp<Store: KeyValueStore> {
   let store: EncounterStore<Store>
   let encounter: ResourceID
   let request: Request
@@ -26,8 +26,8 @@ struct LinkSteps<Store: KeyValueStore> {
   mutating func run() async {
     guard let home = encounter.home else { return }
     let (store, encounter, clock) = (store, encounter, clock)
-    let read: FetchedLinkRows.Read = { await store.linkRows($1, of: $0, clock) }
-    var rows = FetchedLinkRows()
+    let read: PatientLinkRowCache.Read = { await store.linkRows($1, of: $0, clock) }
+    var rows = PatientLinkRowCache()
     guard let links = await rows.answer({ $0.links(of: encounter, in: home) }, reading: read), rows.silent.isEmpty
     else {
       return warn(
@@ -52,7 +52,7 @@ struct LinkSteps<Store: KeyValueStore> {
       if await !recall(part, link) { held.append(part.reference) }
     }
     if link.request == request.id {
-      for part in await movedAlready(zip(parts.read, standings).filter { $1 == .asNamed }.map(\.0), &rows, read) {
+      for part in await alreadyRelinked(zip(parts.read, standings).filter { $1 == .asNamed }.map(\.0), &rows, read) {
         _ = await recall(part, link)
       }
     }
@@ -67,7 +67,9 @@ struct LinkSteps<Store: KeyValueStore> {
 
   /// Returns the prescription items and messages that were created for another person and have already been updated. A
   /// retry of the link must warn of them again.
-  private func movedAlready(_ parts: [StoredJSON], _ rows: inout FetchedLinkRows, _ read: FetchedLinkRows.Read) async
+  private func alreadyRelinked(
+    _ parts: [StoredJSON], _ rows: inout PatientLinkRowCache, _ read: PatientLinkRowCache.Read
+  ) async
     -> [StoredJSON]
   {
     let sent = parts.filter { [R4.MedicationRequest.type, R4.Communication.type].contains($0.type) }

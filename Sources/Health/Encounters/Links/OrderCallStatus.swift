@@ -27,7 +27,7 @@ extension DecisionView {
   mutating func followLink<Order>(_ order: inout Loaded<Order>) throws(DecisionStop) {
     let json = order.resource.json
     let standing =
-      request.isMinimal ? OrderCallStatus(link: .unknown) : try FetchedLinkRows.standing(ofOrder: json, in: &self)
+      request.isMinimal ? OrderCallStatus(link: .unknown) : try PatientLinkRowCache.standing(ofOrder: json, in: &self)
     warnings += standing.warnings(of: order.reference, json)
     guard let subject = standing.link.subject else { return }
     order.resource.json = standing.corrected(json)

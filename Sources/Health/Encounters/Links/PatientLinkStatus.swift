@@ -38,7 +38,7 @@ struct CallLink {
 ///
 /// A row that has not been fetched is returned as nil and makes `isComplete` false. The caller must then discard the
 /// result, fetch the row and try again.
-protocol LinkRows {
+protocol PatientLinkRows {
   var isComplete: Bool { get }
   /// Returns the patient Reference in a version of an encounter. Pass a nil `version` for the current one.
   mutating func subject(of encounter: ResourceID, version: UInt64?, in nation: Nation) -> JSONValue?
@@ -47,7 +47,7 @@ protocol LinkRows {
   mutating func successor(of patient: ResourceID, in nation: Nation) -> ResourceID?
 }
 
-extension LinkRows {
+extension PatientLinkRows {
   /// An encounter with a higher version number than this is treated as corrupt.
   private static var versionsMax: UInt64 { 4_096 }
 

@@ -4,7 +4,7 @@ package import QuartetJSON
 ///
 /// A death or restriction is added to the record. Other differing fields are only listed in a warning, because there is
 /// no way to know which source is right.
-package struct PatientAddition: Hashable, Sendable, Encodable {
+package struct AdditionalPatientDetails: Hashable, Sendable, Encodable {
   package var record: ResourceID
   /// The Patient resource of the second source.
   package var patient: JSONValue

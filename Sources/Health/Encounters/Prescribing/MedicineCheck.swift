@@ -43,7 +43,7 @@ struct MedicineCheck {
   }
 
   func items(matching allergy: R4.AllergyIntolerance) -> [Item] {
-    items.filter { $0.medicine.map(allergy.isTo) == true }
+    items.filter { $0.medicine.map(allergy.matchesMedicine) == true }
   }
 
   var duplicateWarnings: [EncounterWarning] {

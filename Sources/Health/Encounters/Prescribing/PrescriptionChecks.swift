@@ -23,7 +23,7 @@ extension RecordDispense: Advised {
     else {
       return Advice(warnings: [.allergiesUnchecked("the item could not be read in time")], allergyStatus: .unread)
     }
-    let subject: SafetySubject = await store.subject(ofOrder: json, in: home, clock)
+    let subject: SafetySummarySubject = await store.subject(ofOrder: json, in: home, clock)
     let found = await store.safetySummary(about: subject, adding: [.items], clock)
     return await store.advice(
       on: [MedicineCheck.Item(name: "\(type)/\(item)", resource: resource)], found, near: home, clock)
@@ -70,7 +70,7 @@ extension EncounterStore {
     let allergies = resources.compactMap { R4.AllergyIntolerance(json: $0) }.filter(\.isActive)
     guard let home, let first = allergies.first, let patient = patient ?? first.patient else { return Advice() }
     let clock = Deadline(clock.rest / 2)
-    let found = await safetySummary(about: SafetySubject(home: home, patient: patient), adding: [.items], clock)
+    let found = await safetySummary(about: SafetySummarySubject(home: home, patient: patient), adding: [.items], clock)
     var check = await medicineCheck(of: [], found, near: home, clock)
     check.items = check.current
     let matching = Set(allergies.flatMap(check.items(matching:)).map(\.name))

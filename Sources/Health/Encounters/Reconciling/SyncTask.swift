@@ -43,7 +43,7 @@ package struct SyncTask: EncounterOperation, Reconciling {
     let changes: [RequestedChange] = takeChanges(from: holders, for: chain, into: &loaded.resource)
     // Copy the address and danger to any task that was handed over. Even one that is back in its call's nation may have
     // missed changes while another nation had it.
-    if chain.count > 1 { try copyFacts(of: call, in: callHome, to: &loaded.resource, after: changes, &view) }
+    if chain.count > 1 { try copyAddressAndDanger(of: call, in: callHome, to: &loaded.resource, after: changes, &view) }
     guard loaded.resource != before else { return outcome }
 
     view.correlation = changes.last?.request
@@ -133,7 +133,7 @@ package struct SyncTask: EncounterOperation, Reconciling {
   ///
   /// If the call's nation was restored from a backup, the task may have newer values than the call. An address or
   /// danger of which the call has no record is therefore kept until somebody changes the call again.
-  private func copyFacts(
+  private func copyAddressAndDanger(
     of id: ResourceID, in nation: Nation, to task: inout R4.Task, after changes: [RequestedChange],
     _ view: inout DecisionView
   ) throws(DecisionStop) {

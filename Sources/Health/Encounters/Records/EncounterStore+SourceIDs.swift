@@ -151,7 +151,7 @@ extension EncounterStore {
 }
 
 /// A person who has a stored patient record.
-package struct PersonOnRecord: Sendable {
+package struct StoredPerson: Sendable {
   /// The id of the person's surviving record after all merges, with its home nation set.
   package var record: ResourceID
   package var identity: PersonIdentity
@@ -168,12 +168,12 @@ extension EncounterStore {
   /// - Parameter releases: if true, releases the claim on the number if the record that holds it has marked it as old.
   package func people(
     with number: PatientNumber, releases: Bool = false, timeout: Interval
-  ) async throws(EncounterError) -> [PersonOnRecord] {
+  ) async throws(EncounterError) -> [StoredPerson] {
     let clock = Deadline(timeout)
     let found = try await findPatients(number, timeout: clock.rest)
     if releases { await releaseIfFormerNumber(number, found, timeout: clock.rest) }
     var reader = RecordReader(self) { clock.rest }
-    return try await reader.people(found).map { PersonOnRecord(record: $0.id, identity: $0.identity) }
+    return try await reader.people(found).map { StoredPerson(record: $0.id, identity: $0.identity) }
   }
 
   /// Follows merges and returns the id of the surviving patient record, or nil if that is missing or inactive.

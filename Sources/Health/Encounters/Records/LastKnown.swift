@@ -37,7 +37,7 @@ extension EncounterStore {
     var stale = over { LastKnownKeyspace(store: $1, maxAge: maxAge, node: nil, ledger: ledger) }
     stale.watchesAbsence = false
     let value = try await read(stale)
-    return ledger.dating(value)
+    return ledger.annotatedWithAge(value)
   }
 }
 
@@ -114,7 +114,7 @@ private final class StaleReadTracker: Sendable {
     }
   }
 
-  func dating<Value>(_ value: Value) -> LastKnown<Value> {
+  func annotatedWithAge<Value>(_ value: Value) -> LastKnown<Value> {
     let state = state.withLock { $0 }
     let (seconds, attoseconds) = state.oldest.map { (ContinuousClock.now - $0).components } ?? (0, 0)
     return LastKnown(

@@ -89,8 +89,8 @@ extension EncounterStore {
     guard let home = orders.first.map({ $0.id.home ?? .england }) else { return [] }
     let clock = Deadline(timeout)
     let items: [R4.MedicationRequest?] = orders.map { R4.MedicationRequest(json: $0.json) }
-    let subjects: [SafetySubject?] = zip(orders, items).map { order, item in
-      item?.status == .active ? SafetySubject(ofOrder: order.json, in: order.id.home ?? .england) : nil
+    let subjects: [SafetySummarySubject?] = zip(orders, items).map { order, item in
+      item?.status == .active ? SafetySummarySubject(ofOrder: order.json, in: order.id.home ?? .england) : nil
     }
     async let supplies: [Int: String] = Set(orders.indices).results { place in
       guard let item = items[place] else { return nil }

@@ -45,7 +45,7 @@ extension EncounterStore {
     reader.listLimit = (type, limit)
     var candidates = SearchCandidates(type, try await reader.names(in: ranges).prefix(limit).map(\.id))
     candidates.select = { versions in SearchCandidates.Selection(members: versions.filter { !$0.isHidden }) }
-    if ArchivedParts.types.contains(type) {
+    if ArchivableResources.types.contains(type) {
       candidates.warnings = try await archiveWarnings(about: [encounter], timeout: clock.rest)
     }
     return candidates

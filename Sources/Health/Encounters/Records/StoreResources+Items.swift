@@ -29,13 +29,15 @@ extension StoreResources {
     }
     let new: PrescriptionItemStage = PrescriptionItemStage(of: sent)
     let old: PrescriptionItemStage = PrescriptionItemStage(of: stored)
-    if stored.isResponse, !sent.isResponse { return new < old ? sent.withStatus(of: stored) : sent }
+    if stored.isCancellationResponse, !sent.isCancellationResponse {
+      return new < old ? sent.withStatus(of: stored) : sent
+    }
     if new < old {
       let reason: String = "this version was skipped: the stored item is already \(stored["status"]?.string ?? "")"
       view.warnings.append(EncounterWarning(.olderVersion, reason, about: about))
       return nil
     }
-    guard sent.isResponse else { return sent }
+    guard sent.isCancellationResponse else { return sent }
     if new == .open {
       view.warnings.append(
         EncounterWarning(.factsLeftOut, "the item was not stopped: EPS has not confirmed a cancellation", about: about))
@@ -54,7 +56,7 @@ extension StoreResources {
 extension JSONValue {
   /// True if this is the Electronic Prescription Service's response to a cancellation. Such a response has a status,
   /// but only the generic SNOMED CT code "Medicinal product" as its medication.
-  fileprivate var isResponse: Bool {
+  fileprivate var isCancellationResponse: Bool {
     self["medicationCodeableConcept"]?["coding"]?[0]?["code"]?.string == "763158003"
   }
 

@@ -11,7 +11,7 @@ extension StoreResources {
     if let dispensed { try mark(dispensed.item, by: dispensed.dispense, &view) }
     for staged in view.staged {
       let about = "\(staged.type)/\(staged.id)"
-      if let before = staged.before { try requireForward(before.body, staged.body, about) }
+      if let before = staged.before { try requireNotReopened(before.body, staged.body, about) }
       if let dispense = R4.MedicationDispense(json: staged.body), dispense.json["status"]?.string == "completed" {
         for reference in dispense.json["authorizingPrescription"]?.array ?? [] {
           if let item = reference.referenced(R4.MedicationRequest.type) { try mark(item, by: staged.id, &view) }
@@ -25,7 +25,7 @@ extension StoreResources {
             rule: 2, "the appointment's slot was published in Quartet: book it with 'quartet encounter book'",
             [about, slot.reference]))
       }
-      if let item = R4.MedicationRequest(json: staged.body) { try requireUnissued(item, about, &view) }
+      if let item = R4.MedicationRequest(json: staged.body) { try requireNumberNotIssued(item, about, &view) }
       if let patient = R4.Patient(json: staged.body) { try requireNoMergeCycle(patient, staged.id, &view) }
     }
   }
@@ -63,7 +63,7 @@ extension StoreResources {
     }
   }
 
-  private func requireForward(_ before: JSONValue, _ json: JSONValue, _ about: String) throws(DecisionStop) {
+  private func requireNotReopened(_ before: JSONValue, _ json: JSONValue, _ about: String) throws(DecisionStop) {
     let goesBack =
       if let old = R4.Encounter(json: before)?.status, let new = R4.Encounter(json: json)?.status {
         old.isTerminal && !new.isTerminal && new != .unknown
@@ -78,7 +78,7 @@ extension StoreResources {
 
   /// Refuses an item whose `identifier` has the number of a prescription that Quartet issued. Other systems put the
   /// number there, but the uniqueness index covers only `groupIdentifier`.
-  private func requireUnissued(_ item: R4.MedicationRequest, _ about: String, _ view: inout DecisionView)
+  private func requireNumberNotIssued(_ item: R4.MedicationRequest, _ about: String, _ view: inout DecisionView)
     throws(DecisionStop)
   {
     guard let text = item.json["identifier"]?.identifierValue(Vocabulary.prescriptionNumber),

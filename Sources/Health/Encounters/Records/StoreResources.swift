@@ -16,7 +16,7 @@ public struct StoreResources: EncounterOperation {
   /// Nil if there are none.
   public var links: [SourceLink]?
   /// Details from other sources about patients who already have a record in this nation. Nil if there are none.
-  package var additions: [PatientAddition]?
+  package var additions: [AdditionalPatientDetails]?
   /// A prescription item of this nation to mark as having an imported dispense.
   package var dispensed: DispensedItem?
   /// Set by ``ReceiveResources``, which does its own checks that the sender may replace a resource and that its patient

@@ -22,14 +22,14 @@ extension EncounterStore {
   {
     let clock = Deadline(timeout)
     let found = try await read(R4.MedicationRequest.self, item, includingHidden: true, timeout: clock.rest)
-    let subject: SafetySubject = await subject(ofOrder: found.resource.json, in: found.nation, clock)
+    let subject: SafetySummarySubject = await subject(ofOrder: found.resource.json, in: found.nation, clock)
     return await safetySummary(about: subject, adding: SafetySearch<Store>.ExtraResourceType.allCases, clock)
   }
 
   /// Runs the search that safety summaries, pharmacy lists and the operations' allergy warnings all share. Failures
   /// become gaps in the summary. The search uses only the indexes, so it never waits for a full scan.
   func safetySummary(
-    about subject: SafetySubject, adding extras: [SafetySearch<Store>.ExtraResourceType], _ clock: Deadline
+    about subject: SafetySummarySubject, adding extras: [SafetySearch<Store>.ExtraResourceType], _ clock: Deadline
   ) async
     -> SafetySummary
   {
@@ -40,24 +40,26 @@ extension EncounterStore {
 
   /// Returns the patient and call to check for an order. If the call was relinked, this is the call's new patient, even
   /// if the order still refers to the old one.
-  func subject(ofOrder order: JSONValue, in home: Nation, _ clock: Deadline) async -> SafetySubject {
+  func subject(ofOrder order: JSONValue, in home: Nation, _ clock: Deadline) async -> SafetySummarySubject {
     let standing: PatientLinkStatus = await standings(of: [(order, home)], clock)[0]
-    return SafetySubject(ofOrder: standing.subject.map(order.naming) ?? order, in: home)
+    return SafetySummarySubject(ofOrder: standing.subject.map(order.naming) ?? order, in: home)
   }
 }
 
 /// The patient and call that a safety summary is about.
-struct SafetySubject: Hashable, Sendable {
+struct SafetySummarySubject: Hashable, Sendable {
   var home: Nation
   /// The call, if any. The patients of calls that were cancelled as its duplicates count as possible matches.
   var call: ResourceID?
   /// The patient, or nil to use the call's patient.
   var patient: ResourceID?
 
-  static func call(_ id: ResourceID) -> SafetySubject { SafetySubject(home: id.home ?? .england, call: id) }
+  static func call(_ id: ResourceID) -> SafetySummarySubject {
+    SafetySummarySubject(home: id.home ?? .england, call: id)
+  }
 }
 
-extension SafetySubject {
+extension SafetySummarySubject {
   init(ofOrder order: JSONValue, in home: Nation) {
     let patient: ResourceID? = order["subject"]?.referenced(R4.Patient.type)
     // Ignore the call if the order refers to no stored patient. Otherwise the order would be checked against the call's
@@ -88,12 +90,12 @@ struct SafetySearch<Store: KeyValueStore> {
   private typealias Records = RecordSearch<AnsweringKeyspace<Store>>
 
   let store: EncounterStore<Store>
-  let subject: SafetySubject
+  let subject: SafetySummarySubject
   let extras: [ExtraResourceType]
   private(set) var summary: SafetySummary = SafetySummary()
   private var call: R4.Encounter?
 
-  init(store: EncounterStore<Store>, subject: SafetySubject, extras: [ExtraResourceType]) {
+  init(store: EncounterStore<Store>, subject: SafetySummarySubject, extras: [ExtraResourceType]) {
     self.store = store
     self.subject = subject
     self.extras = extras
@@ -127,7 +129,7 @@ struct SafetySearch<Store: KeyValueStore> {
 
   private mutating func search(_ clock: Deadline) async throws(EncounterError) {
     let store: EncounterStore<Store> = store
-    let subject: SafetySubject = subject
+    let subject: SafetySummarySubject = subject
     async let reading = Self.rows(ofCallIn: subject, from: store, clock)
     let indexes: Answers<Bool> = try await store.indexGaps(timeout: min(clock.rest / 2, .seconds(1)))
     take(callRows: await reading)
@@ -150,7 +152,8 @@ struct SafetySearch<Store: KeyValueStore> {
 
   /// Returns three rows: the call's current body, and the body and head (metadata) of its first version. Returns nil if
   /// the read fails.
-  private static func rows(ofCallIn subject: SafetySubject, from store: EncounterStore<Store>, _ clock: Deadline) async
+  private static func rows(ofCallIn subject: SafetySummarySubject, from store: EncounterStore<Store>, _ clock: Deadline)
+    async
     -> [KeyValue?]?
   {
     guard let id = subject.call else { return [nil, nil, nil] }

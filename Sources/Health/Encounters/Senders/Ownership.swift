@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetJSON
 
 /// Whether a sender may replace a stored resource, as determined from who wrote its versions.
-enum Ownership {
+enum SenderOwnership {
   case replaceable
   /// The sender created the resource, but replacing it would lose somebody else's later change. `sent` is the sender's
   /// last version, if known.
@@ -26,7 +26,7 @@ extension DecisionView {
   private static let versionsMax: UInt64 = 16
 
   mutating func ownership(of type: String, _ id: ResourceID, _ current: ResourceHead, by sender: Sender)
-    throws(DecisionStop) -> Ownership
+    throws(DecisionStop) -> SenderOwnership
   {
     guard try writer(ofVersion: 1, type, id, current).map(sender.hasSent) == true else { return .foreign }
     if type == R4.Encounter.type, !current.isImported { return .call }

@@ -138,7 +138,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
       version = head.version
     }
     // The sender's id still maps to a resource that no longer exists, so report the resource as archived.
-    if version == 0, entry.action != .create, ArchivedParts.types.contains(entry.type),
+    if version == 0, entry.action != .create, ArchivableResources.types.contains(entry.type),
       !entries.contains(where: { $0.action == .create && $0.reference == entry.reference })
     {
       throw .refused(.archived([entry.reference]))

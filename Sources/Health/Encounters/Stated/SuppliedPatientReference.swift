@@ -64,7 +64,7 @@ struct SuppliedPatientReference {
   var numbers: [PatientNumber] { identities.flatMap(\.numbers) }
 
   /// True if the reference has personal details, so that checking it requires reading the patient's record.
-  var givesFacts: Bool { !identities.isEmpty }
+  var hasPersonalDetails: Bool { !identities.isEmpty }
 
   /// Compares the reference with one person's patient records.
   /// - Parameters:
@@ -125,7 +125,7 @@ extension DecisionView {
       return stated.completed(by: own)
     }
     let patient = SuppliedPatientReference(stated, in: resource)
-    if !patient.givesFacts, patient.agreement(with: [id], []) == .same { return patient.stored(for: id) }
+    if !patient.hasPersonalDetails, patient.agreement(with: [id], []) == .same { return patient.stored(for: id) }
     let records = try records(ofPerson: id, mayInclude: patient.target)
     let ids = Set(records.keys).union([id])
     switch patient.agreement(with: ids, Array(records.values)) {

@@ -27,7 +27,7 @@ package enum NotArchivedReason: Error, Hashable, Sendable {
 }
 
 /// The age conditions for archiving a row: it must be older than `cutoff`, and its revision must be compacted.
-struct AgeLimit: Sendable {
+struct ArchiveAgeLimit: Sendable {
   let now: Instant
   let cutoff: Instant
   let compacted: [Nation: Revision]
@@ -70,13 +70,13 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
   /// The limit on access log entries collected per patient. The rest are archived with a later call.
   private static var readsMax: Int { 5_000 }
 
-  private let cluster: RetentionCluster<Store>
-  private let limit: AgeLimit
+  private let cluster: RetentionClient<Store>
+  private let limit: ArchiveAgeLimit
   /// Caches each patient's access log, so that it is read only once for a patient with many calls.
   private let accessLogs: Mutex<[ResourceAddress: Task<RowSet, any Error>]> = Mutex([:])
   private let takenReads: Mutex<Set<RowAddress>> = Mutex([])
 
-  init(_ cluster: RetentionCluster<Store>, _ limit: AgeLimit) {
+  init(_ cluster: RetentionClient<Store>, _ limit: ArchiveAgeLimit) {
     self.cluster = cluster
     self.limit = limit
   }
@@ -93,7 +93,8 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
     guard let call = current.resource(address), parts.count == names.count else { throw NotArchivedReason.corrupt }
     try await requireSettled(call, parts, in: current)
 
-    var leaving: [Resource] = [call] + parts.filter { ArchivedParts.includes($0.json, isImported: $0.head.isImported) }
+    var leaving: [Resource] =
+      [call] + parts.filter { ArchivableResources.includes($0.json, isImported: $0.head.isImported) }
     var rows: RowSet = current.only(leaving.flatMap { [$0.address.head, $0.address.body] })
     try await cluster.addHistory(of: leaving, to: &rows)
     // If there is a follow-up Encounter, keep the call's Locations in the cluster, because it uses the same address.

@@ -43,13 +43,13 @@ package struct ArchiveOptions: Sendable {
   package init(age: Interval) { self.age = age }
 }
 
-extension RetentionCluster {
+extension RetentionClient {
   /// Returns true if an archive run has ever written a file for this cluster.
   package func hasArchive() async throws -> Bool { try await text(RetentionJobKeys.lastFile) != nil }
 
-  func requireOwn(_ storage: ArchiveStorage) async throws {
+  func requireMatchingArchive(_ storage: ArchiveStorage) async throws {
     try await store.requireOwnKeys(timeout: timeout)
-    if let name = try await text(RetentionJobKeys.lastFile) { try storage.requireEverywhere(name) }
+    if let name = try await text(RetentionJobKeys.lastFile) { try storage.requireCopyInEachDirectory(name) }
   }
 
   /// Archives old calls, past slots, and the old access log entries that record who read a list.
@@ -61,7 +61,7 @@ extension RetentionCluster {
     guard options.age >= ArchiveOptions.ageMin else {
       throw EncounterError(.invalid, "calls must be at least seven days old to be archived")
     }
-    try await requireOwn(storage)
+    try await requireMatchingArchive(storage)
     func run(_ job: RetentionJob<Store>?) async throws -> ArchiveReport {
       try await ArchiveRun(self, job, storage, options, progress: progress).run()
     }
@@ -76,9 +76,9 @@ extension RetentionCluster {
 final class ArchiveRun<Store: ChangeSource> {
   static var fileBytes: Int { 24 << 20 }
 
-  let cluster: RetentionCluster<Store>
+  let cluster: RetentionClient<Store>
   let options: ArchiveOptions
-  let limit: AgeLimit
+  let limit: ArchiveAgeLimit
   /// The job through which the run writes to the cluster. Nil in a dry run.
   let job: RetentionJob<Store>?
   var pace: JobRateLimiter
@@ -87,7 +87,7 @@ final class ArchiveRun<Store: ChangeSource> {
   private let progress: (ArchiveReport) -> Void
 
   fileprivate init(
-    _ cluster: RetentionCluster<Store>, _ job: RetentionJob<Store>?, _ storage: ArchiveStorage,
+    _ cluster: RetentionClient<Store>, _ job: RetentionJob<Store>?, _ storage: ArchiveStorage,
     _ options: ArchiveOptions,
     progress: @escaping (ArchiveReport) -> Void
   ) async throws {
@@ -105,7 +105,7 @@ final class ArchiveRun<Store: ChangeSource> {
     self.storage = storage
     self.options = options
     self.progress = progress
-    limit = AgeLimit(now: now, cutoff: cutoff, compacted: compacted)
+    limit = ArchiveAgeLimit(now: now, cutoff: cutoff, compacted: compacted)
     self.job = job
     // Double the rate, because each call passes the limiter twice: once to be read, and once to be removed.
     pace = JobRateLimiter(perSecond: 2 * options.callsPerSecond)

@@ -30,7 +30,7 @@ final class CallArchiver<Store: ChangeSource> {
     survey = ArchivableCallCollector(owner.cluster, owner.limit)
   }
 
-  private var cluster: RetentionCluster<Store> { owner.cluster }
+  private var cluster: RetentionClient<Store> { owner.cluster }
 
   func run() async throws {
     let start: Origin = try await cluster.firstChange(in: nation, after: .zero).origin

@@ -10,7 +10,7 @@ package struct RecallReport: Sendable {
   package var problems: [String] = []
 }
 
-extension RetentionCluster {
+extension RetentionClient {
   /// Restores all of a patient's archived calls to the cluster, including those of merged records.
   package func recall(patient: ResourceID, from storage: ArchiveStorage) async throws -> RecallReport {
     _ = try await store.read(R4.Patient.self, patient, includingHidden: true, timeout: timeout)

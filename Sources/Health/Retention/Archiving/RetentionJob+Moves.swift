@@ -73,7 +73,7 @@ extension RetentionJob {
     let isStub: Bool = try await cluster.read(resources: [call]).resource(call)?.archiveFile == file
     // Finish deleting only if both directories have a good copy of the file. Otherwise recall the call, so that the
     // cluster is its second copy.
-    if isStub, (try? storage.requireEverywhere(file)) != nil {
+    if isStub, (try? storage.requireCopyInEachDirectory(file)) != nil {
       do { return try await apply(move.removal) } catch is ConcurrentChange {
         // Fall through to the recall, which restores the rows deleted so far.
       }

@@ -21,8 +21,8 @@ final class SlotAndListReadArchiver<Store: ChangeSource> {
     self.nation = nation
   }
 
-  private var cluster: RetentionCluster<Store> { owner.cluster }
-  private var limit: AgeLimit { owner.limit }
+  private var cluster: RetentionClient<Store> { owner.cluster }
+  private var limit: ArchiveAgeLimit { owner.limit }
 
   func run() async throws {
     try await cluster.scan(KeyRange(prefix: Key("r/\(R4.Slot.type)/")), of: nation) { page in

@@ -11,7 +11,7 @@ package struct VerificationReport: Sendable {
   package var leftovers: [String] = []
 }
 
-extension RetentionCluster {
+extension RetentionClient {
   /// Decrypts every archive file, and checks that each archived call is in the file that its stub names. Memory use
   /// grows with the number of files, not of calls.
   package func verify(_ storage: ArchiveStorage, progress: (VerificationReport) -> Void = { _ in }) async throws

@@ -14,7 +14,7 @@ package struct ErasureReport: Sendable {
   package var problems: [String] = []
 }
 
-extension RetentionCluster {
+extension RetentionClient {
   /// Checks the preconditions that do not depend on the patient: administrator permission, keys and archive
   /// directories.
   package func requireErasable(with storage: ArchiveStorage, holds: LegalHolds) async throws {
@@ -22,7 +22,7 @@ extension RetentionCluster {
     guard try await !hasArchive() || storage.directories.count > 1 else {
       throw EncounterError(.invalid, "the cluster has an archive: give both archive directories and --key")
     }
-    try await requireOwn(storage)
+    try await requireMatchingArchive(storage)
   }
 
   /// Erases the plan's patient from the cluster and the archive. After an interruption, running it again erases the
@@ -57,7 +57,7 @@ private struct Erasure<Store: ChangeSource> {
   var person: ErasedPerson
   var report: ErasureReport = ErasureReport()
 
-  private var cluster: RetentionCluster<Store> { job.cluster }
+  private var cluster: RetentionClient<Store> { job.cluster }
 
   mutating func run(reason: String) async throws -> ErasureReport {
     report.problems = try await job.finishMoves(from: storage)

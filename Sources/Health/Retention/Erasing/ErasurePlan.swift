@@ -51,7 +51,7 @@ extension Resource {
   }
 }
 
-extension RetentionCluster {
+extension RetentionClient {
   func tombstone(of resource: ResourceAddress) -> RowAddress {
     RowAddress(resource.nation, Keys.erased(resource.type, resource.id, secrets))
   }

@@ -87,7 +87,7 @@ package struct ArchiveStorage: Sendable {
 
   /// Throws unless every directory has a readable copy of the file. This catches an empty mount point or a wrong key,
   /// with which a run would start a second archive.
-  func requireEverywhere(_ name: String) throws {
+  func requireCopyInEachDirectory(_ name: String) throws {
     for directory in directories {
       let copies: [ArchiveFile] = try copies(of: name).filter { $0.directory == directory }
       guard !copies.isEmpty else {

@@ -6,7 +6,7 @@ import QuartetModel
 import QuartetWire
 
 /// The client through which archive, recall and erasure jobs access the rows of all nations. Every read needs a quorum.
-package struct RetentionCluster<Store: ChangeSource>: Sendable {
+package struct RetentionClient<Store: ChangeSource>: Sendable {
   let store: EncounterStore<Store>
   let agent: Agent
   let timeout: Interval

@@ -29,18 +29,18 @@ package struct JobInterruption: Error {
 struct RetentionJob<Store: ChangeSource>: Sendable {
   private static var attemptsMax: Int { 100 }
 
-  let cluster: RetentionCluster<Store>
+  let cluster: RetentionClient<Store>
   private let token: [UInt8] = Array(Identifier.random().hex.utf8)
 
   /// Starts a job, fencing off any other, and runs `work`. Errors from `work` are wrapped in a ``JobInterruption``.
-  static func run<Result>(in cluster: RetentionCluster<Store>, _ work: (RetentionJob) async throws -> Result)
+  static func run<Result>(in cluster: RetentionClient<Store>, _ work: (RetentionJob) async throws -> Result)
     async throws -> Result
   {
     let job: RetentionJob = try await RetentionJob(cluster)
     do { return try await work(job) } catch { throw JobInterruption(cause: error) }
   }
 
-  private init(_ cluster: RetentionCluster<Store>) async throws {
+  private init(_ cluster: RetentionClient<Store>) async throws {
     self.cluster = cluster
     for nation in Nation.allCases {
       try await cluster.store.store(of: nation).put(

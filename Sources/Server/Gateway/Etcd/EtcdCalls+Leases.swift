@@ -40,7 +40,7 @@ extension EtcdCalls {
   }
 
   private func keepAlive(_ id: LeaseID) async throws(GatewayError) -> JSONValue {
-    guard let reply = try await lease(.renew(id), unnamedOptions) else { return ["result": ["ID": id.json]] }
+    guard let reply = try await lease(.renew(id), optionsWithoutRequestID) else { return ["result": ["ID": id.json]] }
     return ["result": ["header": EtcdAnswer.header(reply.origin), "ID": id.json, "TTL": whole(reply.value.timeToLive)]]
   }
 
@@ -56,7 +56,9 @@ extension EtcdCalls {
   func timeToLive(_ reader: inout MessageReader) async throws(GatewayError) -> JSONValue {
     let wantsKeys = try reader.bool("keys")
     let id = try Self.id(&reader)
-    guard let reply = try await lease(.inspect(id), unnamedOptions) else { return ["ID": id.json, "TTL": "-1"] }
+    guard let reply = try await lease(.inspect(id), optionsWithoutRequestID) else {
+      return ["ID": id.json, "TTL": "-1"]
+    }
     let keys = wantsKeys ? reply.value.keys.map { JSONValue.base64($0.bytes) } : []
     // Include `TTL` even if it is zero, because clients read it without checking that it is present.
     return .object(present: [
@@ -68,7 +70,7 @@ extension EtcdCalls {
   func leases(_ reader: inout MessageReader) async throws(GatewayError) -> JSONValue {
     try reader.finish()
     do {
-      let reply = try await store.leases(options: unnamedOptions)
+      let reply = try await store.leases(options: optionsWithoutRequestID)
       let all: [JSONValue] = reply.value.map { ["ID": $0.id.json] }
       return .object(present: ["header": EtcdAnswer.header(reply.origin), "leases": all.isEmpty ? nil : .array(all)])
     } catch {
@@ -80,7 +82,7 @@ extension EtcdCalls {
   /// all size limits with one code, so this inspects the leases to find out whether one is the cause.
   func fullLease(in transaction: Transaction) async -> GatewayError? {
     for id in Set(transaction.leases.values).sorted() {
-      guard let held = try? await lease(.inspect(id), unnamedOptions)?.value.keys else { continue }
+      guard let held = try? await lease(.inspect(id), optionsWithoutRequestID)?.value.keys else { continue }
       let added = transaction.leases.filter { $0.value == id }.keys
       guard Set(held).union(added).count > LeaseState.keysMax else { continue }
       return GatewayError(
@@ -93,7 +95,9 @@ extension EtcdCalls {
 
   /// Write options without the caller's request id, so that the request is not deduplicated. A renewal that returned
   /// the stored result of an earlier one would promise time that the lease does not have.
-  private var unnamedOptions: WriteOptions { WriteOptions(actor: writeOptions.actor, timeout: deadline.remaining) }
+  private var optionsWithoutRequestID: WriteOptions {
+    WriteOptions(actor: writeOptions.actor, timeout: deadline.remaining)
+  }
 
   /// Returns nil if the lease has ended.
   private func lease(_ step: LeaseStep, _ options: WriteOptions) async throws(GatewayError) -> Reply<LeaseState>? {

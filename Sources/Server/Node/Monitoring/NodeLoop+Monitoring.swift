@@ -9,7 +9,7 @@ import QuartetWire
 /// What the event loop remembers for its log and metrics. Replication depends on none of it.
 struct MonitoringState {
   var lastReview: Moment?
-  var outages: NodeOutages = NodeOutages()
+  var outages: NodeOutageReporter = NodeOutageReporter()
   var lastHeard: [String: Moment] = [:]
   /// The peers that were connected at the last check, but had sent nothing for too long.
   var silentPeers: [String] = []
@@ -52,7 +52,7 @@ extension NodeLoop {
 
   private func review(at now: Moment) {
     let status: NodeStatus = status(at: now)
-    let peers: [NodeOutages.Peer] = record.genesis == nil ? [] : status.peers.map { condition(of: $0, at: now) }
+    let peers: [NodeOutageReporter.Peer] = record.genesis == nil ? [] : status.peers.map { condition(of: $0, at: now) }
     monitoring.silentPeers = peers.filter { $0.silentSince != nil }.map(\.name)
     var gauges = LocalMetrics.Gauges()
     gauges.hasNetworkFault = hasNetworkFault
@@ -68,9 +68,9 @@ extension NodeLoop {
     for line in monitoring.outages.review(status, peers: peers, isReady: isReady, at: now) { context.log.write(line) }
   }
 
-  private func condition(of peer: NodeStatus.Peer, at now: Moment) -> NodeOutages.Peer {
+  private func condition(of peer: NodeStatus.Peer, at now: Moment) -> NodeOutageReporter.Peer {
     let supplier: String = NodeID(peer.node).flatMap(replicas.placement)?.supplier ?? "unknown"
-    var condition = NodeOutages.Peer(name: peer.node, supplier: supplier)
+    var condition = NodeOutageReporter.Peer(name: peer.node, supplier: supplier)
     if !peer.isConnected {
       condition.problem = peer.refusal.isEmpty ? monitoring.closeReasons[peer.node] ?? "no connection" : peer.refusal
     } else if let heard = monitoring.lastHeard[peer.node], now - heard >= Self.silenceLimit {

@@ -3,7 +3,7 @@ import QuartetLogging
 import QuartetWire
 
 /// Decides what a node logs about lost peers, leaders, quorums and its own readiness.
-struct NodeOutages {
+struct NodeOutageReporter {
   struct Peer {
     let name: String
     let supplier: String
@@ -12,7 +12,7 @@ struct NodeOutages {
     var silentSince: Moment?
   }
 
-  private enum Subject: Hashable, Sendable {
+  private enum OutageSubject: Hashable, Sendable {
     case peer(String)
     case supplier(String)
     case leader(keyspace: String)
@@ -22,7 +22,7 @@ struct NodeOutages {
     case readiness
   }
 
-  private var tracker: OutageTracker<Subject> = OutageTracker()
+  private var tracker: OutageTracker<OutageSubject> = OutageTracker()
 
   /// Returns the log lines for outages and recoveries. Causes, such as a lost peer, come before their effects, such as
   /// a lost quorum.

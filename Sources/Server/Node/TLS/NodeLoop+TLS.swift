@@ -55,7 +55,7 @@ extension NodeLoop {
   }
 
   /// Updates the revocations, permissions and expected peer certificates from the current cluster metadata.
-  func expectCertificates() {
+  func refreshCertificateChecks() {
     guard let tls = context.tls else { return }
     certificatesAsOf = replicas.controlRevision
     tls.follow(replicas.controlView)
@@ -84,7 +84,7 @@ extension NodeLoop {
   func refusal(of request: ClientRequest.Body, by caller: Caller?) -> (code: FailureCode, message: String)? {
     guard let tls = context.tls else { return nil }
     guard let caller else { return (.unauthorised, "the connection has no certificate") }
-    if revocationWait != nil, record.genesis != nil, RevocationWait.holdsBack(request) {
+    if revocationWait != nil, record.genesis != nil, RevocationWait.requiresRevocations(request) {
       return (.unavailable, "this node does not know yet which certificates are revoked")
     }
     let act: AccessRules.Act
@@ -118,7 +118,7 @@ extension NodeLoop {
       context.tls?.seen.noteConnected(clients.names, at: Clock.wall())
     }
     // Refresh at every metadata revision, because a member's supplier can change without a change in `controlView`.
-    if certificatesAsOf != replicas.controlRevision { expectCertificates() }
+    if certificatesAsOf != replicas.controlRevision { refreshCertificateChecks() }
     if let revision = revocationWait?.revision, replicas.followsControl(through: revision) { endRevocationWait() }
     if revocationWait?.isOverdue(at: now) == true {
       context.log.warning(

@@ -38,7 +38,7 @@ struct RevocationWait {
 
   /// True if the request is refused until the revocations are known. Status and routing requests are still answered, so
   /// that an administrator can see the node.
-  static func holdsBack(_ request: ClientRequest.Body) -> Bool {
+  static func requiresRevocations(_ request: ClientRequest.Body) -> Bool {
     switch request {
     case .propose, .read, .changes, .digest, .transfer, .backup: true
     // `.cut` disconnects a supplier. It must not wait for `system`, which that supplier may be blocking.

@@ -7,7 +7,7 @@ import QuartetJSON
 ///
 /// Every stored resource passes through this before it is sent. It decides which entries to mask, or whether to refuse
 /// the whole response, and records the rest in the access log.
-struct Disclosure: Sendable {
+struct DisclosedPatientData: Sendable {
   /// Describes a search result that covers many patients, such as a service's dispatch queue.
   struct List: Sendable {
     let name: String
@@ -96,13 +96,13 @@ struct Disclosure: Sendable {
   /// restriction check, so that it cannot delay or withhold them.
   private func work(of call: RequestContext, in store: GuardedStore) async throws -> Set<String> {
     guard call.isGuarded else { return Set(shown.filter { !Self.describesPerson($0.name.type) }.map(\.name.reference)) }
-    func isWorked(_ version: StoredVersion) -> Bool {
+    func isUsedForWork(_ version: StoredVersion) -> Bool {
       call.pass?.works(on: version.name.type, in: version.name.id.home ?? .england) ?? true
     }
     if let list, list.type != R4.Task.type, !Self.describesPerson(list.type) {
-      return Set(shown.filter { $0.name.type == list.type && isWorked($0) }.map(\.name.reference))
+      return Set(shown.filter { $0.name.type == list.type && isUsedForWork($0) }.map(\.name.reference))
     }
-    var tasks = shown.filter { $0.name.type == R4.Task.type && isWorked($0) }
+    var tasks = shown.filter { $0.name.type == R4.Task.type && isUsedForWork($0) }
     if isOfPast { tasks = try await store.current(tasks.map { ($0.name.type, $0.name.id) }, timeout: call.timeout) }
     let open = Set(tasks.filter { R4.Task(json: $0.json)?.status?.isOpen == true }.map(\.name.reference))
     return [R4.ServiceRequest.type, R4.Location.type].reduce(open) { known, type in
@@ -185,7 +185,9 @@ extension RequestContext {
   /// Returns an existing resource that a write has matched, masked if necessary. Showing it counts as a read, so it is
   /// checked and logged.
   func disclosing(_ version: StoredVersion) async -> JSONValue {
-    do { return try await Disclosure(shown: [version]).apply(to: version.served, of: self, in: cluster) } catch {
+    do {
+      return try await DisclosedPatientData(shown: [version]).apply(to: version.served, of: self, in: cluster)
+    } catch {
       return version.json.masked(for: Problem(error).status == .forbidden ? .restricted(by: []) : .unchecked)
     }
   }

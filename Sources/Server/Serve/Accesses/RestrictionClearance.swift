@@ -119,7 +119,9 @@ extension RequestContext {
   ///   - successor: the patient who receives the data in a link or merge. Care depends on those, so they proceed even
   ///     if the restriction could not be checked.
   ///   - reason: the operation's own reason, which is used if there is no break-glass reason.
-  func permitLifting(from subject: Access.Subject, to successor: Access.Subject? = nil, reason: String? = nil)
+  func authoriseLiftingRestriction(
+    from subject: Access.Subject, to successor: Access.Subject? = nil, reason: String? = nil
+  )
     async throws(Problem)
   {
     let clearance = await RestrictionClearance(

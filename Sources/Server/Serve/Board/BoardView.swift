@@ -16,7 +16,7 @@ struct BoardView: Sendable {
   private var texts = CallTextCache()
   private var queues: Queues?
   /// The tasks whose patients may be restricted, or nil if this server does not guard restricted records.
-  var guarded: CallRestrictionCache.GuardedTasks?
+  var guarded: CallRestrictionCache.PossiblyRestrictedTasks?
 
   /// The dispatch and callback queues at one revision of the nation's keyspace. A truncated queue has `rowsMax + 1`
   /// items, which shows that more are waiting.

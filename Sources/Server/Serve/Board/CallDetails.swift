@@ -158,7 +158,7 @@ struct CallDetails: Sendable {
   private func place(of task: R4.Task, near nation: Nation?) async -> JSONValue {
     let place = await part { ["lines": .array(try await address(of: task, near: nation, in: $0).map { .string($0) })] }
     guard place == Self.unchecked else { return place }
-    let copies = call.cluster.withLastCopies(outside: nation)
+    let copies = call.cluster.withStaleReads(outside: nation)
     let old = try? await read(from: copies) { try await address(of: task, near: nation, in: $0) }
     guard let old, !old.isEmpty else { return place }
     return ["lines": .array(old.map { .string($0.markedAsLastKnown) })]

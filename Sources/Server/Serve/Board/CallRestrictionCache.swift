@@ -7,7 +7,7 @@ import Synchronization
 /// delay a new call. A call counts as restricted until it has been checked.
 final class CallRestrictionCache: Sendable {
   /// The tasks whose calls are restricted, or have not been checked yet.
-  struct GuardedTasks: Sendable {
+  struct PossiblyRestrictedTasks: Sendable {
     let ids: Set<String>
     let nation: Nation
   }
@@ -27,11 +27,12 @@ final class CallRestrictionCache: Sendable {
 
   /// Returns the tasks that are not known to be unrestricted, and makes `calls` the set to check in the background.
   /// - Parameter calls: the encounter of each task that the board shows.
-  func tasks(among calls: [String: ResourceID]) -> GuardedTasks {
+  func tasks(among calls: [String: ResourceID]) -> PossiblyRestrictedTasks {
     let subjects = calls.mapValues { Access.Subject.encounter($0, near: nation) }
     return checks.withLock { checks in
       checks = Dictionary(uniqueKeysWithValues: Set(subjects.values).map { ($0, checks[$0] ?? Check()) })
-      return GuardedTasks(ids: Set(subjects.filter { checks[$1]?.isUnrestricted != true }.keys), nation: nation)
+      return PossiblyRestrictedTasks(
+        ids: Set(subjects.filter { checks[$1]?.isUnrestricted != true }.keys), nation: nation)
     }
   }
 

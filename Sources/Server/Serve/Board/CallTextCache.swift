@@ -102,7 +102,7 @@ struct CallTextCache: Sendable {
     let items = Dictionary(waiting.map { ($0.task, $0) }) { first, _ in first }
     var found = try await ledger.guarding(cluster.erased).placesWithSources(of: wanted, in: nation, timeout: timeout)
     if ledger.facts.withLock({ $0.failure != nil }) {
-      let copies = ledger.guarding(cluster.withLastCopies(outside: nation))
+      let copies = ledger.guarding(cluster.withStaleReads(outside: nation))
       let old = try? await copies.placesWithSources(
         of: wanted.filter { found[$0] == nil }, in: nation, timeout: timeout)
       for (task, place) in old ?? [:] {
@@ -143,7 +143,7 @@ struct CallTextCache: Sendable {
       var found = try? await store.current(names, timeout: Self.patience)
       let isCurrent = found != nil
       if found == nil, home != nation {
-        let copies = ledger.guarding(cluster.withLastCopies(outside: nation))
+        let copies = ledger.guarding(cluster.withStaleReads(outside: nation))
         found = try? await copies.current(names, timeout: Self.patience)
       }
       if found?.isEmpty == false { keyspacesRead.insert("\(home)") }

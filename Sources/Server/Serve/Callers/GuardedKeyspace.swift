@@ -34,7 +34,7 @@ final class ReadTracker: Sendable {
     /// True if a search named a patient who does not exist. The response must say so, or its empty result could be
     /// mistaken for "no allergies".
     var isPatientUnknown = false
-    var disclosure = Disclosure()
+    var disclosure = DisclosedPatientData()
     var reads: [(keyspace: String, query: ReadRequest.Query)] = []
   }
 
@@ -100,7 +100,7 @@ struct GuardedKeyspace: ChangeSource {
     let pin = ledger.facts.withLock { $0.pins[name] }
     let reply: Reply<ReadResult.Value>
     do {
-      reply = try await readUnlessAway(query.pinned(at: pin), options: options)
+      reply = try await readUnlessPartitioned(query.pinned(at: pin), options: options)
     } catch {
       ledger.facts.withLock { $0.failure = $0.failure ?? Self.problem(error) }
       throw error
@@ -116,7 +116,7 @@ struct GuardedKeyspace: ChangeSource {
     return isAtPin ? reply : try await read(query, options: options)
   }
 
-  private func readUnlessAway(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError)
+  private func readUnlessPartitioned(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError)
     -> Reply<ReadResult.Value>
   {
     guard let contacts else { return try await store.read(query, options: options) }
@@ -208,7 +208,7 @@ extension EncounterStore {
 
   /// Like `erased`, but reads all nations except `home` from one node's last known state. A crew needs an address even
   /// during a network partition.
-  func withLastCopies(outside home: Nation?) -> GuardedStore {
+  func withStaleReads(outside home: Nation?) -> GuardedStore {
     let ledger = ReadTracker(nil, pins: nil)
     var store = over { nation, keyspace in
       let copy: any KeyValueStore = LastKnownKeyspace(keyspace, maxAge: AbsenceWatch.staleAgeMax)

@@ -8,7 +8,7 @@ struct FairQueue<Job> {
     var shed: [Job] = []
   }
 
-  private struct Waiting {
+  private struct WaitingJob {
     let job: Job
     let since: Moment
   }
@@ -18,17 +18,17 @@ struct FairQueue<Job> {
   var congestion: CongestionDetector = CongestionDetector()
   private var running: [ReadLane: Int] = [:]
   private var runningByPool: [ReadLane.Pool: Int] = [:]
-  private var waiting: [ReadLane: [Waiting]] = [:]
+  private var waiting: [ReadLane: [WaitingJob]] = [:]
   private(set) var waitingCount: Int = 0
 
   var readCount: Int { runningByPool.values.reduce(waitingCount, +) }
 
   mutating func add(_ job: Job, to lane: ReadLane, at now: Moment) -> Decisions {
-    guard waiting[lane] != nil || !hasPlace(lane, at: now) else {
+    guard waiting[lane] != nil || !hasFreeSlot(lane, at: now) else {
       count(1, in: lane)
       return Decisions(started: [job])
     }
-    waiting[lane, default: []].append(Waiting(job: job, since: now))
+    waiting[lane, default: []].append(WaitingJob(job: job, since: now))
     waitingCount += 1
     var shed: [Job] = removeOverdue(at: now)
     if waitingCount > Self.waitingMax, let heaviest = waiting.keys.max(by: { rank(of: $0) < rank(of: $1) }) {
@@ -43,7 +43,7 @@ struct FairQueue<Job> {
     let shed: [Job] = removeOverdue(at: now)
     func turn(_ lane: ReadLane) -> (Int, Moment) { (running[lane] ?? 0, waiting[lane]?.first?.since ?? now) }
     var started: [Job] = []
-    while let next = waiting.keys.filter({ hasPlace($0, at: now) }).min(by: { turn($0) < turn($1) }) {
+    while let next = waiting.keys.filter({ hasFreeSlot($0, at: now) }).min(by: { turn($0) < turn($1) }) {
       count(1, in: next)
       started.append(removeFirst(of: next))
     }
@@ -51,7 +51,7 @@ struct FairQueue<Job> {
   }
 
   /// True if another read may start in this lane. One caller may use at most half of its pool's concurrency limit.
-  private func hasPlace(_ lane: ReadLane, at now: Moment) -> Bool {
+  private func hasFreeSlot(_ lane: ReadLane, at now: Moment) -> Bool {
     let places: Int = congestion.isPresent(at: now) ? 2 : lane.pool.places
     return runningByPool[lane.pool] ?? 0 < places && running[lane] ?? 0 < places / 2
   }

@@ -32,14 +32,14 @@ extension FHIRServer {
 /// Turns the server's periodic health checks into log lines and metrics. Failed requests would not reveal an outage,
 /// because a partitioned server soon stops receiving requests.
 final class ServerHealth: Sendable {
-  private enum Subject: Hashable, Sendable {
+  private enum OutageSubject: Hashable, Sendable {
     case node(String)
     case allNodes
     case nation(Nation)
     case readiness
   }
 
-  private let tracker: Mutex<OutageTracker<Subject>> = Mutex(OutageTracker())
+  private let tracker: Mutex<OutageTracker<OutageSubject>> = Mutex(OutageTracker())
   private let latest: Mutex<ReadinessReport?> = Mutex(nil)
 
   func note(_ survey: FHIRServer.NodeSurvey, at now: Moment) -> [LogLine] {

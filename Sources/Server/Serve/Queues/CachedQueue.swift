@@ -9,7 +9,7 @@ import QuartetWire
 /// current.
 final class CachedQueue: Sendable {
   /// The cache key: everything in a request that the response depends on, apart from the caller.
-  struct Name: Hashable, Sendable {
+  struct CacheKey: Hashable, Sendable {
     private let query: String
     private let host: String?
     private let preferences: [String]
@@ -36,7 +36,7 @@ final class CachedQueue: Sendable {
   let dependencies: Set<Key>
   /// The reads that produced the response. Each caller must have permission for all of them.
   let reads: [CallTextCache.Read]
-  let disclosure: Disclosure
+  let disclosure: DisclosedPatientData
   /// When the entry goes out of date without any write, because a callback becomes due again and changes the order.
   let expiry: Instant?
   private let response: HTTPResponse

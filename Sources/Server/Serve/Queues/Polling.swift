@@ -26,7 +26,7 @@ extension RequestContext {
   {
     let whole: HTTPResponse = tagged(answer)
     var facts: ReadTracker.RecordedState = ledger.facts.withLock { $0 }
-    if let queues, let name = CachedQueue.Name(request), page.pins.isEmpty, !page.seeksSilent,
+    if let queues, let name = CachedQueue.CacheKey(request), page.pins.isEmpty, !page.seeksSilent,
       let nation = facts.disclosure.list?.nation, mayUseQueueCache(of: nation)
     {
       try await facts.disclosure.removeWork(of: self, in: cluster)

@@ -18,7 +18,7 @@ final class QueueCache: Sendable {
   }
 
   private struct Poll: Sendable {
-    let name: CachedQueue.Name
+    let name: CachedQueue.CacheKey
     let queue: CachedQueue
     let resume: @Sendable (Hit?) -> Void
   }
@@ -44,7 +44,7 @@ final class QueueCache: Sendable {
 
   var hitCount: Int { hits.load(ordering: .relaxed) }
 
-  func insert(_ queue: CachedQueue, as name: CachedQueue.Name) {
+  func insert(_ queue: CachedQueue, as name: CachedQueue.CacheKey) {
     withState(of: queue.nation) { state in
       state.table.insert(queue, as: name)
       state.hasFailed = false
@@ -53,7 +53,7 @@ final class QueueCache: Sendable {
 
   /// Checks that a cached queue is current. Calls `resume` once, with the hit, or with nil if the queue must be read
   /// again.
-  func confirm(_ name: CachedQueue.Name, then resume: @escaping @Sendable (Hit?) -> Void) {
+  func confirm(_ name: CachedQueue.CacheKey, then resume: @escaping @Sendable (Hit?) -> Void) {
     let nation: Nation? = Nation.allCases.first { nation in
       withState(of: nation) { state in
         guard !state.hasFailed, let queue = state.table.queues[name] else { return false }

@@ -8,8 +8,8 @@ struct QueueTable {
   private static let queuesMax: Int = 2_048
   private static let bytesMax: Int = 16 << 20
 
-  private(set) var queues: [CachedQueue.Name: CachedQueue] = [:]
-  private var dependents: [Key: Set<CachedQueue.Name>] = [:]
+  private(set) var queues: [CachedQueue.CacheKey: CachedQueue] = [:]
+  private var dependents: [Key: Set<CachedQueue.CacheKey>] = [:]
   private var bytes: Int = 0
   /// The Raft term in which the queues were read. A new term empties the table, because revisions are comparable only
   /// within one history, and only an equal term guarantees that.
@@ -19,7 +19,7 @@ struct QueueTable {
   /// The oldest revision of the queues inserted since the last check began. That check may not cover their changes.
   private var added: Revision = Revision(.max)
 
-  mutating func insert(_ queue: CachedQueue, as name: CachedQueue.Name) {
+  mutating func insert(_ queue: CachedQueue, as name: CachedQueue.CacheKey) {
     let size: Int = queue.size + name.size
     guard size <= Self.bytesMax / 8 else { return }
     if queue.term != term { self = QueueTable() }
@@ -55,7 +55,7 @@ struct QueueTable {
     checked = min(reply.page.through, added)
   }
 
-  private mutating func remove(_ name: CachedQueue.Name) {
+  private mutating func remove(_ name: CachedQueue.CacheKey) {
     guard let queue = queues.removeValue(forKey: name) else { return }
     bytes -= queue.size + name.size
     for key in queue.dependencies {

@@ -14,7 +14,7 @@ struct MatchParameters: Sendable {
   ]
 
   init(_ parameters: JSONValue) throws {
-    let given = try Arguments(parameters, for: Self.inputs)
+    let given = try OperationArguments(parameters, for: Self.inputs)
     patient = try given.resource("resource")
     isOnlyCertain = try given.flag("onlyCertainMatches") ?? false
     count = try given.all("count") { $0.int64.flatMap { $0 > 0 ? Int(clamping: $0) : nil } }.first

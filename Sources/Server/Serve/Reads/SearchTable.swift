@@ -25,7 +25,7 @@ extension Search {
           let found = try await question.store.newest(type, id, timeout: question.timeout)
           if !found.isHidden, !ids.contains(id) { ids.append(found.name.id) }
         } catch  where Problem(error).status == .notFound {
-          guard ArchivedParts.types.contains(type) else { continue }
+          guard ArchivableResources.types.contains(type) else { continue }
           try await question.reader.warnOfArchive(in: id.home.map { [$0] } ?? Nation.allCases)
         }
       }

@@ -68,7 +68,7 @@ extension RequestContext {
   private static func validated(_ json: JSONValue, by validator: ResourceValidator) throws(Problem)
     -> (resource: JSONValue, doubts: [String])
   {
-    let resource = json.unserved
+    let resource = json.withoutServerMeta
     let references: [String] = resource.references
     // Limit the references and identifiers, because resolving each one costs a read.
     guard references.count <= referencesMax, resource["identifier"]?.array?.count ?? 0 <= identifiersMax else {

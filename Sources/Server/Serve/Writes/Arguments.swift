@@ -5,7 +5,7 @@ import QuartetHTTP
 import QuartetJSON
 
 /// The arguments of one operation request. Their names, types and counts have been validated.
-struct Arguments: Sendable {
+struct OperationArguments: Sendable {
   private let inputs: [Parameter]
   private var values: [String: [JSONValue]] = [:]
 

@@ -18,7 +18,7 @@ struct SubmittedResource: Sendable {
   /// True if saving needs a lookup: the resource has a condition or a conditional reference, or names its patient by an
   /// identifier or by an id that may be the caller's own.
   var needsLookUp: Bool {
-    if case .relative(_, let id) = ReferenceText(json[json.patientMember]?["reference"]?.string ?? ""),
+    if case .relative(_, let id) = ParsedFHIRReference(json[json.patientMember]?["reference"]?.string ?? ""),
       ResourceID(id)?.isMadeHere == false
     {
       return true
@@ -29,7 +29,7 @@ struct SubmittedResource: Sendable {
 
   init(_ json: JSONValue) { self.json = json }
 
-  /// - Parameter write: a POST for which ``PlainWrite/isOfCall`` is true.
+  /// - Parameter write: a POST for which ``PlainWrite/canUseSaveResources`` is true.
   init(_ write: PlainWrite) throws(Problem) {
     var resource = write.resource
     resource.setMember("id", to: nil)
@@ -108,7 +108,7 @@ extension FHIRWriter {
       }
       var isNew = saved.isNew[place]
       if saved.performed?.isRepeat == true, !writes[place].isPut, !writes[place].condition.isEmpty {
-        isNew = (try? await hasMade(name)) ?? isNew
+        isNew = (try? await didCreate(name)) ?? isNew
       }
       entries.append(await entry(name, isNew: isNew, warnings: warnings))
     }
@@ -136,7 +136,7 @@ extension FHIRWriter {
 
   /// True if this request, possibly in an earlier attempt, created the record. It is then the right match for a retry,
   /// even if it has been amended since.
-  func hasMade(_ record: VersionedID) async throws -> Bool {
+  func didCreate(_ record: VersionedID) async throws -> Bool {
     do {
       return try await store.history(record.type, record.id, timeout: call.timeout).last?.request == request.id
     } catch {
@@ -179,7 +179,7 @@ extension FHIRWriter {
   }
 
   private func save(_ writes: [PlainWrite], isTransaction: Bool) async throws -> SaveResult {
-    guard writes.allSatisfy(\.isOfCall), writes.count(where: { $0.type == R4.Patient.type }) <= 1 else {
+    guard writes.allSatisfy(\.canUseSaveResources), writes.count(where: { $0.type == R4.Patient.type }) <= 1 else {
       return try await receive(writes)
     }
     let submissions = try Problem.forEach(of: writes) { write, _ in try SubmittedResource(write) }
@@ -236,7 +236,7 @@ extension FHIRWriter {
       return nil
     }
     if submissions.count == 1, let resolver = try? await ReferenceResolver(writer: self, submissions),
-      let found = resolver.existing[0], try await hasMade(found.name)
+      let found = resolver.existing[0], try await didCreate(found.name)
     {
       return SaveResult(existing: [found], warnings: resolver.warnings)
     }

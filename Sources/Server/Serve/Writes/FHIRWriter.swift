@@ -113,7 +113,7 @@ struct FHIRWriter: Sendable {
       throw Problem(.conflict, "anothers-record", "the new details may describe another person: \(obstacle)")
     }
     if let earlier = R4.Patient(json: before), patient.mayLiftRestriction(of: earlier) {
-      try await call.permitLifting(from: .patient(id, near: .england))
+      try await call.authoriseLiftingRestriction(from: .patient(id, near: .england))
     }
     return try await store.perform(AmendPatient(id, to: patient), as: request)
   }
@@ -127,7 +127,7 @@ struct FHIRWriter: Sendable {
         .json
     else { throw Problem.wrongVersion("the resource has no such version: read it again") }
     if let reasons = json["reasonCode"] { before.setMember("reasonCode", to: reasons) }
-    guard before.unserved.withSortedMembers == json.withSortedMembers else {
+    guard before.withoutServerMeta.withSortedMembers == json.withSortedMembers else {
       do { return try await write(PlainWrite(given, id: id, in: call.request)) } catch let error as EncounterError
         where error.code == .notOwner
       {

@@ -8,7 +8,7 @@ struct Operation: Sendable {
   /// One invocation of an operation, with its arguments.
   struct OperationRequest: Sendable {
     let writer: FHIRWriter
-    let given: Arguments
+    let given: OperationArguments
     fileprivate let subject: ResourceID?
 
     /// The id of the resource in the URL path, with its home nation resolved.
@@ -87,7 +87,8 @@ struct Operation: Sendable {
   var route: String { "\(type)/\(takesID ? "ID/" : "")$\(name)" }
 
   func run(on id: ResourceID?, by writer: FHIRWriter) async throws -> HTTPResponse {
-    let given = try Arguments(writer.call.request.body.isEmpty ? nil : try writer.call.body("Parameters"), for: inputs)
+    let given = try OperationArguments(
+      writer.call.request.body.isEmpty ? nil : try writer.call.body("Parameters"), for: inputs)
     var writer = writer
     if let time = try given.instant(Self.paperTime.name) {
       (writer.request.at, writer.request.isFromPaper) = (time, true)

@@ -44,7 +44,8 @@ extension Operation {
       "Opens an encounter with the patient details that the caller gives. Invalid details do not make it fail.",
       [.service("service"), Parameter("details", "Patient").optional, Parameter("encounter", "Encounter")]
     ) {
-      let details = try $0.given.all("details") { R4.Patient(json: $0.unserved) }.first ?? R4.Patient(unknown: nil)
+      let details =
+        try $0.given.all("details") { R4.Patient(json: $0.withoutServerMeta) }.first ?? R4.Patient(unknown: nil)
       var taking = try TakeCall(at: $0.given.service("service"), about: details, $0.given.resource("encounter"))
       taking.isValid = { (try? RequestContext.validated($0, .partial)) != nil }
       return taking
@@ -131,7 +132,7 @@ extension Operation {
       let (patient, reason) = (
         try await order.reference("patient", to: "Patient"), try order.given.optionalText("reason")
       )
-      try await order.writer.call.permitLifting(
+      try await order.writer.call.authoriseLiftingRestriction(
         from: .encounter(order.id, near: .england), to: .patient(patient, near: .england), reason: reason)
       return try LinkPatient(encounter: order.id, patient: patient, reason: reason)
     },
@@ -161,7 +162,7 @@ extension Operation {
       let correction = try CorrectNumber(
         of: order.id, to: order.given.one("number") { $0.string.flatMap(Search.patientNumber) },
         isVerified: order.given.one("isVerified", \.bool))
-      try await order.writer.call.permitLifting(from: .patient(order.id, near: .england))
+      try await order.writer.call.authoriseLiftingRestriction(from: .patient(order.id, near: .england))
       return correction
     },
     Operation(
@@ -170,7 +171,7 @@ extension Operation {
     ) {
       order in
       let survivor = try await order.reference("survivor", to: "Patient")
-      try await order.writer.call.permitLifting(
+      try await order.writer.call.authoriseLiftingRestriction(
         from: .patient(order.id, near: .england), to: .patient(survivor, near: .england))
       return try await order.writer.store.merge(MergePatients(order.id, into: survivor), as: order.writer.request)
     },

@@ -23,7 +23,7 @@ struct PlainWrite: Sendable {
 
   /// True if ``SaveResources`` can handle this write, which must be a POST of a patient, encounter or clinical finding.
   /// That operation opens calls, and matches conditions against the patient's whole record.
-  var isOfCall: Bool {
+  var canUseSaveResources: Bool {
     !isPut && SaveResources.types.contains(type)
       && (condition.isEmpty || SaveResources.Condition(condition, for: type) != nil)
   }

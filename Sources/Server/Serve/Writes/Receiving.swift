@@ -49,7 +49,7 @@ extension FHIRWriter {
 
   private func saved(repeated performed: Performed<Written>) async throws -> SaveResult {
     var isNew: [Bool] = []
-    for name in performed.result.resources { isNew.append(name.version == 1 ? try await hasMade(name) : false) }
+    for name in performed.result.resources { isNew.append(name.version == 1 ? try await didCreate(name) : false) }
     return SaveResult(performed, isNew: isNew)
   }
 
@@ -230,7 +230,7 @@ extension FHIRWriter {
       let earlier = R4.Patient(json: try await store.newest(entry.type, entry.record, timeout: call.timeout).json),
       patient.mayLiftRestriction(of: earlier)
     else { return }
-    try await call.permitLifting(from: .patient(entry.record, near: .england))
+    try await call.authoriseLiftingRestriction(from: .patient(entry.record, near: .england))
   }
 
   private func logChange(of patients: ArraySlice<ResourceID>, in nation: Nation) async throws {

@@ -100,7 +100,7 @@ struct ReferenceResolver: Sendable {
     stored.setMember("id", to: nil)
     let isSame = stored.withSortedMembers == submission.json.withSortedMembers
     if !isSame, let doubt = PersonIdentity(patient: submission.json).doubt(thatItIs: identity),
-      try await !writer.hasMade(record.name)
+      try await !writer.didCreate(record.name)
     {
       throw Problem(
         .conflict, "anothers-record",
@@ -130,7 +130,7 @@ struct ReferenceResolver: Sendable {
   }
 
   private func stored(patient reference: String) async throws -> ResourceID? {
-    guard case .relative(R4.Patient.type, let text) = ReferenceText(reference), let id = ResourceID(text) else {
+    guard case .relative(R4.Patient.type, let text) = ParsedFHIRReference(reference), let id = ResourceID(text) else {
       return nil
     }
     do { return try await writer.locate(R4.Patient.type, id) } catch let error as EncounterError
@@ -177,7 +177,7 @@ struct ReferenceResolver: Sendable {
     guard let text = reference["reference"]?.string else {
       return sender.name(ofSubject: reference)
     }
-    switch ReferenceText(String(text.trimmingPrefix(writer.call.base + "/"))) {
+    switch ParsedFHIRReference(String(text.trimmingPrefix(writer.call.base + "/"))) {
     case .relative(let type, let id) where ResourceID(id)?.isMadeHere == false: return sender.name(type, id: id)
     case .conditional(let type, let query):
       // Skip conditions that are resolved elsewhere: patient numbers are looked up across all callers, and other
@@ -212,12 +212,13 @@ struct ReferenceResolver: Sendable {
     guard let text = json["reference"]?.string, !submissions.contains(where: { $0.fullURL == text }) else {
       return resolved
     }
-    if case .conditional(let type, let query) = ReferenceText(text), !SaveResources.types.contains(type),
+    if case .conditional(let type, let query) = ParsedFHIRReference(text), !SaveResources.types.contains(type),
       try ownTarget(of: json) == nil
     {
       // No resource of this caller matches, so turn the conditional reference into an equivalent reference by
       // identifier.
-      guard json["identifier"] == nil, !query.contains(","), let (system, value) = ReferenceText.identifier(of: query)
+      guard json["identifier"] == nil, !query.contains(","),
+        let (system, value) = ParsedFHIRReference.identifier(of: query)
       else { return resolved }
       resolved.setMember("reference", to: nil)
       resolved.setMember("type", to: .string(type))
@@ -230,10 +231,12 @@ struct ReferenceResolver: Sendable {
 
   private mutating func target(of text: String, in submission: SubmittedResource) async throws -> String {
     let stated: JSONValue = ["reference": .string(text)]
-    switch ReferenceText(text) {
+    switch ParsedFHIRReference(text) {
     case .relative(let type, let id):
       var absolute: String?
-      if case .absolute(let base, _, _) = ReferenceText(submission.fullURL ?? "") { absolute = "\(base)/\(type)/\(id)" }
+      if case .absolute(let base, _, _) = ParsedFHIRReference(submission.fullURL ?? "") {
+        absolute = "\(base)/\(type)/\(id)"
+      }
       // Match other entries by resource id too, because many systems refer to them that way regardless of their
       // `fullUrl`.
       let isForeign = ResourceID(id)?.isMadeHere == false && submissions.count > 1

@@ -1,7 +1,7 @@
 /// What a node knows about its own client port, without asking its peers.
 package struct ClientPortState: Equatable, Sendable {
   /// Why the node cannot take new clients.
-  package enum Obstacle: CaseIterable, Sendable {
+  package enum ClientPortFault: CaseIterable, Sendable {
     case invalidCertificate
     case notListening
     case stuckHandshakes
@@ -17,11 +17,11 @@ package struct ClientPortState: Equatable, Sendable {
     }
   }
 
-  let obstacle: Obstacle?
+  let obstacle: ClientPortFault?
   /// Whether the node is working through a queue of TLS handshakes.
   let isBusy: Bool
 
-  package init(obstacle: Obstacle? = nil, isBusy: Bool = false) {
+  package init(obstacle: ClientPortFault? = nil, isBusy: Bool = false) {
     self.obstacle = obstacle
     self.isBusy = isBusy
   }

@@ -6,7 +6,7 @@ import QuartetWire
 /// A node is failing if it reports so itself, or if nodes of two suppliers cannot reach it. One supplier's report is
 /// not enough: its own network may be at fault, or it may be compromised. Reports against a majority of the nodes are
 /// ignored too, because a bad firewall or route is far more likely than so many faulty nodes.
-struct HealthVerdicts: Sendable {
+struct NodeFailureDetector: Sendable {
   /// Reports of faults are repeated this often.
   static let repetition: Interval = .milliseconds(500)
   private static let reportLifetime: Interval = .seconds(2)

@@ -27,16 +27,16 @@ struct ProbeTable: Sendable {
     let reason: String
   }
 
-  private struct Pending: Sendable {
+  private struct PendingProbe: Sendable {
     let probe: ClientProbe
     let sent: Moment
     let deadline: Moment
     var isAccepted: Bool = false
   }
 
-  private struct Peer: Sendable {
-    var echo: Pending?
-    var handshake: Pending?
+  private struct PeerProbeState: Sendable {
+    var echo: PendingProbe?
+    var handshake: PendingProbe?
     var hasConnection: Bool = false
     var failure: Failure?
     /// One bit for each of the last 64 echoes on an open connection, set if it was late or lost.
@@ -53,7 +53,7 @@ struct ProbeTable: Sendable {
   /// The longest time that a probe's handshake may wait in a busy peer's queue.
   private static let queuingLimit: Interval = .seconds(10)
 
-  private var peers: [NodeID: Peer] = [:]
+  private var peers: [NodeID: PeerProbeState] = [:]
   private var round: UInt64 = 0
   private(set) var nextRound: Moment = .zero
 
@@ -66,7 +66,7 @@ struct ProbeTable: Sendable {
 
   /// Resets a peer's probe history when it reconnects. That follows a restart or partition, so earlier failures say
   /// nothing about its client port.
-  mutating func linked(_ node: NodeID, answersProbes: Bool) { peers[node] = answersProbes ? Peer() : nil }
+  mutating func linked(_ node: NodeID, answersProbes: Bool) { peers[node] = answersProbes ? PeerProbeState() : nil }
 
   /// Starts a round and returns the probes to send. A peer gets no new echo or handshake while its last is pending.
   mutating func beginRound(addresses: [String: String], _ timing: Timing, at now: Moment) -> [ClientProbe] {
@@ -75,13 +75,13 @@ struct ProbeTable: Sendable {
     var probes: [ClientProbe] = []
     for node in nodes {
       guard var peer = peers[node], let address = addresses[node.name] else {
-        peers[node] = Peer()
+        peers[node] = PeerProbeState()
         continue
       }
-      func send(onNewConnection isNew: Bool) -> Pending {
+      func send(onNewConnection isNew: Bool) -> PendingProbe {
         let probe = ClientProbe(node: node, address: address, number: round, needsNewConnection: isNew)
         probes.append(probe)
-        return Pending(probe: probe, sent: now, deadline: now + timing.electionMax * (isNew ? 2 : 1))
+        return PendingProbe(probe: probe, sent: now, deadline: now + timing.electionMax * (isNew ? 2 : 1))
       }
       if peer.echo == nil, peer.hasConnection { peer.echo = send(onNewConnection: false) }
       if peer.handshake == nil, !peer.hasConnection || round % Self.roundsPerConnection == 0 {

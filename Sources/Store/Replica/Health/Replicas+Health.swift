@@ -6,7 +6,7 @@ import QuartetWire
 /// A node's health probes, and its view of which nodes are failing.
 struct HealthState: Sendable {
   var probes = ProbeTable()
-  var verdicts = HealthVerdicts()
+  var verdicts = NodeFailureDetector()
   /// A clock that excludes pauses of this process, so that a local pause does not make probes of peers time out.
   var runningTime: Moment = .zero
   var lastClientRequest: Moment = .zero
@@ -36,7 +36,7 @@ extension Replicas {
 
   /// Whether this node has been failing, and has had no client request, for some time. Failed probes alone are not
   /// proof: a firewall may block nodes but admit clients, and clients may arrive through a relay.
-  func isOutOfClientsReach(at now: Moment) -> Bool {
+  func isUnreachableByClients(at now: Moment) -> Bool {
     guard let since = health.verdicts.failingSince[configuration.node] else { return false }
     return now - max(since, health.lastClientRequest) >= stallLimit * 3
   }
@@ -68,7 +68,7 @@ extension Replicas {
     report.isStalled = isStalled || (clientPort.obstacle != nil && !report.isFull)
     report.isBusy = clientPort.isBusy
     for slot in groups.indices where groups[slot].raft.role == .leader {
-      if areWritesStalled(slot) || isOutOfClientsReach(at: now) || lackOfRoom(slot, at: now) != nil {
+      if areWritesStalled(slot) || isUnreachableByClients(at: now) || lackOfRoom(slot, at: now) != nil {
         report.blockedGroups.append(groups[slot].group)
       }
     }
@@ -83,7 +83,7 @@ extension Replicas {
 
   private mutating func publish(_ report: HealthReport, at now: Moment, into effects: inout [ReplicaEffect]) {
     health.verdicts.record(report, from: configuration.node, of: configuration.supplier, at: now)
-    let isRepeatDue = report != HealthReport() && now - health.lastSent.at >= HealthVerdicts.repetition
+    let isRepeatDue = report != HealthReport() && now - health.lastSent.at >= NodeFailureDetector.repetition
     guard report != health.lastSent.report || isRepeatDue else { return }
     health.lastSent = (report, now)
     for node in links.nodes where links.version(of: node) >= 5 && !cuts.silences(node) {

@@ -20,7 +20,7 @@ extension Replicas {
       let cause = laggards.isEmpty ? "" : ", which is waiting for \(laggards.joined(separator: ", "))"
       return "writes do not complete at the leader \(leader)\(cause): \(Self.runbook)"
     }
-    guard isOutOfClientsReach(at: now) else { return nil }
+    guard isUnreachableByClients(at: now) else { return nil }
     return "the leader \(leader) is failing health probes and has had no recent client requests: \(Self.runbook)"
   }
 
@@ -48,7 +48,7 @@ extension Replicas {
     if let obstacle = clientPort.obstacle { warnings.append("cannot take new clients: \(obstacle.text)") }
     // A node at its connection limit refuses the status command too, so its peers report the warning for it.
     for node in health.probes.nodes where health.verdicts.report(of: node).isFull {
-      warnings.append("\(node) cannot take new clients: \(ClientPortState.Obstacle.connectionLimit.text)")
+      warnings.append("\(node) cannot take new clients: \(ClientPortState.ClientPortFault.connectionLimit.text)")
     }
     warnings += probeWarnings(silentPeers: silentPeers)
     for slot in groups.indices {

@@ -78,12 +78,12 @@ struct ControlWriteCheck {
       return "the cluster metadata would exceed \(Self.rowsMax) rows or \(Self.bytesMax >> 20) MiB: "
         + "remove tokens or grants"
     }
-    return lockOut(after, caller)
+    return lockOutError(after, caller)
   }
 
   /// Returns an error message if the write would revoke its writer or leave it without the administrator role. The
   /// writer is the only administrator known to have a working certificate.
-  private func lockOut(_ after: ControlRows, _ caller: Caller?) -> String? {
+  private func lockOutError(_ after: ControlRows, _ caller: Caller?) -> String? {
     guard let caller else {
       let isSteered = after.grants.isEmpty || after.grants.values.contains { $0.contains(Role.administrator.name) }
       return isSteered ? nil : "this would leave the cluster without an administrator"

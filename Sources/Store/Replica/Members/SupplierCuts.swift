@@ -7,7 +7,7 @@ import QuartetWire
 /// The deliberate, temporary network partitions that this node enforces, to isolate a supplier or to run a drill. A
 /// restart ends them.
 struct SupplierCuts: Sendable {
-  fileprivate struct Cut {
+  fileprivate struct ActivePartition {
     let order: SupplierCut
     let nodes: [NodeID]
     let begun: Moment
@@ -15,7 +15,7 @@ struct SupplierCuts: Sendable {
     let isolatedBefore: WallTime?
   }
 
-  fileprivate var cuts: [Cut] = []
+  fileprivate var cuts: [ActivePartition] = []
   /// When each keyspace last had a leader during the drill, by group slot.
   fileprivate var led: [Int: Moment] = [:]
   /// The isolated nodes last passed to the Raft groups, whether isolated temporarily or by the cluster metadata.
@@ -24,7 +24,7 @@ struct SupplierCuts: Sendable {
   /// The labels of the temporarily isolated suppliers, whose certificates are refused.
   var isolated: [String] { cuts.filter { $0.order.purpose == .isolation }.map(\.order.supplier) }
   var isolatedNodes: [NodeID] { cuts.filter { $0.order.purpose == .isolation }.flatMap(\.nodes) }
-  fileprivate var drill: Cut? { cuts.first { $0.order.purpose == .drill } }
+  fileprivate var drill: ActivePartition? { cuts.first { $0.order.purpose == .drill } }
 
   func silences(_ node: NodeID) -> Bool { cuts.contains { $0.nodes.contains(node) } }
 
@@ -48,7 +48,7 @@ extension Replicas {
       let known = Set(control.rows.nodes.keys).union(groups.flatMap(\.raft.configuration.members).map(\.node))
       let nodes = known.filter { placement(of: $0).map { order.covers($0.nation, $0.supplier) } ?? false }
       cuts.cuts.append(
-        SupplierCuts.Cut(
+        SupplierCuts.ActivePartition(
           order: order, nodes: nodes.sorted(), begun: now, isolatedBefore: control.rows.suppliers[order.supplier]?.at))
     }
     cuts.follow(control.rows.suppliers)

@@ -6,7 +6,7 @@ import QuartetWire
 /// A node uses its own clock while that is within `tolerance` of the peers' median, and the median otherwise. So a
 /// leader whose clock is an hour fast does not expire claims an hour early, and no single peer can shift the time.
 struct ClusterClock: Sendable {
-  private struct Peer: Sendable {
+  private struct PeerOffsets: Sendable {
     let node: NodeID
     /// Recent offsets of the peer's wall clock from the local monotonic clock, in milliseconds, newest last. The
     /// largest is the most accurate, because it had the least network delay.
@@ -24,7 +24,7 @@ struct ClusterClock: Sendable {
   private static let stepMax: Int64 = 100
   private static let dateMax: Int64 = 1 << 45
 
-  private var peers: [Peer] = []
+  private var peers: [PeerOffsets] = []
   private var ownLead: Int64 = 0
   /// How far the local clock is behind the peers' median, in milliseconds. Nil with readings from fewer than two peers.
   private(set) var lack: Int64?
@@ -41,7 +41,7 @@ struct ClusterClock: Sendable {
 
   mutating func heard(_ reading: ClockReading, from node: NodeID, _ wall: WallTime, at now: Moment) {
     let place = peers.firstIndex { $0.node == node } ?? peers.count
-    if place == peers.count { peers.append(Peer(node: node, leads: [], heard: now)) }
+    if place == peers.count { peers.append(PeerOffsets(node: node, leads: [], heard: now)) }
     peers[place].leads = peers[place].leads.suffix(Self.readingsMax - 1) + [Self.lead(of: reading.wall, at: now)]
     peers[place].heard = now
     judge(wall, at: now)

@@ -22,7 +22,7 @@ public struct PeerClock: Hashable, Sendable {
 /// One peer's clock may be wrong, so a single report only raises a suspicion. The node withholds votes and
 /// acknowledgements until a second peer confirms or clears it, or a timeout passes.
 struct PeerClocks: Sendable {
-  enum Verdict {
+  enum RollbackVerdict {
     case sound, doubtful, putBack
   }
 
@@ -50,7 +50,7 @@ struct PeerClocks: Sendable {
   /// Records the clock reading from a peer's handshake, and returns whether this process appears to have been rolled
   /// back.
   /// - Parameter drift: correct clocks may drift apart by one part in this many.
-  mutating func judge(_ peer: PeerHello, _ clock: PeerClock, drift: Int64, at now: Moment) -> Verdict {
+  mutating func judge(_ peer: PeerHello, _ clock: PeerClock, drift: Int64, at now: Moment) -> RollbackVerdict {
     let before = known.first { $0.store == peer.store }
     known.removeAll { $0.store == peer.store }
     known.append(LastReading(store: peer.store, process: peer.nonce, clock: clock))

@@ -16,13 +16,13 @@ extension Replicas {
   /// the state is too old or below the read's minimum revision.
   func unconfirmed(_ slot: Int, _ read: ReadTable.Pending, at now: Moment) -> ReadTable.Pending? {
     guard case .stale(let maxAge, let notBefore) = read.request.consistency, groups[slot].revision >= notBefore,
-      let read = withOwnBasis(slot, read, at: now), staleness(of: read, at: now).age <= maxAge,
+      let read = withLocalAgeEstimate(slot, read, at: now), staleness(of: read, at: now).age <= maxAge,
       !isClockBehind(read.witness) || maxAge >= Self.unknownAgeAllowance
     else { return nil }
     return read
   }
 
-  private func withOwnBasis(_ slot: Int, _ read: ReadTable.Pending, at now: Moment) -> ReadTable.Pending? {
+  private func withLocalAgeEstimate(_ slot: Int, _ read: ReadTable.Pending, at now: Moment) -> ReadTable.Pending? {
     var read = read
     if let basis = basis(slot, at: now) {
       (read.basis, read.witness) = (basis, .runningClock)
@@ -103,7 +103,7 @@ extension Replicas {
     if case .stale(_, let notBefore) = read.request.consistency, groups[slot].revision < notBefore {
       return "this replica has not reached revision \(notBefore), and no leader answered: ask another node"
     }
-    guard let read = withOwnBasis(slot, read, at: now) else {
+    guard let read = withLocalAgeEstimate(slot, read, at: now) else {
       return "this replica has no data yet, and no leader answered: ask another node"
     }
     if isClockBehind(read.witness) {

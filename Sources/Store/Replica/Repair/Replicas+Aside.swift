@@ -31,7 +31,7 @@ extension Replicas {
       from: min(index, known?.from ?? index), commit: raft.commit, by: sender, term: raft.term,
       bytesNeeded: known?.bytesNeeded ?? 0)
     leaveService(
-      slot, reasonToWait(slot), .snapshot(floor: raft.commit + 1), condemning: false, isLogWhole: true,
+      slot, divergenceStatusText(slot), .snapshot(floor: raft.commit + 1), condemning: false, isLogWhole: true,
       isContradicted: true, at: now, into: &effects)
   }
 
@@ -59,11 +59,11 @@ extension Replicas {
       return updateSuspension(slot, at: now, into: &effects)
     }
     guard availability(slot).has(.divergentLog) else { return }
-    let reason = reasonToWait(slot)
+    let reason = divergenceStatusText(slot)
     groups[slot].causes.explainQuarantine(reason)
   }
 
-  private func reasonToWait(_ slot: Int) -> String {
+  private func divergenceStatusText(_ slot: Int) -> String {
     guard let contradiction = groups[slot].contradiction else { return "" }
     let count = contradiction.commit - contradiction.from + 1
     let what = "it holds \(count) acknowledged entr\(count == 1 ? "y" : "ies") that the leader's history lacks"

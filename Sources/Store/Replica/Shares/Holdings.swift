@@ -125,7 +125,7 @@ struct Holdings: Sendable {
   }
 
   /// Returns the least recently used idle session of the caller `name`, or of any caller if `name` is nil.
-  mutating func idlestSession(of name: String?, at now: Moment) -> UInt64? {
+  mutating func longestIdleSession(of name: String?, at now: Moment) -> UInt64? {
     if let last = lastVainSearch[name ?? ""], now - last < .seconds(1) { return nil }
     let time = logTime(at: now)
     let found = openSessions { time - $0.lastActive >= Self.idleAfter && (name == nil || $0.owner == name) }.first

@@ -6,7 +6,7 @@ import QuartetWire
 /// A retry gets its stored result and never enters the Raft log. So retries succeed despite the quota, but cannot be
 /// used to flood the log.
 struct RepeatChecks: Sendable {
-  struct Check: Sendable {
+  struct PendingRetryCheck: Sendable {
     let client: ClientToken
     let name: String
     /// The resource whose quota was exceeded, or nil if the keyspace as a whole is full.
@@ -19,18 +19,18 @@ struct RepeatChecks: Sendable {
   /// The most pending checks per caller. A single client has no more writes than this in flight.
   private static let checksOfNameMax: Int = 1_024
 
-  private var checks: [UInt64: Check] = [:]
+  private var checks: [UInt64: PendingRetryCheck] = [:]
   private var counts: [String: Int] = [:]
 
   /// Registers a check. Returns false if the caller already has too many pending.
-  mutating func add(_ check: Check, as job: UInt64) -> Bool {
+  mutating func add(_ check: PendingRetryCheck, as job: UInt64) -> Bool {
     guard counts[check.name, default: 0] < Self.checksOfNameMax else { return false }
     counts[check.name, default: 0] += 1
     checks[job] = check
     return true
   }
 
-  mutating func take(_ job: UInt64) -> Check? {
+  mutating func take(_ job: UInt64) -> PendingRetryCheck? {
     guard let check = checks.removeValue(forKey: job) else { return nil }
     let left = counts[check.name, default: 1] - 1
     counts[check.name] = left > 0 ? left : nil

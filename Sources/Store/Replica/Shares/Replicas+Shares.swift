@@ -38,8 +38,8 @@ extension Replicas {
     }
     guard let shortage else { return true }
 
-    let check = RepeatChecks.Check(
-      client: token, name: share.name, resource: shortage.metShare, bodyChecksum: command.bodyChecksum,
+    let check = RepeatChecks.PendingRetryCheck(
+      client: token, name: share.name, resource: shortage.exceededResource, bodyChecksum: command.bodyChecksum,
       refusal: shortage.failure(of: share.name, in: groups[slot].keyspace))
     if let names = idsOfEarlierAttempt(slot, command.envelope, by: caller), groups[slot].repeats.add(check, as: nextJob)
     {
@@ -81,7 +81,7 @@ extension Replicas {
     if isAtShare {
       // Evict the caller's least recently used idle session, so that sessions left by crashed clients do not lock out
       // running ones.
-      guard resource == .sessions, let idle = groups[slot].holdings.idlestSession(of: share.name, at: now) else {
+      guard resource == .sessions, let idle = groups[slot].holdings.longestIdleSession(of: share.name, at: now) else {
         return .share(resource, share.amounts[resource])
       }
       endSession(slot, idle)
@@ -100,7 +100,8 @@ extension Replicas {
     }
     let idlest =
       share.isBounded
-      ? groups[slot].holdings.idlestSession(of: nil, at: now) : groups[slot].holdings.openSessions { _ in true }.first
+      ? groups[slot].holdings.longestIdleSession(of: nil, at: now)
+      : groups[slot].holdings.openSessions { _ in true }.first
     guard let idlest else { return false }
     endSession(slot, idlest)
     return true
@@ -121,7 +122,8 @@ extension Replicas {
   }
 
   mutating func repeatChecked(
-    _ slot: Int, _ check: RepeatChecks.Check, _ done: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]
+    _ slot: Int, _ check: RepeatChecks.PendingRetryCheck, _ done: ReadDone, at now: Moment,
+    into effects: inout [ReplicaEffect]
   ) {
     // Do not trust the stored result if the state file has since been replaced, or the replica has stopped serving.
     guard done.id >= groups[slot].firstJob, availability(slot).allows(.serve),
@@ -132,7 +134,7 @@ extension Replicas {
   }
 
   private mutating func refuse(
-    _ slot: Int, _ check: RepeatChecks.Check, at now: Moment, into effects: inout [ReplicaEffect]
+    _ slot: Int, _ check: RepeatChecks.PendingRetryCheck, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
     groups[slot].spending[check.name, default: Spending()].noteRefusal(for: check.resource, at: now)
     reply(slot, check.client, check.refusal, into: &effects)
@@ -156,7 +158,7 @@ private enum QuotaRefusal {
   /// The keyspace is full, apart from the reserve for administrators.
   case keyspace(SharedResource)
 
-  var metShare: SharedResource? {
+  var exceededResource: SharedResource? {
     if case .share(let resource, _) = self { resource } else { nil }
   }
 
@@ -170,7 +172,7 @@ private enum QuotaRefusal {
     var failure = Failure(
       code: .overloaded, outcome: .notApplied,
       message: "\(reason): try again later. 'quartet cluster callers' shows each caller's usage")
-    failure.isOverRate = metShare == .bytes
+    failure.isOverRate = exceededResource == .bytes
     return failure
   }
 }

@@ -25,8 +25,8 @@ extension Replicas {
       let served = groups[slot].sending?.peers.map(\.replica) ?? []
       return behindLog.filter { !served.contains($0.replica) }.compactMap { snapshotShortage(slot, for: $0.replica) }
     }
-    guard let comingShortage, !blocked.contains(where: { $0.node == configuration.node }) else { return blocked }
-    return blocked + [comingShortage]
+    guard let predictedShortage, !blocked.contains(where: { $0.node == configuration.node }) else { return blocked }
+    return blocked + [predictedShortage]
   }
 
   /// Returns nil if a snapshot for `peer` fits on both disks, as far as they have been measured.
@@ -45,7 +45,7 @@ extension Replicas {
 
   /// An early warning, given when free space falls below 125 % of the largest snapshot. That leaves time to enlarge the
   /// disk.
-  private var comingShortage: SnapshotShortage? {
+  private var predictedShortage: SnapshotShortage? {
     let replicated = groups.indices.filter { groups[$0].raft.configuration.members.count > 1 }
     guard let free = disk.free, let largest = replicated.max(by: { snapshotBytes($0) < snapshotBytes($1) }) else {
       return nil

@@ -11,7 +11,7 @@ extension Replicas {
     into effects: inout [ReplicaEffect]
   ) {
     guard let slot = serving(token, keyspace, into: &effects) else { return }
-    if let refusal = inadmissible(asked.range, limit: 0) ?? whyNoWatches(slot)
+    if let refusal = inadmissible(asked.range, limit: 0) ?? watchRefusal(slot)
       ?? refusalOfWatcher(slot, by: caller, at: now)
     {
       return reply(slot, token, refusal, into: &effects)
@@ -28,14 +28,14 @@ extension Replicas {
     reply(slot, token, Failure(code: .memoryFull, outcome: .notApplied, message: message), into: &effects)
   }
 
-  private func whyNoWatches(_ slot: Int) -> Failure? {
+  private func watchRefusal(_ slot: Int) -> Failure? {
     guard groups[slot].raft.role == .leader else { return failure(slot, .notLeader(hint: groups[slot].raft.leader)) }
     return whyNotServing(slot).map { Failure(code: .notServing, outcome: .notApplied, message: $0) }
   }
 
   /// Returns true if this replica can still serve watches. Otherwise it fails all pending polls and returns false.
-  private mutating func keepsWatches(_ slot: Int, into effects: inout [ReplicaEffect]) -> Bool {
-    guard let refusal = whyNoWatches(slot) else { return true }
+  private mutating func checkCanServeWatches(_ slot: Int, into effects: inout [ReplicaEffect]) -> Bool {
+    guard let refusal = watchRefusal(slot) else { return true }
     for poll in groups[slot].watches.takeAll() { reply(slot, poll.client, refusal, into: &effects) }
     return false
   }
@@ -45,7 +45,7 @@ extension Replicas {
   }
 
   mutating func tendWatches(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard keepsWatches(slot, into: &effects) else { return }
+    guard checkCanServeWatches(slot, into: &effects) else { return }
     let basis = confirmedBasis(slot, at: now)
     while let query = groups[slot].watches.beginReading(job: nextJob, basis: basis, at: now) {
       effects.append(.read(ReadJob(id: nextJob, group: groups[slot].group, work: .changes(query))))
@@ -54,7 +54,7 @@ extension Replicas {
   }
 
   mutating func endWaits(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
-    guard keepsWatches(slot, into: &effects) else { return }
+    guard checkCanServeWatches(slot, into: &effects) else { return }
     let (basis, revision) = (confirmedBasis(slot, at: now), groups[slot].revision)
     for poll in groups[slot].watches.takeDue(at: now) {
       var page = ChangePage(through: poll.query.after, compacted: groups[slot].header.compacted)
@@ -70,7 +70,7 @@ extension Replicas {
     // Discard the result if the state file was replaced after the read began.
     let result = done.id < groups[slot].firstJob ? .failed(.storage(.locked(holder: nil))) : done.result
     if case .failed(.storage(.corrupt(let what))) = result { foundDamage(slot, "\(what)", at: now, into: &effects) }
-    let refusal = whyNoWatches(slot)
+    let refusal = watchRefusal(slot)
     for poll in reading.polls {
       switch result {
       case .failed(let error): reply(slot, poll.client, refusal ?? failure(error), into: &effects)

@@ -45,7 +45,7 @@ final class KeyIndex {
     }
   }
 
-  private final class LiveReads {
+  private final class LiveIndexStatements {
     let head: Statement
     let link: Statement
     let laterEntry: Statement
@@ -92,7 +92,7 @@ final class KeyIndex {
   let form: Form
   private let earlierEntry: Statement
   private let everything: OrderedScan
-  private let reads: LiveReads?
+  private let reads: LiveIndexStatements?
   private let live: WriteStatements?
   private let history: (links: WriteStatements, past: WriteStatements)?
 
@@ -104,7 +104,7 @@ final class KeyIndex {
     earlierEntry = try connection.prepare("SELECT id FROM \(past) WHERE key = ?1 AND id <= ?2 ORDER BY id DESC LIMIT 1")
     let living = isLive ? "SELECT key, id FROM live WHERE \(Self.inRange) UNION " : ""
     everything = try OrderedScan("\(living)SELECT key, id FROM \(past) WHERE \(Self.inRange)", connection)
-    reads = isLive ? try LiveReads(connection) : nil
+    reads = isLive ? try LiveIndexStatements(connection) : nil
     live = isWritable && form != .allVersions ? try WriteStatements("live", removing: "key = ?1", connection) : nil
     history =
       isWritable && isLive

@@ -5,7 +5,7 @@ import Glibc
 /// The writer has priority. Waiting readers are released as soon as everything is committed, so they never wait for a
 /// checkpoint or a snapshot.
 final class SharedConnectionLock: @unchecked Sendable {
-  enum Admission {
+  enum ReaderLockResult {
     /// Everything is committed, so the reader can use its own connection.
     case notNeeded
     /// The reader has the connection until it calls ``SharedConnectionLock/leave(isHolding:)``.
@@ -48,11 +48,11 @@ final class SharedConnectionLock: @unchecked Sendable {
     isTaken = true
   }
 
-  func enterAsReader() -> Admission {
+  func enterAsReader() -> ReaderLockResult {
     pthread_mutex_lock(mutex)
     defer { pthread_mutex_unlock(mutex) }
     if isHolding, isTaken || isWriterWaiting {
-      var deadline = Self.endOfPatience()
+      var deadline = Self.readerDeadline()
       while isHolding, isTaken || isWriterWaiting {
         guard pthread_cond_timedwait(changed, mutex, &deadline) != ETIMEDOUT else { return .overdue }
       }
@@ -72,7 +72,7 @@ final class SharedConnectionLock: @unchecked Sendable {
     pthread_cond_broadcast(changed)
   }
 
-  private static func endOfPatience() -> timespec {
+  private static func readerDeadline() -> timespec {
     var now = timespec()
     clock_gettime(CLOCK_MONOTONIC, &now)
     let (seconds, rest) = (now.tv_nsec + patienceNanoseconds).quotientAndRemainder(dividingBy: 1_000_000_000)

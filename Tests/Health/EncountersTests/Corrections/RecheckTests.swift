@@ -55,7 +55,10 @@ struct RecheckTests {
   @Test("An allergy in words matches a product's name, and only a whole text says that there is none")
   func words() {
     let product: JSONValue = ["text": "Amoxicillin 250mg capsules"]
-    #expect(["amoxicillin", "cillin"].map { R4.AllergyIntolerance(to: nil, text: $0).isTo(product) } == [true, false])
+    #expect(
+      ["amoxicillin", "cillin"].map { R4.AllergyIntolerance(to: nil, text: $0).matchesMedicine(product) } == [
+        true, false,
+      ])
     #expect(["NKDA.", "NKDA, but latex"].map { R4.AllergyIntolerance(to: nil, text: $0).isActive } == [false, true])
   }
 

@@ -31,10 +31,10 @@ struct TestArchive {
   var holds: LegalHolds { LegalHolds(system: system, timeout: Self.patience) }
 
   /// The cluster as the jobs see it, with the clock advanced by `days`. Requests through `ward` keep their own time.
-  var cluster: RetentionCluster<LaterKeyspace> {
+  var cluster: RetentionClient<LaterKeyspace> {
     let now = WallTime(milliseconds: Ward.morning.hours(24 * days).milliseconds)
     let store = EncounterStore(secrets: secrets) { LaterKeyspace(keyspace: ward.keyspace($0), now: now) }
-    return RetentionCluster(store, as: Ward.agent, timeout: Self.patience)
+    return RetentionClient(store, as: Ward.agent, timeout: Self.patience)
   }
 
   func storage(_ directories: [String] = ["/a", "/b"]) throws -> ArchiveStorage {

@@ -64,7 +64,7 @@ struct AlertTests {
     let (old, new) = (try await ward.register(with: .dead), try await ward.register())
     try await ward.run(MergePatients(old, into: new))
     var adding = StoreResources(at: .england, [])
-    adding.additions = [PatientAddition(to: old, nobody.with(.restricted).json)]
+    adding.additions = [AdditionalPatientDetails(to: old, nobody.with(.restricted).json)]
     #expect(try await ward.refusal(of: adding).code == .conflict)
     try await ward.run(AmendPatient(new, to: nobody.with(["deceasedBoolean": false])))
     #expect(try await ward.store.check().faults == [])

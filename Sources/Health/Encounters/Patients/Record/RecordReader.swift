@@ -33,7 +33,7 @@ struct RecordReader<Store: KeyValueStore> {
   private var bodies: [RowAddress: JSONValue?] = [:]
   private var ends: [Person: Record] = [:]
   private var holders: [PatientNumber: [Record]] = [:]
-  private var links: FetchedLinkRows = FetchedLinkRows()
+  private var links: PatientLinkRowCache = PatientLinkRowCache()
   /// A cache of the rows of every range read so far.
   var rowsRead: [Nation: [KeyRange: [KeyValue]]] = [:]
 

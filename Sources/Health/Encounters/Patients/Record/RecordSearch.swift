@@ -202,7 +202,7 @@ struct RecordSearch<Store: KeyValueStore> {
   /// Returns warnings that list the person's archived calls, or none if the wanted resource type is not archived with
   /// calls.
   mutating func archiveWarnings() async throws(EncounterError) -> [EncounterWarning] {
-    if let type, !ArchivedParts.types.contains(type) { return [] }
+    if let type, !ArchivableResources.types.contains(type) { return [] }
     let calls =
       try await listedEncounters() + filed(under: narrowed(prefixes)).filter { $0.type == R4.Encounter.type }.map(\.id)
     return try await store.archiveWarnings(about: calls, timeout: reader.timeout())

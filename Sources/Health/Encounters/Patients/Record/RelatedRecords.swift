@@ -21,7 +21,7 @@ extension RecordReader {
 
   /// A match by demographics alone must cover all fields of one of these sets. Accepting any three fields would also
   /// match relatives and namesakes.
-  private static var tellingDetails: [Set<Int>] {
+  private static var identifyingFieldSets: [Set<Int>] {
     let (given, family, born, postcode) = (0, 1, 2, 4)
     return [[family, born], [given, born, postcode], [given, family, postcode]]
   }
@@ -131,7 +131,7 @@ extension RecordReader {
   private func alike(_ search: PatientSearch) -> [ResourceID] {
     Nation.allCases.flatMap { nation in
       search.agreements(in: rowsRead[nation] ?? [:])
-        .filter { Self.tellingDetails.contains(where: $0.value.isSuperset) }
+        .filter { Self.identifyingFieldSets.contains(where: $0.value.isSuperset) }
         .keys.sorted().compactMap { ResourceID($0, at: nation) }
     }
   }
