@@ -113,8 +113,8 @@ extension ClusterScenarios {
         try await lab.does("cluster", "apply", file("survives = \"Supplier, nation\"\n" + nodes))
         let leader = try await lab.someLeader(of: "system").node
         #expect(await lab.status(leader)?.groups.first { $0.keyspace == "system" }?.sessions == 0)
-        try await lab.refuses("kv", "delete", "c/", "--prefix", "--keyspace", "system", saying: "who belongs")
-        try await lab.refuses("kv", "put", "c/next", "7", "--keyspace", "system", saying: "who belongs")
+        try await lab.refuses("kv", "delete", "c/", "--prefix", "--keyspace", "system", saying: "cluster metadata")
+        try await lab.refuses("kv", "put", "c/next", "7", "--keyspace", "system", saying: "cluster metadata")
 
         let port = try LabCluster.freeBasePort(nodes: 1)
         let new = LabCluster.Node(

@@ -59,7 +59,7 @@ import Testing
       ("kv get a --keyspace x --keyspace y", "--keyspace is given twice"),
       ("kv get a --keyspace", "--keyspace needs a value"), ("kv get a --hex=yes", "--hex takes no value"),
       ("dispatch list z17k2", "'Z17K2' needs its nation, as in england/Z17K2"),
-      ("dispatch list Smith", "NATION/ODS must be a nation and an ODS code, such as england/X26 or northern-ireland/ZT001"),
+      ("dispatch list Smith", "NATION/ODS takes a nation and an ODS code, such as england/X26 or northern-ireland/ZT001"),
       ("kv get a --encounters 5", "'quartet kv get' has no option --encounters"),
       ("kv", "a command is required. Choose one of get, put, delete, range, txn, history, watch, outcome, revert, compact"),
     ])

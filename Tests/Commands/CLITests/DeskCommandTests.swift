@@ -300,7 +300,7 @@ import Testing
   @Test(
     "What a command cannot do without is asked for by name before anything is sent",
     arguments: [
-      ("dispatch list RX6", "NATION/ODS"), ("dispatch release T", "--lease"), ("dispatch upgrade T --priority C1", "--reason"),
+      ("dispatch list RX6", "england/RX6"), ("dispatch release T", "--lease"), ("dispatch upgrade T --priority C1", "--reason"),
       ("dispatch upgrade T --reason x", "--priority"), ("dispatch unit T --unit A1", "--status"),
       ("dispatch unit T --unit A1 --status away", "on-scene"), ("dispatch stand-down T", "--reason"),
       ("dispatch mutual-aid T --reason x", "--to-service"), ("dispatch where england/RX6 a_1", "CALLSIGN"),

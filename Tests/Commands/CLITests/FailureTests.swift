@@ -48,7 +48,7 @@ import Testing
     let console = Console(
       output: { _ in }, errors: { recorder.console.say(raw: String(decoding: $0, as: UTF8.self)) }, lostOutput: { ENOSPC })
     #expect(CommandLineTool.run(["help"], engine: .withoutNode, console: console) == .storage)
-    #expect(recorder.errors.contains("not whole"))
+    #expect(recorder.errors.contains("incomplete"))
     #expect(CommandLineTool.run(["no-such"], engine: .withoutNode, console: console) == .usage)
   }
 }

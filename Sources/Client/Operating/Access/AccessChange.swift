@@ -56,7 +56,7 @@ package struct AccessChange {
       else { continue }
       throw .refused(
         "\(grantee) would keep the role \(name), which is granted to all of \(wider.key). "
-          + "Remove that grant too, or run 'quartet cert revoke \(grantee)'")
+          + "Remove that grant too, or run 'quartet cert revoke \(grantee) --reason TEXT'")
     }
     return changes(to: grants)
   }

@@ -1,7 +1,7 @@
 import QuartetBase
 import QuartetWire
 
-/// The warnings that `quartet cluster status` lists under the heading "Look at".
+/// The warnings that `quartet cluster status` lists under the heading "Warnings".
 extension ClusterView {
   /// All warnings, ordered so that causes come before their effects.
   package var warnings: [String] {

@@ -9,8 +9,7 @@ enum QuotaOptions {
   static let options: [OptionSpec] =
     SharedResource.allCases.map { resource in
       let standard = Share.standard[resource] / unit(of: resource)
-      let terms: [SharedResource: String] = [.bytes: "KiB written per second", .remembered: "idempotency keys"]
-      let what = terms[resource] ?? resource.title
+      let what = resource == .bytes ? "KiB written per second" : resource.title
       return OptionSpec(option(for: resource), "N", "The quota of \(what). Default \(standard).", .wholeNumber)
     } + [OptionSpec("--standard-share", nil, "Reset the role's quotas to the defaults.")]
 

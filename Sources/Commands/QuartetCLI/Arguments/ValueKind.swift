@@ -155,7 +155,7 @@ public enum ValueKind: Hashable, Sendable {
     guard parts.count == 2, let name = word(parts[0], of: Nation.allCases.map(\.description)),
       let nation = Nation(name),
       let service = Service(nation, parts[1].uppercased())
-    else { throw Problem("must be a nation and an ODS code, such as england/X26 or northern-ireland/ZT001") }
+    else { throw Problem("takes a nation and an ODS code, such as england/X26 or northern-ireland/ZT001") }
     return "\(service)"
   }
 

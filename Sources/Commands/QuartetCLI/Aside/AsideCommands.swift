@@ -141,7 +141,8 @@ enum AsideCommands {
     guard let export = item.export else {
       throw CommandFailure(
         .notApplied, "notExported",
-        "\(item.id) was never exported, and may be the last copy: run 'quartet aside export \(item.id)' first")
+        "\(item.id) was never exported, and may be the last copy: "
+          + "run 'quartet aside export \(item.id) --data DIR --out FILE' first")
     }
     try item.discard(
       """

@@ -84,7 +84,8 @@ enum RevokeCommands {
       _ = try await editor.write([.revoked(hash, row)] + own, as: check.caller.name.principal)
       if let holder = certificate?.name?.principal, holder.kind != .node, before.revokedNames[holder] == nil {
         invocation.console.say(
-          "Only this key is refused. To refuse every certificate of \(holder), run 'quartet cert revoke \(holder)'.")
+          "Only this key is refused. To refuse every certificate of \(holder), "
+            + "run 'quartet cert revoke \(holder) --reason TEXT'.")
       }
       return report(hash, "\(name) is revoked", true, out, invocation)
     }

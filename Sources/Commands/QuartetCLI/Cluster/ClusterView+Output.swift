@@ -12,7 +12,7 @@ extension ClusterView {
     lines += [summary, "Writes survive the loss of: \(marginLine)"] + goalLines + placementLines + supplierLines
     lines += drainLines + spaceLines + backupLines + [""]
     let warnings = warnings
-    if !warnings.isEmpty { lines += ["Look at:"] + warnings.map { "  \($0)" } + [""] }
+    if !warnings.isEmpty { lines += ["Warnings:"] + warnings.map { "  \($0)" } + [""] }
     if !changes.isEmpty { lines += ["Membership change in progress:"] + changes.map { "  \($0)" } + [""] }
     lines += nodeTable.lines
     for keyspace in keyspaces {

@@ -84,7 +84,7 @@ struct EncounterDesk: Sendable {
       var failure = CommandFailure(error)
       if error.code == .deceased { failure.message += "; --despite-death overrides it" }
       if failure.exit == .unknown || failure.exit == .unavailable {
-        failure.message += "; to resume this request, repeat the command with --request-id \(requestID)"
+        failure.message += ". " + Invocation.retryAdvice(for: requestID)
       }
       throw failure
     }

@@ -85,7 +85,8 @@ enum EncryptCommand {
     let key = "the data key \(DataKeys.text(ofKeyID: keyID))"
     guard left == 0 else {
       return [
-        "New values are encrypted under \(key), but \(left) rows cannot be decrypted with this key file, and were skipped.",
+        "New values are encrypted under \(key), but \(left) rows were skipped. "
+          + "They cannot be decrypted with this key file, or are too large to encrypt.",
         "Add the missing data key to the key file, or repair those rows. Then run the command again.",
       ]
     }
