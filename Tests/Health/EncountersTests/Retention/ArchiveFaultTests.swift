@@ -79,7 +79,7 @@ struct ArchiveFaultTests {
 
   @Test("A run deletes nothing once another job has begun, even if no row has changed")
   func fence() async throws {
-    ward.beforeDeleting("r/") { try await Job.run(in: archive.cluster) { _ in } }
+    ward.beforeDeleting("r/") { try await RetentionJob.run(in: archive.cluster) { _ in } }
     await #expect(throws: JobInterruption.self) { try await archive.run() }
     try await expectWhole()
   }
