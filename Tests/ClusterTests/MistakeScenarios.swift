@@ -17,6 +17,7 @@ extension ClusterScenarios {
         for list in ["dispatch list", "dispatch units", "callback list"] {
           #expect(try await run("\(list) wales/ZZ9", lab).errors.contains("'quartet dispatch queues'"))
         }
+        try await giveWrongIDs(lab)
         try await loseQuorum(lab)
       }
     }
@@ -35,7 +36,9 @@ extension ClusterScenarios {
       #expect(try await run("kv delete apple zebra --plan", lab).text == "apple\nmango\n")
       let deletion = "kv delete apple zebra --request-id 8f14e45fceea467fa0d66f1a2b3c4d5e"
       let message = try await run(deletion, lab).errors
-      #expect(message.contains("deleted 2 keys"))
+      #expect(message.contains("deleted 2 keys") && message.contains("patients' records"))
+      #expect(try await !run("kv delete zeb --prefix --plan", lab).errors.contains("patients' records"))
+      #expect(try await run("kv delete zeb*", lab).errors.contains("not a wildcard"))
       // A retry must name the deletion's revision, and not that of this later write.
       try await run("kv put zebra 2", lab)
       #expect(try await run(deletion, lab).errors == message)
@@ -63,6 +66,24 @@ extension ClusterScenarios {
       #expect(
         try await run("kv get a --timeout 300ms --cluster \(node.http)", lab, exit: 69).errors.contains("client port"))
       #expect(try await run("serve --cluster \(node.client)", lab, exit: 64).errors.contains("not an address"))
+    }
+
+    private func giveWrongIDs(_ lab: LabCluster) async throws {
+      let call = try await run("encounter open --service wales/X26", lab).text.prefix { $0 != "\n" }
+      let request = "encounter dispatch \(call) --service wales/RT4 --priority red --to park"
+      let task = try await run(request, lab).text.prefix { $0 != "\n" }
+      let mistakes = [
+        ("encounter allocate \(call) --unit A1", task), ("allergy list \(call)", task),
+        ("encounter amend \(task) --note late", call),
+      ]
+      for (mistake, wanted) in mistakes {
+        let errors = try await run(mistake, lab, exit: 2).errors
+        let next = try #require(errors.firstMatch(of: /'quartet (encounter show .*?)'/), "\(errors)").1
+        #expect(try await run(next, lab).text.contains(wanted))
+      }
+      let dispense = "prescription dispense 24F5DA-A83008-7EFE6Z --pharmacy FH123"
+      #expect(try await run(dispense, lab, exit: 2).errors.contains("'quartet prescription status NUMBER'"))
+      #expect(try await run("allergy list 9991234004", lab, exit: 2).errors.contains("'quartet patient find NUMBER'"))
     }
 
     private func loseQuorum(_ lab: LabCluster) async throws {

@@ -16,6 +16,8 @@ public struct CommandFailure: Error, Hashable, Sendable {
   public var outcome: Outcome
   /// What went wrong and what to do.
   public var message: String
+  /// The `Type/id` that a `not-found` error is about.
+  var missingResource: String?
 
   public init(_ exit: ExitCode, _ code: String, _ message: String, outcome: Outcome = .notApplied) {
     self.exit = exit
@@ -70,6 +72,7 @@ public struct CommandFailure: Error, Hashable, Sendable {
     let path = error.path.map { "\($0): " } ?? ""
     let about = error.about.isEmpty ? "" : " (\(error.about.joined(separator: ", ")))"
     self.init(exit, error.code.name, path + error.message + about, outcome: error.outcome)
+    if error.code == .notFound { missingResource = error.about.first }
   }
 
   init(_ error: OperatingError) {
@@ -109,8 +112,13 @@ public struct CommandFailure: Error, Hashable, Sendable {
   /// Adds where to find the cause, if the cluster timed out or was unavailable.
   var pointingToStatus: CommandFailure {
     let codes = [QuartetError.Code.deadlineExceeded.name, QuartetError.Code.unavailable.name, EncounterError.Code.deadline.name]
-    guard codes.contains(code) else { return self }
-    return CommandFailure(exit, code, message + ". See 'quartet cluster status'", outcome: outcome)
+    return codes.contains(code) ? adding("See 'quartet cluster status'") : self
+  }
+
+  func adding(_ sentence: String) -> CommandFailure {
+    var failure = self
+    failure.message += (message.hasSuffix(".") ? " " : ". ") + sentence
+    return failure
   }
 
   /// The shape of errors under --json.

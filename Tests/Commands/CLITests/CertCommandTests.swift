@@ -35,6 +35,15 @@ import Testing
     return result.output + result.errors
   }
 
+  @Test("A key in place of a certificate, or the reverse, or a name in place of a directory, is named as such")
+  func swappedFiles() async throws {
+    let asCertificate = #expect(throws: TLSError.self) { try TLSCredentials(TLSFiles(certificate: node.key)) }
+    #expect(asCertificate?.description.contains("only a private key") == true)
+    let asKey = #expect(throws: TLSError.self) { try PrivateKey(path: node.certificate) }
+    #expect(asKey?.description.contains("only a public one") == true)
+    #expect(try await cert("service booking --authority a", ends: .badData).contains("give the directory"))
+  }
+
   private func openssl(_ line: String) throws -> Bool {
     let pid = try ChildProcess.spawn("/usr/bin/openssl", words(line), log: "\(pki)/openssl.log", isDetached: false)
     var status: Int32 = -1

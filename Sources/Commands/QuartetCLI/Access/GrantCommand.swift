@@ -63,6 +63,7 @@ enum GrantCommand {
       return try access.takeBack(pairs)
     }
     for grantee in strangers { invocation.console.say("warning: no grant names \(grantee): check its spelling") }
+    if isChanged, !isUndo { await noteUnseen(pairs.map(\.grantee), invocation) }
     let left = remaining.map {
       "Access remains through another grant. To revoke it, run 'quartet grant \($0.grantee) \($0.role) --undo'"
     }
@@ -74,6 +75,18 @@ enum GrantCommand {
         "changed": .bool(isChanged), "granted": .bool(!isUndo), "grants": json(pairs),
         "remaining": isUndo ? json(remaining) : nil,
       ]), pairs.map { "\($0.grantee) \(verb) the role \($0.role)" } + first + left)
+  }
+
+  /// A grant to a mistyped name succeeds, because grants may precede certificates. So say which names are unknown.
+  private static func noteUnseen(_ grantees: [String], _ invocation: Invocation) async {
+    guard !invocation.isJSON, let caller = try? invocation.credentials()?.name.principal else { return }
+    let names: [Principal] = Set(grantees).sorted().compactMap { Principal($0) }.filter { $0 != caller }
+    guard !names.isEmpty, let view = try? await invocation.withClient({ await ClusterView.ask($0, $1) }) else { return }
+    for name in names where !view.hasSeen(name) {
+      invocation.console.say(
+        "note: no node has seen \(name) yet. If it is already in use, check its spelling in "
+          + "'quartet cluster credentials', and repeat this command with --undo")
+    }
   }
 
   private static func json(_ grants: [(grantee: String, role: String)]) -> JSONValue {

@@ -132,7 +132,7 @@ public struct ArgumentParser: Sendable {
       let most = line.spec.arguments.count
       throw line.error(
         "too many arguments: got \(line.arguments.count), but this command takes \(most == 0 ? "only options" : "at most \(most)")",
-        hint: "put quotes around a value that has spaces")
+        hint: most == 0 && line.options.isEmpty ? "" : "put quotes around a value that has spaces")
     }
     var arguments: [String] = []
     for (place, word) in line.arguments.enumerated() {

@@ -102,7 +102,9 @@ public enum ValueKind: Hashable, Sendable {
       }
       return trimmed
     case .medicine:
-      do { _ = try SNOMEDCode(trimmed) } catch { throw Problem("takes a dm+d code; this one \(error)") }
+      do { _ = try SNOMEDCode(trimmed) } catch {
+        throw Problem("takes a numeric dm+d code, such as 322236009; this one \(error)")
+      }
       return trimmed
     case .prescription:
       do { return try PrescriptionNumber(trimmed).text } catch {

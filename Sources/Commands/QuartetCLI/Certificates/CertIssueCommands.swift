@@ -142,6 +142,9 @@ enum CertIssueCommands {
     invocation.console.write(issued.certificate.text)
     invocation.console.line("  certificate  \(files.certificate)")
     if hasKey { invocation.console.line("  key          \(files.key) (\(issued.hasNewKey ? "new" : "kept"))") }
+    if hasKey, !issued.hasNewKey {
+      invocation.console.line("If that key was revoked or stolen, run this again with --new-key.")
+    }
     if !hasKey { invocation.console.line("  key          not stored here; if its holder has lost it, use --new-key") }
     if issued.certificate.name?.kind == .person, !issued.isAdministrator {
       invocation.console.line(

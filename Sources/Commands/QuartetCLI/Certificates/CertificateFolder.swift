@@ -22,6 +22,10 @@ struct CertificateFolder {
   /// Loads this folder's root or intermediate CA for signing. Throws unless its key matches and its certificate is
   /// valid.
   func issuer() throws -> (issuer: Issuer, host: String, root: Certificate) {
+    guard LocalFiles.exists(files.certificate) else {
+      throw CommandFailure.badData(
+        "cannot find '\(files.certificate)': give the directory that 'quartet cert \(stem)' wrote its files to")
+    }
     let chain = try Certificate.all(in: files.certificate)
     let key = try PrivateKey(path: files.key)
     guard let certificate = chain.first(where: key.belongs) else {

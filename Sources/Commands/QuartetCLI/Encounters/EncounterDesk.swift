@@ -92,9 +92,11 @@ struct EncounterDesk: Sendable {
 
   /// A repeat may fail to find its task only because a restore has undone both the task and the request.
   func explained(_ failure: CommandFailure) async throws(CommandFailure) -> CommandFailure {
-    guard failure.code == EncounterError.Code.notFound.name, invocation.has("--request-id") else { return failure }
-    guard let undone = await store.undoneRefusal(of: requestID, timeout: try invocation.timeout()) else { return failure }
-    return CommandFailure(undone)
+    guard failure.code == EncounterError.Code.notFound.name else { return failure }
+    if invocation.has("--request-id"), let undone = await store.undoneRefusal(of: requestID, timeout: try invocation.timeout()) {
+      return CommandFailure(undone)
+    }
+    return await namingActualType(in: failure)
   }
 
   func reading<Value>(_ body: () async throws(EncounterError) -> Value) async throws(CommandFailure) -> Value {
@@ -141,7 +143,12 @@ struct EncounterDesk: Sendable {
       throw .usage("\(name) must be a valid \(type) id: 1 to 64 characters from A-Z, a-z, 0-9, '-' and '.', or SOURCE/ID")
     }
     let timeout = try invocation.timeout()
-    return try await reading { () async throws(EncounterError) in try await called.find(type, in: store, timeout: timeout) }
+    do {
+      return try await called.find(type, in: store, timeout: timeout)
+    } catch {
+      guard error.code == .notFound, let hint = Self.hint(forNumber: word) else { throw CommandFailure(error) }
+      throw CommandFailure(error).adding(hint)
+    }
   }
 
   func resource(_ type: String, option: String) async throws(CommandFailure) -> ResourceID? {
@@ -261,13 +268,16 @@ struct EncounterDesk: Sendable {
 
   /// Adds the command that puts it right.
   private func advised(_ warning: EncounterWarning) -> EncounterWarning {
+    var warning = warning
+    let group = invocation.command.path.first == "callback" ? "callback" : "dispatch"
+    if warning.code == .firstTask {
+      warning.message += ". If its code is mistyped, see 'quartet dispatch queues' and 'quartet \(group) move'"
+    }
     guard [.inAnotherQueue, .notHandedOver].contains(warning.code), let task = warning.about.first,
       let service = invocation.text("--service")
     else {
       return warning
     }
-    var warning = warning
-    let group = invocation.command.path.first == "callback" ? "callback" : "dispatch"
     let purpose = warning.code == .notHandedOver ? "To try that service again" : "To move the task"
     warning.message += ". \(purpose): quartet \(group) move \(task) --to-service \(service) --reason TEXT"
     return warning

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetClient
+import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 import QuartetWire
@@ -31,8 +32,15 @@ struct KVPlans {
     }
     for row in rows { console.line(output.line(row)) }
     if rows.count < count { console.say("and \(count - rows.count) more") }
+    if count > 0 { warnIfRecords(in: range) }
     console.say("would delete \(count) key\(count == 1 ? "" : "s") in \(reply.origin.keyspace). Nothing was changed.")
     return .ok
+  }
+
+  /// Plain keys share their keyspace with patients' records, whose prefixes are as short as `r/`.
+  func warnIfRecords(in range: KeyRange) {
+    guard Nation(invocation.keyspaceName) != nil, RowCipher.overlaps(range) else { return }
+    console.say("warning: patients' records or their indexes are stored in this range, if the keyspace has any")
   }
 
   func showCompaction(through revision: Revision) async throws -> ExitCode {

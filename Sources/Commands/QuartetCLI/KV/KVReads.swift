@@ -99,6 +99,7 @@ struct KVReads {
       }
     } else {
       console.say("no such key in \(answer.origin.keyspace) at revision \(answer.origin.revision)")
+      invocation.hintAtWhyNoKeyMatched()
     }
     if !invocation.isJSON, let age = answer.ageText { console.say(age) }
     return row == nil ? .no : .ok
@@ -165,6 +166,10 @@ struct KVReads {
         } else if let age = answer.ageText {
           console.say(age)
         }
+        if count == 0, !invocation.isJSON {
+          console.say("no keys in that range in \(answer.origin.keyspace)")
+          invocation.hintAtWhyNoKeyMatched()
+        }
         return
       }
       if query.reverse { query.range.end = last.key } else { query.range.start = last.key.successor }
@@ -210,6 +215,7 @@ struct KVReads {
         ])
       }
       console.write(table.text)
+      if items.isEmpty { invocation.hintAtWhyNoKeyMatched() }
       if more { console.say("for older changes, add --before \(items.last?.item.modRevision ?? .zero)") }
     }
     return items.isEmpty ? .no : .ok

@@ -118,6 +118,14 @@ extension Invocation {
 
   var keyspaceName: String { text("--keyspace") ?? Nation.england.description }
 
+  func hintAtWhyNoKeyMatched() {
+    if argument(0)?.contains("*") == true {
+      console.say("'*' is not a wildcard: 'kv range' and 'kv delete' take a prefix without it, and --prefix")
+    } else if !has("--keyspace") {
+      console.say("for a key of another nation, add --keyspace NAME")
+    }
+  }
+
   /// A key of the command line.
   func key(_ word: String) throws(CommandFailure) -> Key {
     guard has("--hex-keys") else { return Key(word) }

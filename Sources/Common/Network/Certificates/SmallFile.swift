@@ -22,10 +22,17 @@ package struct SmallFile: Hashable, Sendable {
     guard ferror(file) == 0, fstat(fileno(file), &status) == 0 else {
       throw TLSError("cannot read '\(path)': \(errnoText(errno))")
     }
+    // Check the kind of file before its mode, because the advice to run chmod would mislead about a public file.
+    if isSecret, !hasPEMBlock("PRIVATE KEY"), hasPEMBlock("CERTIFICATE") || hasPEMBlock("PUBLIC KEY") {
+      throw TLSError("'\(path)' holds no private key, only a public one: give the matching .key file")
+    }
     guard !isSecret || status.st_mode & 0o027 == 0 else {
       throw TLSError(
         "other users can read or change the key '\(path)': run 'chmod 600 \(path)', or use 640 if its group must read it"
       )
     }
   }
+
+  /// Whether the file has a PEM block whose label ends with `label`.
+  func hasPEMBlock(_ label: String) -> Bool { bytes.firstRange(of: Array("\(label)-----".utf8)) != nil }
 }

@@ -80,7 +80,7 @@ extension Reactor {
     // A peer without TLS closes the connection at once. A later close points to a network problem instead.
     guard now - link.handshakeBegun < .milliseconds(1_500) else {
       return noteFailure(
-        connection, TLSError("the handshake stalled and was broken off: check the MTU and packet loss"))
+        connection, TLSError("the handshake stalled and was broken off: check the MTU, packet loss and CPU load"))
     }
     let hint = link.hasReceived ? "" : "; it may be running without TLS"
     noteFailure(connection, TLSError("the other side broke off the handshake\(hint)"))
@@ -177,7 +177,8 @@ extension Reactor {
     guard connection.tls == nil, let peer = connection.dialled, connection.input.count == alert.count,
       connection.input.take(alert.count) == alert
     else { return }
-    let error = TLSError("the other side requires TLS, but no certificate is configured here", isRefusal: true)
+    let error = TLSError(
+      "the other side requires TLS, but no certificate is configured here: see 'quartet help tls'", isRefusal: true)
     failureNews.append((connection.id, peer, nil, error))
   }
 

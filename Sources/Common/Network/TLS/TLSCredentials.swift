@@ -26,6 +26,9 @@ public final class TLSCredentials: Sendable {
 
     init(_ files: TLSFiles) throws(TLSError) {
       certificate = try SmallFile(files.certificate)
+      if certificate.hasPEMBlock("PRIVATE KEY"), !certificate.hasPEMBlock("CERTIFICATE") {
+        throw TLSError("'\(files.certificate)' holds no certificate, only a private key: give the matching .pem file")
+      }
       key = try SmallFile(files.key, isSecret: true)
       root = try SmallFile(files.root)
     }

@@ -25,6 +25,8 @@ public struct TakeCall: EncounterOperation {
     var others: [ResourceID] = []
     var alerts: [EncounterWarning] = []
     var isNumberTaken: Bool = false
+    /// True if one of `others` has the number that the caller gave, verified or not.
+    var isNumberOnOtherRecord: Bool = false
     var isWhole: Bool = false
   }
 
@@ -66,6 +68,8 @@ public struct TakeCall: EncounterOperation {
       let text =
         "these records may be the patient's: "
         + "check the details, and \(certain == nil ? "link the call" : "merge the records") if they match"
+        + (found.isNumberOnOtherRecord
+          ? ". One has the same number: if it is another person's, ask for the number again" : "")
       view.warnings.append(EncounterWarning(.possibleRecord, text, about: others.map { "\(R4.Patient.type)/\($0)" }))
     }
     view.warnings += details.warnings + found.alerts
@@ -118,6 +122,7 @@ extension TakeCall: Prepared, Reducible {
       certain: chosen?.id, others: others.map(\.record.id),
       alerts: others.flatMap { EncounterWarning.of($0.record.resource.alerts, inLookalike: $0.record.id) },
       isNumberTaken: related.contains { !identity.verified.isDisjoint(with: $0.record.identity.verified) },
+      isNumberOnOtherRecord: others.contains { $0.record.identity.numbers.contains(where: identity.numbers.contains) },
       isWhole: true)
   }
 }

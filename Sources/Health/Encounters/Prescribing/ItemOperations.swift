@@ -126,7 +126,8 @@ public struct RecordDispense: EncounterOperation {
       view.warnings.append(
         EncounterWarning(
           .replaced,
-          "'dispenseRequest.performer' is now \(pharmacy), so the item was removed from the previous pharmacy's list",
+          "'dispenseRequest.performer' is now \(pharmacy), so the item was removed from the list of \(first). "
+            + "If that is a mistake, void the dispense",
           about: [loaded.reference]))
     }
     if changed.pharmacy != pharmacy { changed.setPharmacy(pharmacy) }

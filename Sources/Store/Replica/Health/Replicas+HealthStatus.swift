@@ -91,7 +91,8 @@ extension Replicas {
     }
     if !unreliable.isEmpty {
       let names = unreliable.map(\.name).joined(separator: ", ")
-      warnings.append("probes of \(names) are often late, which suggests packet loss or congestion: \(Self.runbook)")
+      warnings.append(
+        "probes of \(names) are often late, which suggests packet loss, congestion or high CPU load: \(Self.runbook)")
     }
     return warnings
   }

@@ -98,6 +98,13 @@ struct RelatedRecordTests {
     )
   }
 
+  @Test("The warning says if a possible record has the caller's number", arguments: [false, true])
+  func sameNumber(isGiven: Bool) async throws {
+    _ = try await william()
+    let taken = try await take(isGiven ? Self.person("Bill") : Self.person("Bill", number: nil))
+    #expect(taken.warnings.first { $0.code == .possibleRecord }?.message.contains("the same number") == isGiven)
+  }
+
   @Test("A nickname hides no repeat caller")
   func repeatCaller() async throws {
     for _ in 0..<2 { _ = try await take(Self.person(gender: nil)) }

@@ -80,6 +80,7 @@ extension EncounterDesk {
     let place =
       asked.result.made["location"].map { "; the dispatcher was \(news) of the new location, \($0.reference)" } ?? ""
     return "merged into the open request for the same need" + place
+      + ". A repeated request can raise its priority, but not lower it"
   }
 
   fileprivate func allocate() async throws -> ExitCode {

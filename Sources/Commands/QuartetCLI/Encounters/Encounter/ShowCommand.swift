@@ -59,7 +59,7 @@ extension EncounterDesk {
       }
       return report(silent: parts.silent)
     } catch let failure as CommandFailure where failure.code == EncounterError.Code.notFound.name {
-      console.say(failure.message)
+      console.say(await namingActualType(in: failure).message)
       return .no
     }
   }
