@@ -7,8 +7,10 @@ import QuartetTopology
 public struct Forecast: Hashable, Sendable {
   /// The failures that the group would stop tolerating, and that an administrator has not yet accepted.
   public private(set) var losses: Set<NamedLoss> = []
-  /// The subset of ``losses`` that would stop writes even before the change. Leaders still need them to be accepted,
-  /// because they first remove outgoing voters that are down, and use that smaller group as the baseline.
+  /// The failures in ``losses`` that the group does not tolerate even before the change.
+  ///
+  /// An administrator must still accept them. The leader begins by removing outgoing voters that are down, which can
+  /// make the group tolerate these failures again, so a later step would count as giving that tolerance up.
   public private(set) var existingLosses: Set<NamedLoss> = []
   /// What would block the change even if all losses were accepted, or nil if it would complete.
   public private(set) var obstacle: MembershipWait?

@@ -98,8 +98,9 @@ struct MembershipPlan {
 
   /// Returns the failures that `voters` tolerate and `next` would not.
   ///
-  /// A node, supplier or nation without a ready voter yet has no baseline. It is reported only if the group currently
-  /// tolerates the loss of any one of that kind, because otherwise no existing tolerance is given up.
+  /// A node, supplier or nation that has no ready voter yet is a special case, because losing it now is trivially
+  /// harmless. For example, if `next` could not survive the loss of a new supplier, that is reported only if `voters`
+  /// survive the loss of any one supplier. Otherwise the group is no worse off than before.
   private func newLosses(from voters: Set<ReplicaID>, to next: Set<ReplicaID>) -> Set<NamedLoss> {
     let kinds: [(Member) -> NamedLoss?] = [
       { .node($0.node) }, { Supplier($0.supplier).map { .supplier($0) } }, { .nation($0.nation) },

@@ -75,7 +75,7 @@ public enum MembershipWait: Hashable, Sendable, CustomStringConvertible {
 
 extension MembershipWait.Shortfall: CustomStringConvertible {
   public var description: String {
-    // If enough voters are ready, the shortfall means that all of them are witnesses.
+    // A shortfall has two possible causes: too few voters are ready, or all the ready ones are witnesses.
     let count =
       ready < needed
       ? "\(ready) of \(voters) voters \(ready == 1 ? "is" : "are") ready, \(needed) needed"

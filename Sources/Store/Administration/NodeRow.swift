@@ -16,8 +16,9 @@ public struct NodeRow: Hashable, Sendable {
 
   public let node: NodeDescription
   public let store: Identifier
-  /// The ids of all earlier data directories of this node, oldest first. The last one alone is not enough: a peer that
-  /// was down during two replacements still expects the first, and its claim must be recognised as outdated.
+  /// The ids of all earlier data directories of this node, oldest first. All are kept, because a peer that was down
+  /// during two replacements still expects the first directory and refuses the current one. This list shows that such a
+  /// peer is merely out of date.
   public let replaced: [Identifier]
   public let state: State
   /// Unknown JSON fields from newer versions, sorted by name and kept for writing back.

@@ -10,7 +10,7 @@ public struct RevokedRow: Hashable, Sendable {
   public let by: String
   public let at: String
   public let reason: String
-  /// The new keys with which a revoked name is accepted again.
+  /// If the row revokes a name: the hashes of the new public keys that are allowed to use that name again.
   public var accepted: [Digest] = []
 
   public init(name: String, by: String, at: String, reason: String) {

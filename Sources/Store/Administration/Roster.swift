@@ -107,8 +107,9 @@ public struct Roster: Sendable {
   private mutating func editMembers(_ edit: ([GroupRow.Replica]) -> [GroupRow.Replica]) throws {
     let everybody = Set(voters.map(\.node.id))
     groups = try groups.mapValues { row in
-      // The edit might remove the last voter of a local quorum, which would make the row invalid. So let all voters of
-      // the cluster vote for now. `placedGroups()` chooses the real ones later.
+      // In a keyspace with a local quorum only some members vote, so the edit might remove the last voter and make the
+      // row invalid. To avoid that, temporarily mark all the cluster's voters as voters of the keyspace.
+      // `placedGroups()` makes the final choice later.
       let open = try row.home.map { try row.placing(everybody, by: $0.rule) } ?? row
       return try row.with(members: edit(open.members))
     }

@@ -8,7 +8,7 @@ public struct SupplierRow: Hashable, Sendable {
     case isolated
     /// The supplier is being readmitted: its new certificate authority is accepted, but its nodes do not vote yet.
     case returning
-    /// Its nodes vote again.
+    /// The supplier has been readmitted, and its nodes vote again.
     case readmitted
   }
 

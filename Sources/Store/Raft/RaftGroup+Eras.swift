@@ -44,8 +44,10 @@ extension RaftGroup {
     campaign(isTransfer: true, into: &effects)
   }
 
-  /// Returns a rejection unless the append proves that this replica's committed entries match the leader's log. The
-  /// check applies only until the replica has committed an entry of its term's era.
+  /// Returns a rejection unless the append proves that this replica's committed entries match the leader's log.
+  ///
+  /// A replica that comes from an earlier era may have committed different entries during a split brain. Once it has
+  /// committed an entry of the current era, the logs are known to match and the check is skipped.
   func refusal(ofUncompared request: AppendRequest) -> AppendReply.Result? {
     guard !hasCommittedInEra else { return nil }
     let previous = request.previous

@@ -21,7 +21,8 @@ struct Rejoining: Sendable {
   var isWaiting = false
   /// The newest last log entry that other voters reported. Cleared once this replica's log reaches it.
   var mustReach: EntryID?
-  /// The voter whose log ends at `mustReach`. Set only if the others that answered could elect a leader without it.
+  /// The voter that reported the newest log, which ends at `mustReach`, and that is therefore expected to become
+  /// leader. Nil unless this replica and the other voters that answered could also elect a leader without that voter.
   var holder: ReplicaID?
   /// Voters that had the newest log but did not become leader in time. Their logs are ignored, as if they were
   /// unreachable.
@@ -62,8 +63,9 @@ extension RaftGroup {
     return rejoining.inquiry?.hasMajority(with: replica, against: rejoining.isolated) == true ? timing.patience : nil
   }
 
-  /// Records which nodes are isolated. If a node is added during a rejoin, the inquiry restarts, because that node may
-  /// have reported false log entries or voters.
+  /// Records which nodes an administrator has isolated. If another node becomes isolated while this replica is
+  /// rejoining, the voters are queried afresh, because that node's earlier answer may have named false log entries or
+  /// voters.
   mutating func isolate(_ nodes: [NodeID]) {
     let hasGrown = !nodes.allSatisfy(rejoining.isolated.contains)
     rejoining.isolated = nodes
@@ -106,8 +108,8 @@ extension RaftGroup {
     for voter in inquiry.voters where voter != replica { effects.sends.append(message(to: voter, .question)) }
   }
 
-  /// Queries a leader or candidate that is in no configuration known here. All known voters may have been replaced, and
-  /// the answer lists the current ones.
+  /// Sends the rejoin query to a leader or candidate that this replica does not know as a voter. All the voters that it
+  /// knows may have been replaced while it was down, and the sender's answer will list the current ones.
   mutating func askStranger(_ heard: Message, into effects: inout Effects) {
     switch heard.body {
     case .heartbeat, .preVote, .vote:
@@ -149,11 +151,13 @@ extension RaftGroup {
   mutating func endInquiryWhenAnswered(into effects: inout Effects) {
     guard let inquiry = rejoining.inquiry, !hardState.suspended || !inquiry.answers.isEmpty else { return }
     let reach = inquiry.reach(for: replica, patience: patience, isolated: rejoining.isolated, at: clock)
-    // A repeated inquiry needs all reachable voters. A mere majority could echo the stale `mustReach` that is being
-    // rechecked.
+    // The first inquiry can end once a majority has answered. A later one checks whether any voter still holds the
+    // entry `mustReach`, so it waits for all reachable voters. With only a majority, second-hand reports count too, and
+    // they could repeat the very entry that is in doubt.
     guard reach >= (isRejoining ? .enough : .everybody) else { return }
-    // If the newest reported entry has changed, stop ignoring voters. One of them may have recovered, and may hold the
-    // last copy of a write.
+    // If the newest reported entry is the same as in the last inquiry, its holder may be stalled, so consider ignoring
+    // that voter. If the entry has changed, count the ignored voters (`passedOver`) again, because one of them may have
+    // recovered and may hold the last copy of a write.
     if inquiry.newestEnd(reach, without: rejoining.passedOver) == rejoining.mustReach {
       ignoreStalledLogHolder(after: inquiry)
     } else {
@@ -175,8 +179,10 @@ extension RaftGroup {
     redrawElectionDeadline()
   }
 
-  /// Ignores the voter with the newest log if it has not become leader in time, so that it blocks elections no longer
-  /// than an unreachable voter would. Each inquiry skips at most one voter, because the next newest log may hold
+  /// Stops waiting for the voter with the newest log if it has not become leader in time.
+  ///
+  /// This replica refuses to vote for less complete logs, so a stalled voter could otherwise block elections for longer
+  /// than an unreachable one. Each inquiry ignores at most one more voter, because the next newest log may hold
   /// acknowledged writes that this replica has forgotten.
   private mutating func ignoreStalledLogHolder(after inquiry: Inquiry) {
     guard !hardState.suspended, !isRefused, clock >= nextInquiryTime, let end = rejoining.mustReach,

@@ -55,8 +55,8 @@ extension RaftGroup {
     guard own <= .drained, transferTarget == nil, clock >= stepDownPace.notBefore ?? clock else { return }
     func isFitter(_ peer: Progress) -> Bool {
       guard fitness(of: peer.replica) > own, diskAnswers(of: peer.replica) else { return false }
-      // A failing leader accepts any fitter peer. A drained or full leader still serves clients, so it can wait for a
-      // stable successor that will not transfer leadership back.
+      // A failing leader hands over to any healthier peer. A leader that is only drained or at its connection limit
+      // still serves clients, so it can wait for a stable successor that will not transfer leadership back.
       return own == .failing || (peer.wellSince != nil && !leaving.contains(peer.replica))
     }
     let untried = bestTarget { isFitter($0) && !lead.triedSuccessors.contains($0.replica) }
@@ -81,8 +81,9 @@ extension RaftGroup {
     var earlier = 0
     if let resigned, clock - resigned.at < timing.patience * 6 { earlier = min(resigned.count, 3) }
     guard let goal = lead.replicationGoal, replicated < goal.index else {
-      // A voter that the quorum needs may be far behind, which is not this leader's fault. In that case, require only
-      // one more entry by the deadline.
+      // Set the index that a quorum must reach by a deadline, or else this leader resigns. Normally that is the end of
+      // the log. But if the quorum depends on a voter that is still catching up, the delay is not this leader's fault,
+      // so require only one more entry.
       let isCatchingUp = replicated < commit.rawValue
       let index = isCatchingUp ? replicated + 1 : log.lastIndex.rawValue
       let time = timeToReplicate(isCatchingUp ? capacity.appendBytes : lead.uncommittedBytes)
@@ -101,8 +102,8 @@ extension RaftGroup {
     timing.electionMax * 3 + .microseconds(2 * Int64(min(bytes, 4 << 20)))
   }
 
-  /// Returns false if the voter is unreachable, suspended, receiving a snapshot or waiting for its disk. It would lag
-  /// under any other leader too.
+  /// Returns false if the voter is unreachable, suspended, receiving a snapshot or waiting for its disk. Such a voter
+  /// would lag under any leader, so its lag is no reason for this leader to resign.
   private func couldAcknowledge(_ voter: ReplicaID) -> Bool {
     guard let peer = progress(of: voter) else { return voter == replica }
     let isHeard = clock - peer.contact < timing.electionMax

@@ -4,8 +4,8 @@ public import QuartetBase
 public struct Standing: Hashable, Sendable {
   /// Where the sender's log ends.
   public var last: EntryID
-  /// The newest entry that other voters reported to the sender during its own rejoin, if its log has not reached it
-  /// yet.
+  /// A second-hand report: the newest log entry that the sender learnt of from other voters when it rejoined. Nil once
+  /// the sender's own log has reached that entry.
   public var told: EntryID?
   /// Whether the sender is itself still rejoining. If so, this reply may omit entries that the sender has lost.
   public var isRejoining: Bool
@@ -54,19 +54,22 @@ struct Inquiry: Sendable {
   /// How complete the set of answers is.
   enum AnswerCoverage: Int, Comparable {
     case tooFew
-    /// A majority has answered, counting neither the asker nor other rejoining voters. For any entry that the asker
-    /// helped to commit, one of them holds it or knows of it. This is also true if the configuration has changed by one
-    /// voter, because the two majorities still share a voter other than the asker.
+    /// A majority of the voters has answered, not counting the asking replica or other voters that are rejoining.
+    ///
+    /// This majority overlaps every majority that has committed an entry. So if the asking replica has forgotten a
+    /// committed entry, a voter that answered holds it or knows of it. The overlap remains if the configuration has
+    /// changed by one voter.
     case enough
-    /// Every voter has answered, except those that timed out or are isolated. Second-hand reports of log entries are
-    /// then not needed.
+    /// Every voter has answered, except those that timed out or are isolated. Each has described its own log, so what
+    /// voters have heard about each other's logs is not needed.
     case everybody
     static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
   }
 
   /// When the inquiry began. The timeout for a voter that has never answered runs from here.
   let began: Moment
-  /// The voters that timed out in the previous inquiry. This one waits only a tenth of the timeout for them.
+  /// The voters that timed out in the previous inquiry. The current inquiry waits for them for only a tenth of the
+  /// usual timeout.
   private let givenUp: [ReplicaID]
   /// When the query was last sent to all voters.
   var asked: Moment
@@ -95,10 +98,12 @@ struct Inquiry: Sendable {
 
   var highestTerm: Term { answers.map(\.term).max() ?? .zero }
 
-  /// The newest log end that may hold a committed entry.
+  /// Returns the newest log entry that the voters have reported, ignoring the voters in `passedOver`. Any entry up to
+  /// that one may have been committed.
   func newestEnd(_ reach: AnswerCoverage, without passedOver: [ReplicaID]) -> EntryID? {
-    // Once all reachable voters have answered, ignore second-hand reports (`mustReach`). Otherwise voters would keep
-    // passing on the id of an entry that none of them holds.
+    // An answer gives the voter's own last entry (`last`), and perhaps a newer one that it has only heard of
+    // (`mustReach`). Ignore the latter once all reachable voters have answered. Otherwise voters would keep passing on
+    // the id of an entry that none of them holds.
     let voters = voters
     let answers = answers.filter { voters.contains($0.voter) && !passedOver.contains($0.voter) }
     let ends = answers.map(\.last) + (reach == .everybody ? [] : answers.compactMap(\.mustReach))
@@ -141,7 +146,8 @@ struct Inquiry: Sendable {
     return members.filter { $0.role != .learner && nodes.contains($0.node) }.map(\.replica)
   }
 
-  /// Whether some voters are isolated, and those that have answered are a majority together with the asker.
+  /// Returns true if at least one voter is on an isolated node, and `asker` forms a majority with the voters that have
+  /// answered it.
   func hasMajority(with asker: ReplicaID, against isolated: [NodeID]) -> Bool {
     let present = answers.map(\.voter) + [asker]
     return !voters(on: isolated).isEmpty && halves.allSatisfy { $0.count(where: present.contains) > $0.count / 2 }
@@ -161,8 +167,8 @@ struct Inquiry: Sendable {
     let others = voters.filter { $0 != asker }
     let replies = answers.filter { others.contains($0.voter) }
     if replies.count == others.count { return .everybody }
-    // Before giving up on a voter, require the others to have answered since the latest query. An older answer may omit
-    // what the missing voter passed on before it stopped.
+    // Before giving up on an unreachable voter, require the other voters to have answered the latest query. The
+    // unreachable voter may have sent them more entries before it stopped, which their older answers would not show.
     let isSettled = others.filter { !excused.contains($0) }.allSatisfy { other in
       let heard = replies.first { $0.voter == other }?.at
       let patience = heard == nil && givenUp.contains(other) ? patience.map { $0 / 10 } : patience

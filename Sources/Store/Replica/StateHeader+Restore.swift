@@ -2,8 +2,11 @@ import QuartetBase
 import QuartetModel
 
 extension StateHeader {
-  /// The revisions of the rows that the last restore itself wrote, as opposed to those it copied from a backup. They
-  /// lie between the revisions that the restore skipped and the first log entry. Nil if there are none.
+  /// The revisions of the rows that the last restore created itself, such as placeholders for the requests that it
+  /// undid. Nil if there are none.
+  ///
+  /// A restore leaves a gap in the revisions after the backup's rows (`skipped`). Its own rows follow that gap, and
+  /// precede the new cluster's first log entry.
   var restoreRevisions: ClosedRange<Revision>? {
     guard let lastSkipped = skipped.last?.upperBound, lastSkipped.rawValue < base else { return nil }
     return Revision(lastSkipped.rawValue + 1)...Revision(base)

@@ -119,8 +119,8 @@ public struct AccessRules: Hashable, Sendable {
       isKnown = true
     }
     amounts.fill(from: Share.standard)
-    // Charge a forwarded caller without a grant to the server that forwarded it. Otherwise a stolen server key would
-    // get a fresh quota for each name that it invents.
+    // If a server forwards a request for a caller that has no grant, count the usage under the server's name. Otherwise
+    // someone with a stolen server key could get a fresh quota for each caller name that they invent.
     return Share(name: isKnown || !caller.isPassedOn ? name : caller.writer.via, amounts: amounts)
   }
 
@@ -141,7 +141,8 @@ public struct AccessRules: Hashable, Sendable {
   /// Returns an authorisation error, or nil if the caller may perform `act`. The message names the caller, but never a
   /// key.
   ///
-  /// - Parameter restoreRevisions: the revisions of a restore's placeholder records, which callers may overwrite.
+  /// - Parameter restoreRevisions: the revisions at which a restore wrote placeholders for the requests that it undid.
+  ///   Unlike other request records, those placeholders are allowed to be overwritten.
   public func refusal(
     of act: Act, in keyspace: String, by caller: Caller, restoreRevisions: ClosedRange<Revision>? = nil
   ) -> Failure? {
@@ -240,13 +241,13 @@ public struct AccessRules: Hashable, Sendable {
     }
   }
 
-  /// Returns a description of `act` if it counts as cluster administration, and nil otherwise. A supplier's stolen key
-  /// must never be enough for such an action.
+  /// Returns a description of `act` if it counts as cluster administration, and nil otherwise. Such actions need an
+  /// administrator's certificate, so that a key stolen from a supplier is never enough for them.
   private static func steering(_ act: Act, in keyspace: String) -> String? {
     if case .steer(let description) = act { return description }
     guard case .write(let body) = act, keyspace == system else { return nil }
 
-    // A compaction would erase the record of earlier members and revocations.
+    // Compacting `system` counts as administration, because it erases the record of earlier members and revocations.
     if case .compact = body { return "compact 'system'" }
 
     let touchesControlRows = Command(envelope: Envelope(), body: body).touched.contains {

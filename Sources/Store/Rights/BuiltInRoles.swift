@@ -120,8 +120,8 @@ extension Role {
     records.rights.filter { $0.keyspace == nil }
       + [Right(.read, in: AccessRules.system, KeyPrefix.controlRows)])
 
-  /// Prefixing a role's name with this in a grant or token restricts the role to `quartet serve`. Nodes know no role of
-  /// the prefixed name, so it gives no direct access to them.
+  /// A grant or token that names `serve.ROLE` gives ROLE only for requests through `quartet serve`, which strips this
+  /// prefix. Nodes treat the prefixed name as an unknown role, so it allows nothing on a direct connection.
   package static let servePrefix = "serve."
 
   package static func plainName(_ name: String) -> String {

@@ -7,7 +7,8 @@ enum KeyPrefix {
   // MARK: Resources
 
   static let bodies = "r/"
-  /// A head holds a resource's version, status and chain digest.
+  /// The prefix of heads. A head is a row that holds a FHIR resource's version, status and hash chain digest,
+  /// separately from its content (the body).
   static let heads = "v/"
   static let oldBodies = "h/"
   static let oldHeads = "hv/"
@@ -20,9 +21,11 @@ enum KeyPrefix {
 
   static let findings = resources("Observation", "Condition", "Procedure", "AllergyIntolerance")
 
-  /// The heads (version records) of directory resources, which services read to check that a reference exists. Do not
-  /// add resource types that belong to an encounter: services assume that if they can read such a head, they can read
-  /// its body too.
+  /// The heads (version records) of directory resources such as organisations. Services read a head to check that a
+  /// referenced resource exists.
+  ///
+  /// This list gives access to heads without their bodies. Do not add resource types that belong to an encounter,
+  /// because for those types services assume that a readable head implies a readable body.
   static let directoryHeads = [
     "Organization", "Practitioner", "PractitionerRole", "HealthcareService", "Location", "Device",
   ].map { "\(heads)\($0)/" }
@@ -80,8 +83,8 @@ enum KeyPrefix {
   /// This row holds the fingerprint of the secret keys with which the index rows were computed.
   static let indexKeySeal = "meta/index-keys"
 
-  /// The prefix for new kinds of row. Older versions of the consistency checker would report them as unknown under any
-  /// prefix that they know.
+  /// New kinds of row go under this prefix. Under one of the older prefixes, earlier versions of the consistency
+  /// checker would report them as unknown rows.
   static let allNewerRows = "quartet/"
   /// This row marks a keyspace as having the index rows that version 0.3.0 introduced.
   static let fullyIndexedMark = "quartet/indexed"

@@ -1,8 +1,10 @@
 import QuartetBase
 import QuartetModel
 
-// Write-once rows. All services depend on the index key fingerprint (`seal`), the fully-indexed marker (`mark`) and the
-// request records. Write permission therefore allows creating these rows, but not overwriting them.
+// Write permission allows creating the following rows, but not overwriting them, because all services depend on them:
+// - the fingerprint of the secret keys with which the indexes are computed (`seal`);
+// - the marker which says that a keyspace has all its index rows (`mark`);
+// - the records of requests.
 //
 // The leader authorises a write before appending it to the log, when it cannot know which rows will exist. So a put
 // counts as a creation only if its transaction has a compare that requires the key to be absent.
@@ -12,15 +14,16 @@ extension Transaction {
   private static let mark: Key = Key(KeyPrefix.fullyIndexedMark)
   private static let requestRecords: KeyRange = KeyRange(prefix: Key(KeyPrefix.requestRecords))
 
-  /// Returns the write-once keys whose values this transaction may replace.
-  ///
-  /// - Parameter restoreRevisions: the revisions at which a restore wrote placeholder records for the requests that it
-  ///   undid. These may be overwritten, which a service does when it rolls back a cross-border request.
+  /// Returns the write-once keys that this transaction could overwrite, because it puts them without checking that they
+  /// are absent. The caller needs delete permission for these keys.
+  /// - Parameter restoreRevisions: the revisions at which a restore from backup wrote a placeholder record for each
+  ///   request that it undid. A key is not returned if the transaction checks that it holds such a placeholder, because
+  ///   a service must overwrite the placeholder to roll back a request that spans two nations.
   func replacedWriteOnceKeys(restoreRevisions: ClosedRange<Revision>?) -> [Key] {
     var replaced: [Key] = []
     for case .put(let key, _, _) in success where Self.isWriteOnce(key) {
-      // Services create the marker and the fingerprint in one transaction, which checks only that the fingerprint is
-      // absent.
+      // Services create the fully-indexed marker (`mark`) and the key fingerprint (`seal`) in one transaction, which
+      // checks only that `seal` is absent. So accept that check for `mark` too.
       let comesWithSeal = key == Self.mark && demandsAbsence(of: Self.seal)
       let isAllowed = demandsAbsence(of: key) || comesWithSeal || demands(key, writtenAt: restoreRevisions)
       if !isAllowed { replaced.append(key) }

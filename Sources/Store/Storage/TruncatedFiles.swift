@@ -17,7 +17,8 @@ package struct TruncatedFiles {
     package let keyspace: String
     package let from: UInt64
     package let through: UInt64
-    /// The start of the last entry's hash, because different entries may be truncated at the same indexes.
+    /// A prefix of the last entry's hash. It distinguishes two truncations that removed different entries at the same
+    /// indexes.
     fileprivate let hash: String
 
     package var id: String { "\(keyspace)-\(from)-\(through)-\(hash)" }
@@ -124,7 +125,7 @@ package struct TruncatedFiles {
 
 extension TruncatedFiles.Name {
   fileprivate init?(file: String) {
-    // A keyspace's name may contain hyphens.
+    // Count the last three fields from the end, because the keyspace's name before them may itself contain hyphens.
     let parts = file.split(separator: "-", omittingEmptySubsequences: false)
     guard parts.count >= 6, parts[0] == Self.prefix, let number = UInt32(parts[1]),
       let from = UInt64(parts[parts.count - 3]), let through = UInt64(parts[parts.count - 2]),

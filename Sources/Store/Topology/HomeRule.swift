@@ -52,7 +52,8 @@ public struct HomeRule: Hashable, Sendable {
     let fit = candidates.filter { present.contains($0.id) || !silent.contains($0.id) }
     func seats(_ nodes: [NodeDescription], avoiding avoided: Set<NodeID>) -> [VoterCandidate] {
       nodes.sorted { $0.id < $1.id }.map { node in
-        // An unreachable voter costs 6, so that it is worse than replacing all five voters.
+        // The search minimises this cost. A new voter costs 1 and an unreachable voter costs 6, so that even replacing
+        // all five voters is preferred to keeping an unreachable one.
         let changes = (present.contains(node.id) ? 0 : 1) + (avoided.contains(node.id) ? 6 : 0)
         return VoterCandidate(node: node, changes: changes, otherVotes: otherVotes[node.id] ?? 0)
       }

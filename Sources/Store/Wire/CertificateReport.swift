@@ -37,7 +37,8 @@ package struct CertificateReport: Hashable, Sendable {
   }
 
   package var holders: [Holder]
-  /// The principal prefixes whose list of holders is incomplete, because there were more than the node keeps.
+  /// The name prefixes under which the node has seen more certificate holders than it can track. For names with these
+  /// prefixes, `holders` is incomplete.
   package var overflowed: [String]
 
   fileprivate static let holdersMax: Int = 1 << 20

@@ -11,7 +11,8 @@ extension NodeStatus {
     public var featureLevel = Versions.featureLevel
     /// The revision of `system` that the node's cluster metadata was read at, or zero if it has none.
     public var controlRevision = Revision.zero
-    /// The cluster's nodes according to that metadata, or else according to the node's settings.
+    /// The cluster's nodes, from this node's copy of the cluster metadata, or from its settings if the metadata lists
+    /// none.
     public var members: [ClusterMap.Node] = []
     /// Nil if the node speaks only protocol 2. Use ``NodeStatus/facts``, which works for all versions.
     package var facts: Facts?

@@ -15,15 +15,15 @@ extension NodeStatus {
   }
 
   private func releasedFacts(of group: Group) -> ReplicaFacts {
-    // If any replica is quarantined, `notServing` names each affected keyspace, so a keyspace that it omits still
-    // serves.
+    // `notServing` is one message for the whole node. If any replica is quarantined, the message names each affected
+    // keyspace, so a keyspace that it does not name is still being served.
     let isAboutOthers = groups.contains { $0.role == "quarantined" } && !says("\(group.keyspace): ")
     let waitsWithoutEnd = says("to tell how far their logs are") && !says(" s more at most")
     return ReplicaFacts(
       group: group.group, serves: notServing.isEmpty || isAboutOthers,
       hasLostEntries: group.role == "suspended" && (waitsWithoutEnd || says("; it is being caught up")),
       configurationIndex: 0,
-      // Older nodes report a last contact of zero for a follower that has never answered.
+      // Omit followers that have never answered, which older nodes report with a last contact of zero.
       heard: group.followers.filter { $0.lastContact > .zero || $0.match > 0 }.map(\.node))
   }
 

@@ -37,8 +37,8 @@ package enum ScrubCursor: Hashable {
     }
   }
 
-  /// The revision up to which the table of rows has been checked. Nil while the cursor is at a key, and the maximum
-  /// once that table is done.
+  /// The revision up to which the scrub has checked the table of rows. Nil while it is still scanning by key, and
+  /// `Revision(.max)` once it has moved on to the later tables.
   package var checkedRevision: Revision? {
     switch self {
     case .key: nil

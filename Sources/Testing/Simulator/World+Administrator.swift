@@ -49,7 +49,8 @@ extension World {
     if plan.isPlaced, random.oneIn(4), beginNationPartition() { return true }
     switch mischief {
     case .membership, .expel, .aimAtElection, .aimAtChange, .duel, .wipe, .double, .rot: break
-    // Never roll a disk back ahead of a ``BareMajority`` phase, because a bare quorum is then not guaranteed to serve.
+    // Skip disk rollbacks if a ``BareMajority`` phase is planned (`laggard` is set). That phase requires a minimal
+    // quorum to serve, which is not guaranteed after a rollback.
     case .restoreBackup where laggard != nil: break
     default: guard random.oneIn(laggard == nil ? 5 : 2) else { return false }
     }

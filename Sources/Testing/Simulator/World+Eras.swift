@@ -30,8 +30,8 @@ enum EraStep: CaseIterable {
   }
 }
 
-/// Simulates era changes, which complete membership changes. It starts them itself in simulations without cluster
-/// metadata, and kills leaders in the middle of them.
+/// Simulates the last step of a membership change, in which the leader starts a new era, and kills leaders during that
+/// step. If the simulation has no cluster metadata to trigger the step, the simulator proposes it directly.
 extension World {
   /// Returns the era of the group's last committed entry, which is the number of its last completed membership change.
   func endedEra(of group: GroupID) -> UInt32 { checks.facts.committed(group).entries.last?.term.era ?? 0 }

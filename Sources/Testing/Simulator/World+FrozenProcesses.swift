@@ -55,8 +55,10 @@ extension World {
     return false
   }
 
-  /// Returns true if the node leads a group more than three seconds after the faults ended. Clients must then reach it
-  /// even if it has not detected its rollback, because a rollback of under a second is never detected.
+  /// Returns true if the node leads a group more than three seconds after the faults ended.
+  ///
+  /// Clients normally avoid a node until it has detected its rollback. But a rollback of under a second is never
+  /// detected, so without this exception they could be kept from the leader for ever.
   private func leadsAfterHealing(_ node: Int) -> Bool {
     guard let healed, now - healed > .seconds(3), core.contains(node) else { return false }
     return genesis.groups.contains { leader(of: $0.group) == node }

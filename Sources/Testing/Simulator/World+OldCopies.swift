@@ -32,8 +32,9 @@ extension World {
       guard survival.sound.contains(node), !(disks?.guardian.isDamaged(node) ?? false), !hasRot(node),
         toleratesFailure(chosen.map(\.node) + [node])
       else { continue }
-      // Add a further copy only if the voters have not changed since it was made. Older copies could elect each other
-      // and cause a split brain, which only the ``Relapse`` scenario can check.
+      // Roll back an additional node only if the voters have not changed since its disk was copied. Several nodes with
+      // an outdated list of voters could elect their own leader, and only the ``Relapse`` scenario can check such a
+      // split brain.
       if chosen.isEmpty || backup.voters == voters(knownTo: node) { chosen.append(backup) }
     }
     guard !chosen.isEmpty else { return }

@@ -23,13 +23,13 @@ struct Relapse {
     case unrules
     /// A short wait, so that the membership change reaches every disk.
     case settles
-    /// The copies run behind a network partition.
+    /// The rolled-back nodes run from their old disk copies, partitioned from the other nodes.
     case rivals
-    /// The copies briefly receive messages from the other nodes, until one of them learns of the newer era.
+    /// The rolled-back nodes briefly receive messages from the others, until one learns of the cluster's newer era.
     case glimpses
-    /// The copies are partitioned again, for long enough to hold an election.
+    /// The rolled-back nodes are partitioned again, for long enough to hold an election.
     case partedAgain
-    /// The partition is healed, and the copies must adopt the cluster's history.
+    /// The partition is healed, and the rolled-back nodes must adopt the real cluster's history.
     case meets
   }
 
@@ -45,11 +45,11 @@ struct Relapse {
   var oldDisks: [any NodeDisk] = []
   /// The up-to-date disks that the copies replaced. The nodes get them back when the scenario ends.
   var putAway: [World.Backup] = []
-  /// Each group's era (membership change number) when the copies started.
+  /// Each group's era (membership change number) in the real cluster at the time of the rollback.
   var eras: [GroupID: UInt32] = [:]
-  /// How many more of the other nodes may crash.
+  /// How many more crashes the simulator may inject into the nodes that were not rolled back.
   var crashesLeft: Int
-  /// The furthest that a snapshot transfer to each copy has got, in bytes, by node and group.
+  /// The most snapshot bytes that each rolled-back node has received so far, by node and group.
   var received: [Int: [GroupID: UInt64]] = [:]
 }
 
@@ -98,8 +98,8 @@ extension World {
     case .waits(let step): continueShrinking(known, step, isOver: isOver)
     case .settles: if isOver { startOldDisks(known) }
     case .rivals:
-      // In the variant with a stalled membership change, the real cluster has removed all rolled-back nodes but the
-      // first, and refuses their connections. So transfer leadership among the copies to that first node.
+      // In the variant with a stalled membership change, make `restored[0]` the leader of the rolled-back nodes. It is
+      // the only one that can later reach the real cluster, which has removed the others and refuses their connections.
       driveDivergentCopies(known.restored, towards: known.isOfWaitingChange ? nodes[known.restored[0]].id.name : "")
       guard isOver else { return }
       if known.isOfWaitingChange { countChangeAmongCopies(known) }
@@ -117,12 +117,13 @@ extension World {
     }
   }
 
-  /// How long the copies may take to adopt the cluster's history. With the smallest chunk sizes, transferring all
-  /// groups' snapshots outlasts the simulation's fault phase, so the limit is that whole phase.
+  /// The time allowed for the rolled-back nodes to adopt the real cluster's history. With very small snapshot chunks,
+  /// the transfers can outlast the whole period in which faults are injected, so all of that period is allowed.
   private var convergenceTimeout: Interval { plan.knobs.snapshotChunkBytes < 1_000 ? options.faultyTime : .seconds(30) }
 
-  /// Extends the copies' deadline, and returns true, if a snapshot transfer has got further than before. Transfers can
-  /// be slow because the simulated network, unlike TCP, reorders chunks, so that each repeated offer delivers only one.
+  /// Gives the rolled-back nodes more time to catch up, and returns true, if a snapshot transfer has made progress.
+  /// Transfers can be slow because the simulated network, unlike TCP, reorders chunks, so that each retry may deliver
+  /// only one more chunk.
   private func extendDeadlineOnProgress(_ known: Relapse) -> Bool {
     var received = known.received
     for node in known.restored {
@@ -220,8 +221,9 @@ extension World {
   private func healPartitionBriefly(_ known: Relapse) {
     note("the rolled-back nodes briefly receive messages from the other nodes")
     network.heal()
-    // Sometimes keep dropping the copies' outgoing messages. The other nodes then cannot refuse them, so only the ban
-    // on campaigning in a newer era stops the copies from electing a leader.
+    // Sometimes heal only one direction, so that the rolled-back nodes can receive from the others but not send to
+    // them. They are then never refused, which tests that one rule alone stops them from electing a leader: a replica
+    // must not campaign after seeing an era that its log lacks.
     if random.oneIn(2) {
       let pairs = World.between(known.restored, others(than: known.restored))
       _ = network.cut(pairs.filter { known.restored.contains($0.from) }, .oneWayPartition)
@@ -242,8 +244,8 @@ extension World {
     enter(.meets, for: convergenceTimeout)
   }
 
-  /// Sends writes and leadership transfers to the copies' leaders, so that their logs and terms may overtake the real
-  /// cluster's.
+  /// Sends writes and leadership transfers to the leaders among the rolled-back nodes, so that their logs and terms can
+  /// overtake the real cluster's.
   private func driveDivergentCopies(_ rivals: [Int], towards successor: String) {
     for node in rivals {
       for (group, pulse) in zip(genesis.groups, nodes[node].pulses) where pulse.role == .leader {
@@ -268,8 +270,9 @@ extension World {
     crash(sound[random.below(sound.count)], restartAfter: random.interval(.milliseconds(1), .milliseconds(1_000)))
   }
 
-  /// Ends the scenario. The invariant checkers have not tracked the copies' data, so each node gets back the disk that
-  /// it had before, which is treated as an ordinary rollback.
+  /// Ends the scenario, and gives each rolled-back node the disk that it had before, because the invariant checkers
+  /// have not tracked what it wrote in between. That disk is out of date by then, so the swap is treated as an ordinary
+  /// rollback.
   func endRelapse() {
     guard let known = relapse else { return }
     relapse = nil

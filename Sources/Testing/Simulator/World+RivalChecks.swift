@@ -9,7 +9,7 @@ import QuartetWire
 extension World {
   static let rivalReadConnection = World.noConnection - 1
 
-  /// Returns true if the term belongs to the era that the real cluster had when the copies started, or to a later one.
+  /// Returns true if the term's era is at least the one that the real cluster had when the nodes were rolled back.
   func isOfClusterEra(_ term: Term, in group: GroupID) -> Bool { relapse?.eras[group].map { term.era >= $0 } ?? false }
 
   /// Returns true if the node's entry at `index` is divergent, that is, not part of the real cluster's history.

@@ -6,9 +6,10 @@ import QuartetWire
 /// The steps of a variant of the split-brain scenario (``Relapse``): the disks are copied while a change from seven
 /// voters to three is stalled.
 ///
-/// Four nodes are later rolled back to those copies, and one of them is among the three final voters. The copies'
-/// metadata still requests the change, so they remove the seventh voter by themselves. Their configuration then
-/// includes all the real cluster's voters, possibly at a higher log index.
+/// Suppose that the change keeps A, B and C out of the voters A to G. Later, C to F are rolled back to their disk
+/// copies. Their metadata still requests the change, and they are a majority of seven, so they remove the unreachable G
+/// by themselves. Their divergent configuration then includes all the real cluster's voters, possibly at a higher log
+/// index than the real configuration.
 enum StalledShrinkStep {
   /// Two of the three final voters are partitioned, so that the change cannot complete. They are never rolled back.
   case isCutOff(cut: Int)

@@ -44,9 +44,10 @@ extension Availability {
     /// The message for clients of a replica that has not joined yet, or was removed.
     private(set) var absence: String?
 
-    /// Takes the replica out of service. Returns false if it is already quarantined and that quarantine stays in force.
-    /// A quarantine for a divergent log gives way to one for corruption, because the former does not mark the state
-    /// file as unusable.
+    /// Takes the replica out of service, and returns whether the new quarantine took effect.
+    ///
+    /// An existing quarantine normally stays in force. But one for a divergent log (`isContradicted`) is replaced by
+    /// one for corruption, because only the quarantine for corruption marks the state file as unusable.
     @discardableResult
     mutating func beginQuarantine(_ new: Quarantine) -> Bool {
       if let quarantine, !quarantine.isContradicted || new.isContradicted { return false }

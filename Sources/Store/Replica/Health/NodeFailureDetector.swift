@@ -62,8 +62,8 @@ struct NodeFailureDetector: Sendable {
     }
   }
 
-  /// Returns the nodes that at least two suppliers report as unreachable. An `ignored` node's report counts only
-  /// against itself.
+  /// Returns the nodes that at least two suppliers report as unreachable. What a node in `ignored` reports about other
+  /// nodes is skipped, but it can still report itself.
   private func unreachable(ignoring ignored: Set<NodeID>) -> Set<NodeID> {
     var suppliers: [NodeID: Set<String>] = [:]
     for (sender, (report, supplier, _)) in reports {

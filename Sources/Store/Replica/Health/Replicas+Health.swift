@@ -61,8 +61,9 @@ extension Replicas {
 
   private func ownReport(at now: Moment) -> HealthReport {
     var report = HealthReport(unreachable: health.probes.nodes.filter { health.probes.failure(of: $0) != nil })
-    // A node that reaches no other supplier also reports itself as unreachable. Marking it as failing takes reports
-    // from two suppliers, and the same fault may delay the second.
+    // If this node reaches no other supplier, it lists itself as unreachable too. A node is marked as failing only when
+    // two suppliers report it, and its own report counts as one. That avoids waiting for a second peer's report, which
+    // the same fault may delay.
     if !report.unreachable.isEmpty, reachesNoOtherSupplier { report.unreachable.append(configuration.node) }
     report.isFull = clientPort.obstacle == .connectionLimit
     report.isStalled = isStalled || (clientPort.obstacle != nil && !report.isFull)
@@ -119,7 +120,8 @@ extension Replicas {
       return .atCapacity
     }
     if control.rows.isDrained(member.node) { return .drained }
-    // The other nodes of a failing leader's supplier often have the same fault, and are reported a moment later.
+    // If this node is failing, rank the other nodes of its supplier lower as successors (`recovering`). They often have
+    // the same fault, which is reported only a moment later.
     let mayShareFault =
       health.verdicts.failingSince[configuration.node] != nil && member.supplier == configuration.supplier
     return mayShareFault || health.verdicts.lastFailed[member.node] != nil ? .recovering : .fit

@@ -60,8 +60,9 @@ extension Replicas {
     return warnings
   }
 
-  /// Whether a majority of the nodes has failed probes for long enough to warn of a network fault. Returns false if
-  /// most peers do not answer on their peer links either.
+  /// Whether a majority of the nodes has failed health probes for long enough to warn of a network fault. Returns false
+  /// if most peers do not answer on their peer links either (`silentPeers`), because the fault is then not specific to
+  /// the client ports.
   package func hasNetworkFault(silentPeers: [String]) -> Bool {
     guard 2 * silentPeers.count <= health.probes.nodes.count else { return false }
     return health.verdicts.networkFault.map { $0.last - $0.since >= stallLimit / 2 } ?? false

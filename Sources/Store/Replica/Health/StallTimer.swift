@@ -7,8 +7,8 @@ struct StallTimer: Sendable {
   private var present: Interval = .zero
   private var previous: Interval = .zero
 
-  /// The longer of the current and previous waits, so that a lasting backlog does not look healthy each time a new wait
-  /// begins.
+  /// How long the index has been stalled: the wait for the current target or for the previous one, whichever is longer.
+  /// Without the previous wait, a lasting backlog would look healthy each time a new target is set.
   var duration: Interval { max(present, previous) }
 
   mutating func observe(_ index: LogIndex, goal: LogIndex, after elapsed: Interval) {

@@ -25,10 +25,12 @@ struct ControlState: Sendable {
   /// The metadata last read from the local replica. `ownAsOf` is a moment at which it was known to be current.
   var own: ControlCopy?
   var ownAsOf: Moment?
-  /// The era recorded in `own`. `eraCommand` raises it if an older program changed the members without doing so.
+  /// The era (membership change number) in the local replica's metadata. Older programs change the members without
+  /// incrementing the era, and `eraCommand` is then the write that increments it.
   var ownEra: UInt32 = 0
   var eraCommand: Command?
-  /// Whether a leader on this node is waiting for `ownAsOf` to advance before it continues a membership change.
+  /// Whether a leader on this node has paused a membership change until the local replica's metadata is confirmed to be
+  /// current (see `ownAsOf`).
   var isAwaited = false
   var reading: (job: UInt64, revision: Revision, asOf: Moment?)?
   /// Why the local replica's metadata cannot be used, or empty if it can.
@@ -40,8 +42,8 @@ struct ControlState: Sendable {
   var view = ControlView()
   /// When the metadata was last sent to peers. Nil means that it is due to be sent.
   var toldAt: Moment?
-  /// Peers that refused this node because their metadata is outdated, each with the number of further handshakes in
-  /// which to send them ours.
+  /// The peers that refused this node because their cluster metadata is outdated. This node sends them its own metadata
+  /// when it reconnects, and the value is the number of attempts left.
   var uninformed: [NodeID: Int] = [:]
   /// The address at which each peer answered last.
   var reached: [NodeID: String] = [:]
@@ -82,9 +84,11 @@ struct ControlState: Sendable {
   var isOutdatedByOwn: Bool {
     guard let own, problem.isEmpty, own.rows != copy.rows else { return false }
     if (ownEra, own.revision) > (rows.era, copy.revision) { return true }
-    // The local metadata is not newer, but wins if a leader confirmed it after the peer's copy was adopted. If the
-    // local era is older, this node may be on the outdated side of a split brain. Keep the peer's copy for 3 s longer
-    // then, so that a member of the other side has time to connect.
+    // The local metadata does not look newer than the peer's copy. Prefer it anyway if a leader has confirmed it as
+    // current since that copy was adopted.
+    //
+    // If the local metadata has an older era, that leader may be on the outdated side of a split brain. So keep the
+    // peer's copy for 3 s longer, which gives a member of the up-to-date side time to connect.
     let isBehind = ownEra < rows.era
     return ownAsOf.map { $0 > adopted + .seconds(isBehind ? 3 : 0) } ?? false
   }

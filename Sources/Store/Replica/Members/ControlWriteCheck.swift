@@ -52,8 +52,8 @@ struct ControlWriteCheck {
     }
     var needed = written.map(\.level).max() ?? 1
     guard let after = try? ControlRows(values.map { ControlCopy.Row(key: $0.key, value: $0.value) }) else {
-      // The result would not parse as metadata. Allow that in a cluster without metadata, which may use these keys for
-      // something else.
+      // After this write, the keys under `c/` would not parse as cluster metadata. Refuse it, unless the cluster has no
+      // metadata yet and the keys need only feature level 1. Such a cluster may be using them for its own data.
       return copy.rows.isEmpty && needed == 1 ? nil : damage
     }
     guard (rows.era...rows.era + Self.eraLeadMax).contains(after.era) else { return damage }
@@ -70,8 +70,9 @@ struct ControlWriteCheck {
     guard needed <= max(level, after.level ?? 1) else {
       return "this needs feature level \(needed): upgrade every node, then run 'quartet cluster upgrade --finish'"
     }
-    // Check the size limit only when adding a row of feature level 2 or above. The era and revocations are exempt, so
-    // access can still be withdrawn when the metadata is full.
+    // Enforce the metadata's size limit only on a write that adds a row needing feature level 2 or above, such as a
+    // token or a grant. The era row is exempt. So are revocations, so that access can still be withdrawn when the
+    // metadata is full.
     if written.contains(where: { $0.level > 1 && $0 != .era && !$0.isRevocation && copy.lacks($0) }),
       values.count > Self.rowsMax || values.values.reduce(0, { $0 + $1.count }) > Self.bytesMax
     {

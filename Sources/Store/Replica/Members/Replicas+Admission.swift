@@ -7,11 +7,11 @@ public import QuartetWire
 /// Decides which nodes belong to the cluster, using the cluster metadata if it lists them, and the Raft configurations
 /// otherwise.
 extension Replicas {
-  /// Returns a frame with the cluster metadata to send before the hello, if `callee` refused this node because its own
-  /// metadata is outdated.
+  /// Returns a frame with this node's cluster metadata, to be sent before the handshake's hello. It updates a `callee`
+  /// that has missed a membership change, and has therefore refused this node. Returns nil for other peers.
   public mutating func admission(for callee: NodeID) -> PeerFrame? {
-    // Allow one attempt for each address that the peer may have, then stop: an older program closes the connection on
-    // this unknown frame.
+    // Send the frame only once for each address that the peer may have. An older program does not know this frame and
+    // closes the connection, so sending it every time would prevent any handshake.
     guard let left = control.uninformed[callee], left > 0, let genesis else { return nil }
     control.uninformed[callee] = left - 1
     return .admission(genesis, control.copy)
@@ -19,8 +19,8 @@ extension Replicas {
 
   mutating func admitted(_ offered: Genesis, _ copy: ControlCopy, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard let genesis else {
-      // A blank node joins if the metadata lists it as a member. One of the bootstrap members must wait for 'cluster
-      // init' instead.
+      // This node belongs to no cluster yet. It joins if the offered metadata lists its data directory as a member. The
+      // exception is a member of the initial cluster, which must wait for 'quartet cluster init' instead.
       guard let row = (try? ControlRows(copy.rows))?.nodes[configuration.node], row.store == store,
         row.state == .member, damage.isEmpty, (try? offered.validate()) != nil,
         !offered.groups.contains(where: { $0.configuration.members.contains { $0.store == store } })
@@ -47,8 +47,10 @@ extension Replicas {
     return true
   }
 
-  /// Whether this node was removed and no member accepts it any longer. Old disk copies of removed nodes can form a
-  /// majority of their outdated configuration, so they must not treat refusing members as merely unreachable.
+  /// Whether this node was removed from the cluster, and no member accepts it any longer.
+  ///
+  /// Such a node must not treat the members that refuse it as merely unreachable. Otherwise several removed nodes,
+  /// started from old disk copies, could form a majority of their outdated configuration and elect a leader.
   func isShutOut(_ refusal: PeerRefusal, by peer: NodeID) -> Bool {
     refusal == .notAMember && control.rows.nodes[configuration.node]?.state ?? .member != .member
       && !links.links.contains { $0.isOutbound && isRecordedMember($0.node) } && isRecordedMember(peer)
@@ -68,8 +70,8 @@ extension Replicas {
   func boundStore(of node: NodeID, at now: Moment) -> Identifier? {
     guard let row = control.rows.nodes[node] else { return member(node)?.store }
     if row.state == .member || isStillNeeded(row) { return row.store }
-    // Accept a removed node while any group lacks a leader. A configuration that has not arrived here may still list
-    // it, and an election may need its vote.
+    // Accept a removed node while any group lacks a leader, because the election may need its vote: it may still be a
+    // voter in a Raft configuration that this node has not received.
     let patience = configuration.timing.electionMax * 2
     let lacksLeader = groups.contains { group in
       group.raft.role != .leader && group.raft.lastContactWithLeader.map { now - $0 > patience } ?? true
@@ -110,7 +112,8 @@ extension Replicas {
   /// answered is used.
   public var knownNodes: [ClusterMap.Node] {
     guard !control.rows.nodes.isEmpty else {
-      // After a restore, the settings may still list nodes that were lost.
+      // The metadata lists no nodes, so use the list in the settings. On an initial member, keep only the nodes that
+      // the cluster was bootstrapped with, because after a restore the settings may still list nodes that were lost.
       guard let founders = genesis?.groups.first?.configuration.members, !control.hasJoined else {
         return configuration.nodes
       }
@@ -135,7 +138,8 @@ extension Replicas {
     let votes = groups[slot].raft.configuration.member(groups[slot].replica)?.votes ?? false
     guard !votes else { return nil }
     if own.state != .member { return "this node was removed from the cluster" }
-    // A learner that is being promoted in a local-quorum keyspace was already serving clients, so it keeps doing so.
+    // Do not mistake an established node for a joining one. A node that votes in `system` can be a learner in a
+    // keyspace with a local quorum. It already serves clients there, and keeps doing so while it is promoted.
     let isLearner = groups[slot].raft.configuration.member(groups[slot].replica) != nil
     let votesInSystem =
       control.slot.flatMap { groups[$0].raft.configuration.member(groups[$0].replica)?.votes } ?? false

@@ -42,7 +42,8 @@ extension Replicas {
     if groups.contains(where: { $0.raft.configuration.member($0.replica)?.role == .learner }), isOpen {
       sendToAll(.links(links.mutual), into: &effects)
     }
-    // Drop refusals from peers that this node no longer dials, because they could never withdraw them.
+    // A peer withdraws its refusal of this node's data directory by accepting a later connection. So forget the
+    // refusals of peers that this node no longer dials, which would otherwise stay in force for ever.
     for (node, why) in causes.refusals where why.refusal.isOfOtherStore && !control.view.isReplaced {
       if !control.view.peers.contains(where: { $0.node == node }) { takenBack(by: node, at: now, into: &effects) }
     }
@@ -96,8 +97,8 @@ extension Replicas {
     adoptOwnRowsIfCurrent(at: now, into: &effects)
   }
 
-  /// Adopts the local replica's metadata if it is newer, or if the leader has confirmed it since a peer's copy was
-  /// adopted.
+  /// Switches to the cluster metadata in this node's own replica of `system`, if that is newer than the copy in use, or
+  /// if a leader has confirmed it as current since the copy in use was adopted.
   private mutating func adoptOwnRowsIfCurrent(at now: Moment, into effects: inout [ReplicaEffect]) {
     guard control.isOutdatedByOwn, let own = control.own else { return }
     do { try adoptControl(own, at: now, into: &effects) } catch { control.problem = "\(error)" }
@@ -144,8 +145,10 @@ extension Replicas {
     renewView(into: &effects)
   }
 
-  /// Returns the group's desired members. If the metadata has an era but lists no members, these are the bootstrap
-  /// members, because finishing an upgrade starts an era even in an unchanged cluster.
+  /// Returns the group's desired members, or nil if the cluster metadata requests no change.
+  ///
+  /// Finishing an upgrade starts an era even if the members have never changed. The metadata then has an era but no
+  /// list of members, so the members at bootstrap are returned.
   private func desiredMembers(_ slot: Int) -> GroupRow? {
     if let row = control.rows.groups[groups[slot].keyspace] { return row }
     guard control.rows.era > 0, let founded = genesis?.groups.first(where: { $0.group == groups[slot].group }) else {

@@ -22,8 +22,9 @@ extension Replicas {
     }
   }
 
-  /// Adopts a later era's term from a peer's handshake. Followers exchange digests but not terms, so this is how a
-  /// replica learns that it is outdated before it sends a digest.
+  /// Adopts the Raft term in a peer's handshake if it belongs to a later era. Followers send each other state digests,
+  /// which carry no term. Without this step, an outdated replica could send its digest before learning that it is
+  /// outdated.
   mutating func learnEras(from hello: PeerHello, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard !cuts.silences(hello.node) else { return }
     for end in hello.logs {

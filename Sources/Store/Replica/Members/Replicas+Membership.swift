@@ -74,11 +74,12 @@ extension Replicas {
   ) -> String {
     let (present, own) = (groups[slot].raft.configuration, groups[slot].replica)
     let conditions = conditions(slot, at: now)
-    // Wait for metadata that was confirmed after this election. Earlier metadata may be older than the previous
-    // leader's, and would undo its steps.
+    // Wait until the cluster metadata has been confirmed as current since this leader was elected. An unconfirmed copy
+    // may be older than the one that the previous leader used, and following it would undo that leader's steps.
     if control.ownAsOf.map({ $0 <= groups[slot].drive.elected }) ?? true || control.own?.rows != control.copy.rows {
-      // A leader that is being removed may already have left `system`, and so cannot confirm its metadata. It tries to
-      // transfer leadership, and otherwise proceeds with the copy from its peers.
+      // A leader that is being removed may already have left the keyspace `system`, which holds the metadata, and would
+      // then wait for ever. So it tries to transfer leadership. If no successor is ready, it eventually proceeds with
+      // the metadata that its peers have sent.
       let waited = now - groups[slot].drive.elected
       if waited > .seconds(2) { control.isAwaited = true }
       guard !goal.members.contains(where: { $0.replica == own }), waited > .seconds(2),
@@ -90,8 +91,9 @@ extension Replicas {
     groups[slot].drive.unreachedSince = nil
     switch goal.nextStep(from: present, conditions: conditions) {
     case .done:
-      // Raise the era only once the desired voters are in place. Nodes restored from old disk copies could commit the
-      // earlier steps without those voters.
+      // The desired voters are in place, so finish the change by incrementing the era, which fences off old disk
+      // copies. This must be the last step, because nodes restored from such copies could commit the earlier steps
+      // without the desired voters, and would then reach the new era too.
       if present.era < desiredEra(slot), control.eraCommand == nil {
         step(slot, .change(present.with(era: desiredEra(slot))), at: now, into: &effects)
       }
@@ -108,8 +110,8 @@ extension Replicas {
     let leaving = present.members.filter {
       $0.votes && !next.incoming.contains($0.replica) && conditions[$0.replica]?.isReady == true
     }
-    // Remove a node from `system` last. While it votes in another group it may have to lead there, and then needs
-    // `system` to continue the change.
+    // Remove a node from `system` only after it has left the other keyspaces. While it votes in one of them it may
+    // become the leader there, and a leader needs the metadata in `system` to continue the membership change.
     if slot == control.slot, let needed = leaving.first(where: { votesOutsideSystem($0.store) }) {
       return "waiting for \(needed.node) to leave the other keyspaces first"
     }

@@ -20,9 +20,11 @@ extension Replicas {
     groups.filter { $0.raft.isBanned && $0.raft.leader == nil && $0.causes.absence == nil }.map(\.keyspace)
   }
 
-  /// Records a refused peer whose last log entry is from an earlier era and does not match this node's log. Such a peer
-  /// never connects, so it never sets its divergent writes aside, and its hello is the only evidence of them. An entry
-  /// that is already compacted here also counts as a mismatch.
+  /// Records that a refused peer may hold writes from a split brain, so that the status can report it.
+  ///
+  /// The sign is that the peer's last log entry is from an earlier era, and either differs from this node's entry or is
+  /// already compacted here. A refused peer never hears from the leader, so it never sets such writes aside, and its
+  /// handshake is the only evidence of them.
   mutating func noteRefusedRival(_ hello: PeerHello, at now: Moment) {
     for end in hello.logs {
       guard let slot = slot(end.group), groups[slot].raft.leader != nil, !groups[slot].raft.isCatchingUp,

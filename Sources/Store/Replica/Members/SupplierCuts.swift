@@ -11,7 +11,8 @@ struct SupplierCuts: Sendable {
     let order: SupplierCut
     let nodes: [NodeID]
     let begun: Moment
-    /// When the supplier was last isolated, according to the cluster metadata at the start of this partition.
+    /// The time of the supplier's previous isolation, as the cluster metadata showed it when this partition began. It
+    /// distinguishes that old record from the record of the current isolation.
     let isolatedBefore: WallTime?
   }
 
@@ -78,8 +79,9 @@ extension Replicas {
   mutating func tendCuts(at now: Moment, into effects: inout [ReplicaEffect]) {
     for cut in cuts.cuts {
       let isDrill = cut.order.purpose == .drill
-      // End a drill early if a keyspace loses its quorum. The partitioned nation's own keyspace is exempt if it has a
-      // local quorum, because its majority is on the other side.
+      // End a drill early if a keyspace loses its quorum. There is one exception (`ruled`): if the drill cuts off a
+      // nation with a local quorum, that nation's keyspace is expected to have no majority on this side of the
+      // partition.
       let ruled = cut.order.nation.flatMap { control.rows.groups[$0.description]?.home?.rule.nation.description }
       let needed = isDrill ? groups.indices.filter { groups[$0].keyspace != ruled } : []
       let lost = needed.first { lacksMajority($0, since: cut.begun, at: now) }

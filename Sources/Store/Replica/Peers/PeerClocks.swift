@@ -40,7 +40,8 @@ struct PeerClocks: Sendable {
 
   /// How long to wait for a second peer to clear the suspicion.
   private static let doubtMax = Interval.seconds(1)
-  /// How much time the local clock may lose without raising suspicion. So short a pause breaks no link.
+  /// How far the local clock may fall behind a peer's between two handshakes before a rollback is suspected. A pause
+  /// shorter than this does not break any connection.
   private static let lossMax = Interval.seconds(1)
   /// The tolerance for a peer that has restarted. Only its wall clock can be compared, and that may be slightly wrong
   /// after a boot.
@@ -56,7 +57,8 @@ struct PeerClocks: Sendable {
     known.append(LastReading(store: peer.store, process: peer.nonce, clock: clock))
     guard let before, doubt?.store != peer.store else { return doubt == nil ? .sound : .doubtful }
     guard isAhead(peer, clock, of: before, drift: drift, at: now) else {
-      // A peer that has restarted cannot detect a short rollback, so it cannot clear the suspicion.
+      // This peer's clock shows no rollback, which normally clears the suspicion (`doubt`). But if the peer has
+      // restarted, only its wall clock could be compared, and that is too imprecise to rule out a short rollback.
       guard doubt == nil || before.process == peer.nonce else { return .doubtful }
       doubt = nil
       return .sound
@@ -75,8 +77,9 @@ struct PeerClocks: Sendable {
     let (first, last) = (before.clock.reading, clock.reading)
     let isSame = before.process == peer.nonce
     let there = isSame ? last.running - first.running : Self.passed(first.wall, last.wall)
-    // An upper bound on the local time between the two readings, because the peer took the first after this node's
-    // hello.
+    // Compare the time that passed at the peer between its two readings (`there`) with the time that passed locally
+    // (`here`). The local time is an upper bound: it starts when this node sent its earlier hello, which was before the
+    // peer took its first reading.
     let here = now - before.clock.greeted
     let drifted = Interval(nanoseconds: max(there.nanoseconds, 0) / drift)
     return there > here + drifted + (isSame ? Self.lossMax : Self.wallLossMax)

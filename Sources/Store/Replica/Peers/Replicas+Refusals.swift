@@ -14,8 +14,11 @@ enum Rejection: Sendable {
   case superseded
 }
 
-/// Tracks the members that refuse this node. A rejoining replica must not time out on them as if they were unreachable,
-/// or nodes restored from old disk copies could elect each other.
+/// Tracks the cluster members that refuse connections from this node.
+///
+/// After a restart, a replica waits for the other voters, but eventually continues without the unreachable ones. It
+/// must not treat a member that refuses it as unreachable, or nodes restored from old disk copies could elect each
+/// other.
 extension Replicas {
   /// Records whether the member `node` refuses this node.
   /// - Parameter why: nil if the member has accepted this node, or this node does not accept the member.
@@ -25,12 +28,12 @@ extension Replicas {
     followRejections(at: now, into: &effects)
   }
 
-  /// Updates the replicas after a change in who refuses this node. While a current member refuses it, they keep waiting
-  /// for unreachable voters.
+  /// Tells each replica whether any current member refuses this node. While one does, a rejoining replica keeps waiting
+  /// for the voters that have not answered, instead of timing out.
   mutating func followRejections(at now: Moment, into effects: inout [ReplicaEffect]) {
     let members = rejectingMembers
-    // Stop voting only if two suppliers report a newer cluster. One supplier's disks may be left over from a test
-    // restore, which must not stop the live cluster.
+    // Stop voting only if nodes of two suppliers report that a newer cluster has replaced this one. A single supplier's
+    // nodes may be running on disks left over from a test restore, which must not stop the live cluster.
     let suppliers = members.filter { rejections[$0] == .superseded }.compactMap { placement(of: $0)?.supplier }
     let hasChanged = causes.noteSuperseded(Set(suppliers).count >= 2)
     for slot in groups.indices {

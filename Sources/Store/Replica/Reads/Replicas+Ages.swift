@@ -44,8 +44,9 @@ extension Replicas {
     }
   }
 
-  /// Whether a replica that no leader has confirmed since startup counts as ready for stale reads. It first waits for
-  /// the rejoin timeout, so that a script that waits for a restart does not continue too early.
+  /// Whether a replica that no leader has confirmed since startup counts as ready for stale reads. It does so only
+  /// after the rejoin timeout. Otherwise a script that restarts the node and waits for it to be ready would continue
+  /// too early.
   func servesByDate(_ slot: Int, at now: Moment) -> Bool {
     now - groups[slot].reads.agesKeptSince > configuration.timing.patience && dateOfState(slot) != nil
   }
@@ -79,8 +80,9 @@ extension Replicas {
       if entry.header.wallTime != .zero { return entry.header.wallTime }
       index = index - 1
     }
-    // Fall back on the bootstrap time plus the elapsed log time. Log time advances only while there is a leader, so
-    // this overestimates the age, which is safe.
+    // No entry has a timestamp, so estimate one: the time of the cluster's bootstrap plus the log time elapsed since.
+    // Log time advances only while there is a leader, so the estimate errs on the early side. That is safe, because it
+    // only makes the data look staler than it is.
     let born = genesis.restoration?[groups[slot].keyspace]?.logTime ?? .zero
     let lived = (groups[slot].header.logTime - born).milliseconds
     return WallTime(milliseconds: genesis.createdAt.milliseconds &+ lived)

@@ -39,8 +39,9 @@ struct HistoryComparison {
     let rule = RowMatcher(own: mine.compacted, snapshot: theirs.compacted)
     let found = try firstDifference(after: revision, through: mine.revision, rule)
     guard var from = [found, known].compactMap({ $0 }).min() else { return nil }
-    // The divergence may have begun earlier. Search backwards in doubling windows until one matches. A window without
-    // changes proves nothing.
+    // The divergence may have begun before `revision`. Search backwards through ranges of revisions that double in
+    // size, and stop at the first range in which both states have the same changes. A range with no changes at all does
+    // not show that they agree, so continue past it.
     let floor = max(mine.compacted.rawValue, mine.base + LogIndex.genesis.rawValue)
     var (end, width) = (min(revision, from), UInt64(Self.pageRows))
     while end.rawValue > floor {

@@ -116,8 +116,8 @@ extension Replicas {
       }
     }
     guard let contradiction = groups[slot].contradiction else { return .replace(keeping: nil) }
-    // The snapshot is already on disk, so it needs no more space. If the history still cannot be set aside, require
-    // enough free space before accepting the next snapshot.
+    // Check whether the divergent history can be set aside, without counting space for this snapshot, which is already
+    // on disk. If it cannot, do not install the snapshot, and record how much free space the next one will need.
     groups[slot].contradiction?.bytesNeeded = 0
     guard whyNotSetAside(slot) == nil else {
       let needed = receiving.description.bytes + configuration.lowSpaceBytes
@@ -144,9 +144,9 @@ extension Replicas {
     guard !receiving.isComparing else { return }
     groups[slot].receiving?.isComparing = true
     let base = groups[slot].header.base
-    // Compare only the revisions that are still in the Raft log, because compacted entries were durable on a majority
-    // long ago. A log that begins with a snapshot gives no such guarantee, so always cover at least the last digest
-    // interval.
+    // Start the comparison where the local Raft log starts, because compacted entries were durable on a majority long
+    // ago. That is not guaranteed if the log starts at an installed snapshot, so always compare at least the last
+    // `digestInterval` entries.
     let newest = groups[slot].applied.rawValue - min(groups[slot].applied.rawValue, configuration.digestInterval)
     let compared = min((groups[slot].raft.firstIndex - 1).rawValue, newest)
     effects.append(

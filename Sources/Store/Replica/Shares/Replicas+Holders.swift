@@ -42,8 +42,8 @@ extension Replicas {
     groups[slot].raft.lastIndex + UInt64(groups[slot].queuedProposals.count + 1)
   }
 
-  /// Proposes an ordinary `closeSession` command in the owner's name, which nodes of every release apply in the same
-  /// way.
+  /// Closes a session by proposing a `closeSession` command in its owner's name. This ordinary command is used because
+  /// nodes of every release apply it in the same way.
   mutating func endSession(_ slot: Int, _ session: UInt64) {
     guard let owner = groups[slot].holdings.held[session]?.owner else { return }
     // No client can have used this sequence number, so the command is not mistaken for a retry.

@@ -12,13 +12,14 @@ struct Spending: Sendable {
 
   /// A renewal may bypass the rate limit once per this interval, which is a quarter of the shortest lease.
   private static let upkeepPause: Interval = .milliseconds(500)
-  /// The burst allowance: a caller may write this much time's worth of its rate at once.
+  /// The burst allowance. For example, 2 s lets a caller that is limited to 1 MiB/s write 2 MiB at once.
   private static let advance: Interval = .seconds(2)
   /// The cap on a caller's debt. However much it has written, it may write again after this time.
   private static let debtMax: Interval = .seconds(10)
   private static let window: Interval = .seconds(5)
 
-  /// When the bytes written so far will be paid off. Each write advances this by its cost divided by the allowed rate.
+  /// The time by which the caller could have written all its bytes so far at its allowed rate. Each write advances this
+  /// by its cost divided by that rate, and the caller is throttled while it is too far in the future.
   private var paidUntil: Moment = .zero
   private var windowStart: Moment = .zero
   private var bytesOfWindow: Int = 0

@@ -15,8 +15,8 @@ struct WatchTable: Sendable {
   /// priority.
   private static let answersPerSecond: Int64 = 2_000
   private static let readingsMax = 32
-  /// Reads that start more than this many revisions back run one at a time, because each may occupy a reader thread for
-  /// a full slice of work.
+  /// A read of changes that starts more than this many revisions in the past may occupy a reader thread for a long
+  /// time, so only one such read runs at a time.
   private static let nearRevisions: UInt64 = 1_024
   private static let forgetAfter = Interval.seconds(5)
 
@@ -51,7 +51,8 @@ struct WatchTable: Sendable {
     /// Nothing in the range has changed after this revision.
     var touched: Revision
     var lastAsked: Moment
-    /// The polls waiting for a change. Invariant: each has a position at or after `touched`.
+    /// The polls that wait for a change in this range. Invariant: each has already received all changes through the
+    /// revision `touched`.
     var held: [Poll] = []
   }
 
@@ -64,7 +65,8 @@ struct WatchTable: Sendable {
   private var count = 0
   /// The number of pending polls per authenticated caller.
   private(set) var counts: [String: Int] = [:]
-  /// The rate limiter for replies. Each reply advances this moment, and reads pause while it is a second or more ahead.
+  /// Limits the rate of replies. Each reply moves this time further into the future, and no new read starts while it is
+  /// a second or more ahead of the clock.
   private var paidUntil = Moment.zero
 
   var isInUse: Bool { !watched.isEmpty || count > 0 }
@@ -141,8 +143,8 @@ struct WatchTable: Sendable {
     return readings.remove(at: place).reading
   }
 
-  /// Removes and returns the polls that have timed out. Each one's position is advanced as far as is possible without a
-  /// read.
+  /// Removes and returns the polls that have timed out. Each poll is first advanced past the revisions that are known
+  /// not to have changed its key range.
   mutating func takeDue(at now: Moment) -> [Poll] {
     var due: [Poll] = []
     for place in watched.indices where watched[place].held.contains(where: { $0.due <= now }) {

@@ -7,8 +7,8 @@ import QuartetRaft
 /// A commit rewrites every changed page in full. Holding several batches in one open transaction writes their common
 /// pages only once.
 struct CommitPace {
-  /// The longest delay before a commit. New keys start with their minute of creation, so writes hit the same pages
-  /// within seconds, however large the file is.
+  /// The longest delay before a commit. A few seconds are enough for many writes to share a page, however large the
+  /// file is, because new keys start with their minute of creation and so sort next to each other.
   private static let interval: Interval = .seconds(2)
   /// A batch larger than this is committed at once, because reads are blocked while a batch is applied in the shared
   /// open transaction.

@@ -6,8 +6,10 @@ import QuartetWire
 /// Schedules the leader's proposals to expire leases. The proposed entry ends whichever leases are overdue at its log
 /// time, so proposing it too early is harmless.
 struct LeaseTimer: Sendable {
-  /// The longest gap between log entries while leases exist. Log time stops between a leader's last entry and its
-  /// successor's first, so this limits the elapsed time that a failover leaves uncounted.
+  /// While leases exist, the leader writes a log entry at least this often.
+  ///
+  /// Leases expire by log time, which a new leader resumes from the last entry. The time since that entry is not
+  /// counted, so without regular entries a failover after an idle period would extend every lease by that period.
   private static let entryPauseMax = Interval.seconds(1)
 
   /// A lower bound on the next lease expiry, or nil if there are no leases.
@@ -18,8 +20,8 @@ struct LeaseTimer: Sendable {
   mutating func applied(_ report: ApplyReport, at now: Moment) {
     if let found = report.firstLeaseEnd { (firstEnd, proposed) = (found, nil) }
     guard let firstEnd else { return due = .never }
-    // The applied entry was timestamped in the past, so after waiting `left`, the leader's log time has advanced by at
-    // least that much.
+    // Wait for the time that the earliest lease had left at the last applied entry, but no longer than `entryPauseMax`.
+    // That entry was timestamped in the past, so the wait does not underestimate the lease's remaining time.
     let left = min(firstEnd - report.header.logTime + .milliseconds(1), Self.entryPauseMax)
     due = proposed.map { $0 + Self.entryPauseMax } ?? now + left
   }

@@ -50,7 +50,8 @@ struct TruncationKeeper {
       case .write(let writes):
         for write in writes { if let from = write.persist.truncateFrom { note(write.group, from) } }
       case .install(let group, _, _, let commit): note(group, commit + 1)
-      // The set-aside state is unreadable, so save its commands, which are all that can be exported.
+      // A divergent history is normally exported from its state file. If that file is unreadable (`keys` is nil), save
+      // the history's commands from the log, so that an operator can export those instead.
       case .setAside(let aside) where aside.keys == nil: note(aside.group, aside.from)
       default: break
       }

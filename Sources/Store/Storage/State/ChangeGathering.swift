@@ -26,8 +26,8 @@ package struct ChangeGathering {
     if query.takesCompacted { self.query.wantsPrevious = false }
     let end = query.through == .zero ? header.revision : min(query.through, header.revision)
     page = ChangePage(through: max(end, query.after), compacted: header.compacted)
-    // If this node is behind the client, keep the client's position within its revision, so that it does not get rows
-    // twice.
+    // The client may already have part of the next revision (`skip`). If this node has nothing newer to send, return
+    // that offset unchanged, because resetting it would make the client fetch those rows again.
     if end <= query.after { page.skip = query.skip }
   }
 

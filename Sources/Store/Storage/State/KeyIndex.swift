@@ -23,12 +23,15 @@ final class KeyIndex {
   }
 
   private static let versionsPerEntry: UInt64 = 32
-  /// If a range has fewer entries than this in `past`, scanning them is cheaper than avoiding that table.
+  /// A range read at an earlier revision must also find the keys that have been deleted since. If the table `past` has
+  /// fewer entries than this in the range, the cheapest way is to scan them all.
   private static let fewEntries: Int64 = 64
-  /// If fewer rows than this were written since a revision, scanning them is a quick way to find the keys deleted
-  /// since.
+  /// If fewer rows than this were written after the revision being read, a range read can find the keys deleted since
+  /// by scanning those rows instead of the table `past`.
   private static let recentRowsMax: Int64 = 4_096
-  /// Counting skips this many keys per query, because SQLite skips a key three times faster than it compares one.
+  /// ``countLive(_:limit:)`` counts keys in blocks of this size. It jumps over each block with SQL's `OFFSET`, and
+  /// checks only that the key it lands on is still in the range. Stepping over a key is three times faster in SQLite
+  /// than comparing it with the end of the range.
   static let keysPerLeap = 256
   /// A sentinel that sorts after every valid key.
   private static let endOfKeys = [UInt8](repeating: 0xFF, count: Limits.keyBytesMax + 2)
@@ -146,13 +149,13 @@ final class KeyIndex {
     return try row(earlierEntry, key, bound)
   }
 
-  /// Returns nil if the key was not alive at `bound`.
+  /// Returns the row that held the key's value as of row `bound`, or nil if the key did not exist then.
   func alive(_ key: Key, at bound: RowID) throws(SQLiteError) -> RowID? {
     if let reads, bound == .last { return try row(reads.head, key) }
     return try newest(key, upTo: bound).flatMap { $0.isDeletion ? nil : $0 }
   }
 
-  /// Prepares a read of the key's current row. Returns nil if the file is not converted.
+  /// Prepares a read of the key's current row. Returns nil until ``IndexConversion`` has built the table `live`.
   func wholeRow(_ key: Key) throws(SQLiteError) -> Statement? {
     try reads?.wholeRow.bind(1, key.bytes)
     return reads?.wholeRow
@@ -180,8 +183,9 @@ final class KeyIndex {
     try bound(reverse ? everything.backward : everything.forward, to: range)
   }
 
-  /// Prepares a scan that includes every key that existed at `last`, and few others. If a key has no entry later than
-  /// `last`, its newest entry is its version at `last`.
+  /// Prepares an index scan for reading a range as of row `last`. The scan includes every key that existed then, and
+  /// may include some that did not. If it yields no entry after `last` for a key, then the key's newest entry is the
+  /// version to read.
   func entries(_ range: KeyRange, upTo last: RowID, reverse: Bool) throws(SQLiteError) -> Statement {
     guard let reads else { return try allEntries(range, reverse: reverse) }
     guard last != .last else { return try bound(reverse ? reads.current.backward : reads.current.forward, to: range) }
@@ -193,14 +197,14 @@ final class KeyIndex {
     return try bound(reverse ? reads.recent.backward : reads.recent.forward, to: range, last.rawValue)
   }
 
-  /// Prepares a walk over the current rows of a range. Returns nil if the file is not converted.
+  /// Prepares a scan of the current rows of a range. Returns nil until ``IndexConversion`` has built the table `live`.
   func wholeRows(_ range: KeyRange, reverse: Bool) throws(SQLiteError) -> Statement? {
     guard let walk = reads?.wholeRows else { return nil }
     return try bound(reverse ? walk.backward : walk.forward, to: range)
   }
 
   /// Counts the existing keys in a range. It stops after about `limit` keys, and returns the uncounted rest of the
-  /// range. Returns nil if the file is not converted.
+  /// range. Returns nil until ``IndexConversion`` has built the table `live`.
   func countLive(_ range: KeyRange, limit: Int) throws(SQLiteError) -> (count: Int, rest: KeyRange?)? {
     guard let reads else { return nil }
     var (count, rest) = (0, range)

@@ -21,9 +21,10 @@ final class StateWriter {
   enum Reach {
     /// The read uses the writer's connection.
     case brief
-    /// The read commits the batches and uses its own connection. On a full disk it uses the writer's instead.
+    /// A long read first commits the pending batches, and then uses its own connection. If the disk is too full to
+    /// commit, it uses the writer's connection instead.
     case long
-    /// The read commits the batches or fails, because its purpose is to verify the file.
+    /// A read that verifies the file on disk first commits the pending batches, and fails if it cannot.
     case committed
   }
 

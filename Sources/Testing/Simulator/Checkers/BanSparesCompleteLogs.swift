@@ -9,7 +9,8 @@ import QuartetReplica
 struct BanSparesCompleteLogs: Rule {
   static let name = "ban"
 
-  /// For each group, the highest commit index seen on any replica, with that entry's mark if it was in memory.
+  /// For each group, the highest commit index seen on any replica, with that entry's term and hash (`mark`) if the
+  /// replica had the entry in memory.
   private var newest = ByGroup<(index: LogIndex, mark: LogMark?)>((.genesis, nil))
 
   mutating func judge(_ observation: Observation, _ facts: Facts) -> String? {
@@ -17,8 +18,8 @@ struct BanSparesCompleteLogs: Rule {
     if replica.commit > newest[replica.group].index { newest[replica.group] = (replica.commit, replica.committed) }
     guard replica.isBanned else { return nil }
     let (index, mark) = newest[replica.group]
-    // The replica is complete if the newest committed entry is in its log, or its commit index has reached that entry.
-    // A snapshot counts only through the commit index, because it is on disk before the replica starts to use it.
+    // The replica has every committed entry if the newest one is in its log, or if its commit index has reached that
+    // entry. A snapshot on its disk is not enough, because the replica may not have started to use it yet.
     let isInLog = mark != nil && facts.appended[node, replica.group].mark(at: index)?.hash == mark?.hash
     guard isInLog || replica.commit == index else { return nil }
     return "node \(node + 1) is banned from campaigning in term \(replica.term) of \(replica.group), "

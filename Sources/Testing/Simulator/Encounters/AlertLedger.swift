@@ -53,8 +53,8 @@ struct AlertLedger {
     }
     var judged: Set<Identifier> = []
     for wish in wishes {
-      // Check each request only against the alerts known when it was first sent. An operation that resolves an earlier
-      // one's unknown outcome reuses its request ids, and they may have been applied already.
+      // Check each request id once, against the alerts known when it was first sent. A retry after an unknown outcome
+      // reuses the id, but the first attempt may already have been applied, before any newer alert existed.
       for request in wish.requests where judged.insert(request).inserted {
         guard let record = store.record(of: request), Self.orders.contains(record.operation),
           let patient = record.patient, !record.warnings.contains(where: { $0.code == .unchecked })
