@@ -22,7 +22,7 @@ public struct GroupGoal: Hashable, Sendable {
       switch self {
       case .unknownNode(let node): "node \(node) is assigned a replica but is missing from the cluster metadata"
       case .notAMember(let node, let state): "node \(node) is assigned a replica but is \(state.rawValue)"
-      case .otherStore(let node): "node \(node) is assigned a replica in a data directory other than its recorded one"
+      case .otherStore(let node): "node \(node) and its replica are recorded with different data directories"
       }
     }
   }

@@ -49,7 +49,7 @@ extension Transaction {
       guard !leases.isEmpty else { return nil }
       var unused = leases
       for case .put(let key, _, _) in success + failure { unused[key] = nil }
-      return unused.isEmpty ? nil : "a lease is given for a key that the transaction does not put"
+      return unused.isEmpty ? nil : "a lease can only be attached to a key that the same transaction puts"
     }
     guard self == Transaction(leaseStep) else {
       return "a lease operation cannot be combined with compares, other operations or keys"

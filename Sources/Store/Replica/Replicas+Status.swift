@@ -163,7 +163,7 @@ extension Replicas {
     case .waiting(let replica, let since):
       return "\(name(replica)) has been healthy for \((max(now - since, .zero)).milliseconds / 1_000) s of the required "
         + "\(seconds(raft.preference?.patience ?? .zero)) s"
-    case .resting(let until): return "the preferred nation lost leadership recently; \(seconds(until - now)) s to wait"
+    case .resting(let until): return "the preferred nation lost leadership recently; the next attempt to move it back is in \(seconds(until - now)) s"
     }
   }
 

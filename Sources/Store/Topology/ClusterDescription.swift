@@ -37,7 +37,7 @@ public struct ClusterDescription: Hashable, Sendable {
       problems.append("address \(address) is used twice: give each listener its own port")
     }
     for folded in repeated(suppliers.map { $0.name.lowercased() }) {
-      problems.append("supplier '\(folded)' is written in two ways: they would count as two suppliers")
+      problems.append("supplier '\(folded)' is written in two ways, which would count as two suppliers: use one spelling")
     }
     return problems
   }

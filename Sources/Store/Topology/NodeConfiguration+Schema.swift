@@ -3,7 +3,7 @@ import QuartetBase
 extension NodeConfiguration {
   /// Every knob of a node. The example file, which `schema.example()` prints, is its documentation.
   public static let schema = SettingsSchema(
-    title: "Settings of one Quartet node. Lines that begin with # and no space show the default.",
+    title: "Settings of one Quartet node. A commented-out line such as #key = value shows the default.",
     [own, listen, tls, nodes, raft, log, storage, backup, retention, service, diagnostics])
 
   private static let own = SettingsSchema.Table(
@@ -22,17 +22,17 @@ extension NodeConfiguration {
 
   private static let labels = Knob(
     "labels", .labels, .means(.text("")),
-    "Further failure domains of the node, such as its building or certificate authority, that survival goals may name.")
+    "Other failure domains of the node, such as its building. A survival goal can require tolerating the loss of one.")
 
   private static let listen = SettingsSchema.Table(
     "listen",
     doc: """
-      Listen addresses. For a host name, the node waits until it resolves to an address on this machine. Without \
-      [tls], client and peer must be on loopback.
+      The addresses on which the node listens. If you give a host name, the node waits until that name resolves to \
+      this machine. Without [tls], the client and peer addresses must be loopback addresses.
       """,
     [
-      Knob("client", .address(listening: true), .means(.text("127.0.0.1:7400")), "For native clients."),
-      Knob("peer", .address(listening: true), .means(.text("127.0.0.1:7401")), "For other nodes."),
+      Knob("client", .address(listening: true), .means(.text("127.0.0.1:7400")), "The address for native clients."),
+      Knob("peer", .address(listening: true), .means(.text("127.0.0.1:7401")), "The address for other nodes."),
       Knob(
         "http", .address(listening: true), .means(.text("127.0.0.1:7402")),
         "For the key-value API, health and metrics. Without [tls], a non-loopback address serves only /livez, /readyz and /metrics."),
@@ -65,9 +65,9 @@ extension NodeConfiguration {
       Knob("nation", .nation, .refused(example: .text("scotland")), "The node's nation."),
       Knob("supplier", .supplier, .refused(example: .text("B")), "The organisation that runs it."),
       labels,
-      Knob("client", .address(listening: false), .refused(example: .text("127.0.0.1:7410")), "For native clients."),
-      Knob("peer", .address(listening: false), .refused(example: .text("127.0.0.1:7411")), "For other nodes."),
-      Knob("http", .address(listening: false), .refused(example: .text("127.0.0.1:7412")), "For HTTP."),
+      Knob("client", .address(listening: false), .refused(example: .text("127.0.0.1:7410")), "The address for native clients."),
+      Knob("peer", .address(listening: false), .refused(example: .text("127.0.0.1:7411")), "The address for other nodes."),
+      Knob("http", .address(listening: false), .refused(example: .text("127.0.0.1:7412")), "The address for HTTP clients."),
     ])
 
   private static let raft = SettingsSchema.Table(
@@ -75,8 +75,8 @@ extension NodeConfiguration {
     doc: """
       Raft timers. The defaults suit round trips of up to about 15 ms, as within the United Kingdom, and let writes \
       resume within a second of a leader's loss. All nodes should use the same values. If reads use leader leases, set \
-      reads-confirmed-by = "majority" on all nodes before election-min is lowered on any: a lease may depend on what a \
-      node promised before it restarted.
+      reads-confirmed-by = "majority" on all nodes before you lower election-min on any. Otherwise a node that restarts \
+      with the shorter timeout could help to elect a new leader while the old leader's lease is still valid.
       """,
     [
       Knob(
@@ -91,9 +91,9 @@ extension NodeConfiguration {
       Knob(
         "max-drift", .duration(.zero ... .seconds(15)), .off(example: .duration(.milliseconds(50))),
         """
-        The maximum clock drift between two nodes during one leader lease; a lease ends that much before election-min. \
-        The default and minimum is a sixth of election-min, because time daemons may slow one clock by 8 % and speed \
-        up another by as much. At most a quarter.
+        The safety margin for clock drift between nodes: a leader lease lasts for election-min minus this value. It \
+        must be between a sixth (the default) and a quarter of election-min. A sixth is needed because time daemons \
+        can slow one clock by 8 % and speed up another by as much.
         """),
       Knob(
         "reads-confirmed-by", .choice(["lease", "majority"]), .means(.text("majority")),
@@ -107,8 +107,8 @@ extension NodeConfiguration {
         "leader-preference", .choice(["nation", "none"]), .means(.text("nation")),
         """
         Where leaders should be. With "nation" the leadership of a nation's keyspace is transferred to a node in that \
-        nation, once one has been healthy for leader-patience. A manual transfer lasts until then. Elections are \
-        unaffected.
+        nation, once that node has been healthy for leader-patience. This also undoes a manual transfer to another \
+        nation. The setting does not affect which node can win an election.
         """),
       Knob(
         "system-leader", .nation, .off(example: .text("wales")),
@@ -116,20 +116,20 @@ extension NodeConfiguration {
       Knob(
         "leader-patience", .duration(.seconds(1) ... .seconds(3_600)), .means(.duration(.seconds(10))),
         """
-        How long a preferred node must be reachable, caught up and quick to write before it is given leadership. It is \
-        also the backoff after that node loses leadership, which doubles each time.
+        How long a preferred node must be reachable, caught up and quick to write before it is given leadership. If it \
+        then loses leadership, the next attempt also waits this long, and the wait doubles with each further loss.
         """),
     ])
 
   private static let log = SettingsSchema.Table(
-    "log", doc: "How much of each Raft log is kept for lagging followers. One further behind receives a snapshot.",
+    "log", doc: "How much of each Raft log is kept for lagging followers. A follower that needs older entries gets a snapshot.",
     [
       Knob(
         "retention-bytes", .size((1 << 20)...(1 << 40)), .means(.size(256 << 20)),
-        "Bytes of applied entries that are kept."),
+        "How many bytes of applied entries to keep."),
       Knob(
         "retention-entries", .integer(1_000...1_000_000_000), .means(.integer(100_000)),
-        "Applied entries that are kept; the Raft log is compacted when either limit is exceeded."),
+        "How many applied entries to keep. The Raft log is compacted when it exceeds this or retention-bytes."),
     ])
 
   private static let storage = SettingsSchema.Table(
@@ -140,8 +140,11 @@ extension NodeConfiguration {
         "The size of a write-ahead log, in 4 KiB pages, at which a checkpoint starts."),
       Knob(
         "wal-cap", .size((1 << 20)...(1 << 36)), .means(.size(128 << 20)),
-        "The size of a write-ahead log at which readers that hold it are cancelled. At least two checkpoints."),
-      Knob("reader-threads", .integer(1...64), .means(.integer(2)), "Threads that read for clients."),
+        """
+        When a write-ahead log reaches this size, the reads that prevent its checkpoint are cancelled. It must be at \
+        least twice the size that checkpoint-pages sets.
+        """),
+      Knob("reader-threads", .integer(1...64), .means(.integer(2)), "The number of threads that serve reads."),
       Knob(
         "reserve", .size(0...(1 << 36)), .means(.size(64 << 20)),
         "Disk space reserved at startup, to finish accepted writes when the disk is full."),
@@ -162,8 +165,9 @@ extension NodeConfiguration {
         "scrub-pause", .duration(.milliseconds(10) ... .seconds(3_600)), .means(.duration(.seconds(1))),
         """
         The pause between batches of the background scrub, which detects corrupt rows. A batch is at most 5,000 rows \
-        or 8 MiB, and is followed by one pause for each 20 ms that it took, up to 30. A small keyspace is scrubbed \
-        once in sixty pauses, and the largest within a day regardless of this setting.
+        or 8 MiB. After a slow batch the pause is longer: this value for each 20 ms of work, up to 30 times this value. \
+        A small keyspace is scrubbed at intervals of 60 times this value (a minute by default). Even the largest is \
+        scrubbed within a day, regardless of this setting.
         """),
     ])
 
@@ -176,19 +180,22 @@ extension NodeConfiguration {
     [
       Knob(
         "directory", .path, .off(example: .text("/mnt/backup/quartet")),
-        "The repository. The node never creates it, so it writes nothing while the storage is not mounted."),
+        "The directory for backups. The node never creates it, so that nothing is written if its storage is not mounted."),
       Knob(
         "certificate", .path, .off(example: .text("/etc/quartet/backup.pem")),
-        "One or more certificates with EC or RSA keys. Each private key decrypts the files. Keep those elsewhere."),
+        """
+        A file with one or more certificates (EC or RSA) for encrypting the backups. The private key of any one of \
+        them can decrypt the backups, so keep the private keys off this node.
+        """),
     ]
       + Nation.allCases.map {
         Knob(
           "\($0)-certificate", .path, .off(example: .text("/etc/quartet/backup-\($0).pem")),
-          "The certificates for the keyspace '\($0)', in place of those above.")
+          "The certificates that encrypt the backups of the keyspace '\($0)'. Overrides the setting 'certificate'.")
       } + [
         Knob(
           "interval", .duration(.milliseconds(100) ... .seconds(30)), .means(.duration(.seconds(10))),
-          "How often changes are backed up. This is roughly the RPO if all nodes are lost."),
+          "How often changes are backed up. If all nodes are lost, roughly the last interval's writes are lost too."),
         Knob(
           "base-interval", .duration(.seconds(60) ... .seconds(366 * 86_400)), .means(.duration(.seconds(30 * 86_400))),
           "How often a new full backup is written, so that older files can be pruned."),
@@ -227,8 +234,8 @@ extension NodeConfiguration {
   static let etcdKeyspace: Knob = Knob(
     "etcd-keyspace", .nation, .off(example: .text("england")),
     """
-    The keyspace that is served at /v3, for etcd's clients that cannot be given another path. All nodes must have the \
-    same, because these clients move from node to node.
+    The keyspace that is served at /v3, for etcd clients whose URL path cannot be configured. Set the same keyspace \
+    on all nodes, because these clients switch between nodes.
     """)
 
   private static let diagnostics = SettingsSchema.Table(

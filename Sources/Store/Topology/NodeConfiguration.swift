@@ -193,7 +193,7 @@ public struct NodeConfiguration: Hashable, Sendable {
     let slewed = raft.electionMin / 6
     require(
       raft.maxDrift >= slewed, "raft", "max-drift",
-      "max-drift is under a sixth of election-min, so a clock that is being corrected could make a lease too long",
+      "max-drift is under a sixth of election-min, so a leader lease could expire too late while a clock is being adjusted",
       "write at least \(shown(slewed))")
     let drift = raft.electionMin / 4
     require(
@@ -202,7 +202,7 @@ public struct NodeConfiguration: Hashable, Sendable {
       "write at most \(shown(drift))")
     let cap = 2 * storage.checkpointPages * Self.pageBytes
     require(
-      storage.walCapBytes >= cap, "storage", "wal-cap", "wal-cap is under two checkpoints, so reads would be cancelled",
+      storage.walCapBytes >= cap, "storage", "wal-cap", "wal-cap is under twice the size set by checkpoint-pages, so reads would be cancelled",
       "write at least \(SettingsValue.size(Int64(cap)))")
     require(
       service.httpIdle <= service.httpRequestMax, "service", "http-idle",

@@ -75,7 +75,7 @@ public struct SettingsSchema: Hashable, Sendable, CustomStringConvertible {
         if let kind = knob.refusal(of: value) { problems.append(SettingsProblem(line: entry.line, kind)) }
         values.append(CheckedSettings.Setting(key: entry.key, value: value, line: entry.line))
       } else if tables.contains(where: { $0.name.isEmpty && $0.knobs.contains { $0.key == entry.key } }) {
-        let what = "the key '\(entry.key)' belongs to no table"
+        let what = "the key '\(entry.key)' is a top-level setting, but is inside a table"
         problems.append(SettingsProblem(line: entry.line, .relation(what: what, mend: "move it above the first table")))
       } else {
         let nearest = Spelling.nearest(to: entry.key.lowercased(), in: declared.knobs.map(\.key))

@@ -27,15 +27,21 @@ public struct TopologyFile: Hashable, Sendable {
           Knob(
             "base-port", .integer(1...65_000), .off(example: .integer(7_400)),
             """
-            Node i, from 0, has its client port at base-port + 10 i, its peer port one above, its http port two above. \
-            If unset, each node needs its own addresses.
+            Assigns ports to the nodes in steps of 10. With 7400, the first node uses 7400 (client), 7401 (peer) and \
+            7402 (http), and the second starts at 7410. If unset, each node needs its own addresses.
             """),
           Knob(
             "survives", .text, .off(example: .text("supplier+node, nation")),
-            "Survival goals that membership changes must keep: supplier, nation or a label; +node adds one node."),
+            """
+            The failures that the cluster must still tolerate after a membership change: supplier, nation or a label's \
+            name. For example, "supplier+node" means the loss of any one supplier and one more node.
+            """),
           Knob(
             "ruled-at-home", .text, .off(example: .text("northern-ireland")),
-            "Nations with a local quorum; +node tolerates a lost node during a partition. See PLACEMENT.md."),
+            """
+            The nations that have a local quorum, so that they can keep writing when cut off from the others. Append \
+            +node if a nation must also tolerate losing one of its nodes meanwhile. See PLACEMENT.md.
+            """),
           NodeConfiguration.etcdKeyspace,
         ]),
       SettingsSchema.Table(
@@ -46,10 +52,10 @@ public struct TopologyFile: Hashable, Sendable {
           Knob("supplier", .supplier, .refused(example: .text("A")), "The organisation that runs it."),
           Knob(
             "labels", .labels, .means(.text("")),
-            "Further failure domains, such as its building, that goals may name."),
-          Knob("client", .address(listening: false), .off(example: .text("10.0.0.1:7400")), "For native clients."),
-          Knob("peer", .address(listening: false), .off(example: .text("10.0.0.1:7401")), "For other nodes."),
-          Knob("http", .address(listening: false), .off(example: .text("10.0.0.1:7402")), "For HTTP."),
+            "Other failure domains of the node, such as its building, for use in the setting 'survives'."),
+          Knob("client", .address(listening: false), .off(example: .text("10.0.0.1:7400")), "The address for native clients."),
+          Knob("peer", .address(listening: false), .off(example: .text("10.0.0.1:7401")), "The address for other nodes."),
+          Knob("http", .address(listening: false), .off(example: .text("10.0.0.1:7402")), "The address for HTTP clients."),
         ]),
     ])
 

@@ -91,7 +91,7 @@ public enum PreambleError: Error, Hashable, Sendable, CustomStringConvertible {
     case .looksLikeTLS:
       "this looks like TLS, but the listener is a plaintext one: give the caller a plaintext address"
     case .notQuartet: "the first bytes are not Quartet's protocol"
-    case .unknownRole(let role): "the caller's role \(role) is not known here"
+    case .unknownRole(let role): "the caller asked for an unknown type of connection (role \(role))"
     case .otherRole(.peer), .otherRole(.tunnel):
       "a peer connected to the client port: configure that peer with this node's peer address"
     case .otherRole: "a client connected to the peer port: configure it with this node's client address"

@@ -56,7 +56,7 @@ extension ClientReply {
       reply.body = .status(status)
     case .read(let result) where result.staleness?.isByDate == true:
       // An age estimated from wall clocks may be arbitrarily wrong. Protocol 1 cannot express that, so fail the read.
-      let message = "no leader answered, and this replica can only estimate its data's age: use a newer client"
+      let message = "no leader answered, and this client is too old for stale reads without one: use a newer client"
       reply.body = .failed(Failure(code: .tooStale, outcome: .notApplied, message: message))
     case .read(var result) where result.staleness?.isLeast == true:
       result.staleness?.isLeast = false

@@ -121,7 +121,7 @@ extension PeerRefusal: CustomStringConvertible {
       "no protocol version in common: \(refuser) speaks \(versions.lowerBound) through \(versions.upperBound); "
         + "upgrade the older of the two programs"
     case .otherCluster(.zero):
-      "\(refuser) rejects the data directory of \(refused), but has not shown that it belongs to this cluster or a newer one. Its "
+      "\(refuser) rejects the data directory of \(refused), but may itself be running from an older cluster's disk. Its "
         + "refusal is ignored: see 'A disk of another cluster' in RECOVERY.md"
     case .otherCluster(let cluster):
       "\(refuser) belongs to cluster \(cluster), \(refused) to another: correct the peer's address, or the data directory in use"

@@ -64,7 +64,7 @@ struct ControlWriteCheck {
       needed = max(needed, 3)
       // An older `quartet` command makes every new node a voter, which could move a local quorum out of its nation.
       guard row.members.allSatisfy({ $0.role == .learner || home.voters.contains($0.replica) }) else {
-        return "this change would add a voter to '\(keyspace)', which has a local quorum: use a newer 'quartet'"
+        return "this change adds a voter to '\(keyspace)' that could break its local quorum: use a newer 'quartet'"
       }
     }
     guard needed <= max(level, after.level ?? 1) else {

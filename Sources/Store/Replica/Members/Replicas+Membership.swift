@@ -113,7 +113,7 @@ extension Replicas {
     // Remove a node from `system` only after it has left the other keyspaces. While it votes in one of them it may
     // become the leader there, and a leader needs the metadata in `system` to continue the membership change.
     if slot == control.slot, let needed = leaving.first(where: { votesOutsideSystem($0.store) }) {
-      return "waiting for \(needed.node) to leave the other keyspaces first"
+      return "waiting for \(needed.node) to leave the other keyspaces before it is removed from 'system'"
     }
     if !next.incoming.contains(own), handOver(slot, within: goal, conditions, at: now, into: &effects) {
       return "\(configuration.node) is transferring leadership before it is removed"

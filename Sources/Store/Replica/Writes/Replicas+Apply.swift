@@ -207,7 +207,7 @@ extension Replicas {
       case .acknowledgedBefore: (.acknowledgedBefore, "the client has already acknowledged this request, so its outcome is no longer stored")
       case .sessionWindowFull:
         (.memoryFull, "more than \(Limits.sessionWindowMax) requests of the session are unacknowledged")
-      case .tooManySessions: (.memoryFull, "the keyspace has reached its limit of \(Limits.sessionsMax) sessions and leases (new leases stop at half that); 'quartet cluster callers' shows who holds them")
+      case .tooManySessions: (.memoryFull, "the keyspace has too many sessions and leases (new sessions are refused at a total of \(Limits.sessionsMax), new leases at \(Limits.sessionsMax / 2)); 'quartet cluster callers' shows who holds them")
       case .requestReused: (.requestReused, "the request id was used before for a different request")
       case .requestMemoryFull: (.memoryFull, "the keyspace cannot store more request ids; some must expire first")
       case .compacted(let oldest): (.compacted, "that revision is compacted; the oldest that can be read is \(oldest)")

@@ -241,7 +241,7 @@ struct WALScanner {
         at: Int64(Self.headerBytes) + Int64(number - 1) * Int64(Self.frameBytes),
         count: Self.framesAtOnce * Self.frameBytes)
       bufferFirst = number
-      guard buffer.count >= Self.frameBytes else { throw .io(code: 5, what: "a WAL that became shorter while read") }
+      guard buffer.count >= Self.frameBytes else { throw .io(code: 5, what: "a write-ahead log shrank while it was being read") }
     }
     let start = (number - bufferFirst) * Self.frameBytes
     return buffer.withUnsafeBytes { bytes in

@@ -59,7 +59,7 @@ public enum StateSnapshotVerifier {
     try header.check(against: description)
     try checkRows(connection, header, check)
     try check.goOn()
-    let found = try storing("a snapshot's check by SQLite") { () throws(SQLiteError) in
+    let found = try storing("checking a snapshot's integrity") { () throws(SQLiteError) in
       try connection.pragmaText("quick_check(1)")
     }
     guard found == "ok" else { throw .corrupt(what: "a snapshot's pages") }

@@ -93,7 +93,7 @@ extension World {
     guard !hasClockStood, !watcher.cursor.isBehind(by: Self.maxAge, at: now) else { return nil }
     let due = log.last(before: now - Self.maxAge - clockError(over: Self.maxAge))
     return page.through.rawValue >= due.rawValue
-      ? nil : "a watcher of \(group) claims to be up to date at revision \(page.through), but has not seen \(due)"
+      ? nil : "a watcher of \(group) claims to be up to date at revision \(page.through), but lacks revision \(due)"
   }
 
   /// Returns the largest error that a node's clock can accumulate over `length`, from simulated drift and jumps.
