@@ -3,7 +3,7 @@ import QuartetBase
 extension NodeConfiguration {
   /// Every knob of a node. The example file, which `schema.example()` prints, is its documentation.
   public static let schema = SettingsSchema(
-    title: "Settings of one Quartet node. A commented-out line such as #key = value shows the default.",
+    title: "Settings of one Quartet node. A commented-out setting shows its default, or an example if it has none.",
     [own, listen, tls, nodes, raft, log, storage, backup, retention, service, diagnostics])
 
   private static let own = SettingsSchema.Table(
