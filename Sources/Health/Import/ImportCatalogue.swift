@@ -56,11 +56,13 @@ struct ImportCatalogue {
     var isLinked = false
     /// The index of another imported patient or prescription item that is stored in the same record as this one.
     @CompactOptionalIndex var holder: Int? = nil
-    /// The patient record that this resource's id maps to, if that record has since been merged into ``record``.
+    /// Set if this patient's id leads to a stored record that has been merged into another. This is then the id of the
+    /// merged record, and ``record`` is the id of the surviving one.
     var mergedRecord: ResourceID?
     /// True if the cluster already has this resource's content, so that it need not be written.
     var isSettled = false
-    /// True if this prescription item was matched by its item number, and its id maps to a different record.
+    /// True if this prescription item's number and its id lead to different stored resources. The number decides which
+    /// one is updated, and the import stores no new mapping for the id.
     var isIDTaken = false
     /// True if this resource does not create its record, because the record is stored already or another imported
     /// patient creates it.
@@ -89,7 +91,8 @@ struct ImportCatalogue {
     var isDisputed = false
     /// The result of looking the name up in the cluster, if no resource in the import has it.
     var found = NameLookupResult.unknown
-    /// For each nation, the node that creates the record with this id.
+    /// For each nation, the index in ``nodes`` of the imported resource that is first to be stored there under this
+    /// name.
     var holders: [Nation: Int] = [:]
   }
 
@@ -105,8 +108,8 @@ struct ImportCatalogue {
   struct Reference {
     enum Role {
       case patient, encounter, other
-      /// A patient given by an identifier or as a contained resource. The referring resource is stored even without a
-      /// match.
+      /// A reference that describes the patient, by an identifier or a contained Patient, instead of giving a record's
+      /// id. The referring resource is stored even if no patient record fits the description.
       case described
       /// The targets of a Patient's `replaced-by` and `replaces` links, respectively.
       case successor, replaced
@@ -116,8 +119,8 @@ struct ImportCatalogue {
     @CompactOptionalIndex var alias: Int? = nil
     @CompactOptionalIndex var urn: Int? = nil
     @CompactOptionalIndex var name: Int? = nil
-    /// The patient number in the reference's `identifier`, as an index into ``names``. It is the fallback if the
-    /// reference itself is ambiguous or unknown.
+    /// The NHS, CHI or H&C number that a FHIR Reference gives in `identifier`, beside its `reference` URL, as an index
+    /// into ``names``. The patient is looked up by this number if the URL is ambiguous or matches nothing.
     @CompactOptionalIndex var beside: Int? = nil
   }
 
@@ -155,13 +158,15 @@ struct ImportCatalogue {
   var peopleOnRecord: [Int: [StoredPerson]] = [:]
 
   private var sourcePlaces = ["": 0]
-  /// For each input with an explicit source, the base URL that stands for that source.
+  /// For each input that was given a `--source`, the server base URL that is treated as that same source. Keyed by the
+  /// input's index.
   private var bases: [Int: String] = [:]
   private var namePlaces: [Identifier: Int] = [:]
   private var aliasPlaces: [Identifier: Int] = [:]
   /// The node that each alias resolves to: -1 if there is none yet, and -2 if there are several.
   private var aliases: [Int] = []
-  /// The node that an ambiguous name resolves to within one input, or -2 if that input has several.
+  /// Resolves a type and id that different resources of the import share. For each such name and input file, holds the
+  /// index of that file's resource, or -2 if the file itself has several.
   private var disputes: [AmbiguousNameKey: Int] = [:]
   private var types: [String: String] = [:]
 
@@ -201,8 +206,9 @@ struct ImportCatalogue {
     return source(named: base)
   }
 
-  /// The base URL for sources that have a plain name. It makes references absolute when their target is not in the
-  /// cluster.
+  /// The prefix of a made-up base URL for a source that is named by a word instead of a URL. A reference whose target
+  /// is not in the cluster is stored as an absolute URL under this base, so that it cannot later match another source's
+  /// resource.
   private static let sourceBase = "https://quartet.example/source/"
 
   /// The base URL of a source's resources.
@@ -503,8 +509,8 @@ struct ImportCatalogue {
   private func before(_ node: Int) -> [Int] {
     var found: [Int] = []
     for case (let role, .node(var other)) in targets(of: node) where role != .replaced {
-      // If a patient refers to one who was matched to a third patient's record, order it after that third patient, who
-      // creates the record.
+      // Suppose patient A links to patient B, and B shares the record that patient C creates (B's `holder`). Then A
+      // must be stored after C, because the link will point to C's record.
       if nodes[node].person != nil { other = nodes[other].holder ?? other }
       if other != node { found.append(other) }
     }

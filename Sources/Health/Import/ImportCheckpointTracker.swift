@@ -30,10 +30,11 @@ struct ImportCheckpointTracker {
 
   init(from mark: ResumeCheckpoint = ResumeCheckpoint()) { now = mark }
 
-  /// True if the current position is a possible checkpoint.
+  /// True if a checkpoint can be taken at the current position, which is the case every `spacing` resources.
   ///
-  /// Batches must end here, so that a resumed run builds the same batches with the same request ids. The cluster then
-  /// deduplicates them, instead of overwriting changes that others have made since.
+  /// Batches must end here, so that a run that resumes from here builds the same batches with the same request ids. The
+  /// cluster then recognises a batch that it has already stored and skips it. Storing it again could overwrite changes
+  /// that others have made since.
   var isAtMark: Bool { now.order > 0 && now.order % Self.spacing == 0 }
 
   mutating func step() {

@@ -24,7 +24,8 @@ struct ImportScanner {
   }
 
   private(set) var catalogue = ImportCatalogue()
-  /// A map for each readable input. `places` has the indexes of those inputs.
+  /// One ``InputResourceIndex`` for each input that could be read. `places` has each such input's position among all
+  /// inputs.
   private(set) var maps: [InputResourceIndex] = []
   private(set) var places: [Int] = []
   private(set) var repeats: [(node: Int, place: ImportPlace, order: Int)] = []
@@ -44,7 +45,8 @@ struct ImportScanner {
   private var found: [ImportRefusal] = []
   /// The first resource of another FHIR version in the input, and the number of such resources.
   private var foreign: (first: ImportRefusal, count: Int)?
-  /// The number of catalogue nodes before the current resource was added. A lower index therefore means a duplicate.
+  /// The number of nodes that the catalogue had before the current resource was added. If the catalogue returns a lower
+  /// index for that resource, it has reused an existing node, so the resource is a duplicate.
   private var newest = 0
   /// `usable` counts the valid, non-duplicate resources of all inputs. `useless` counts the lines and entries of the
   /// current input that yielded no such resource.
@@ -363,8 +365,9 @@ struct ImportScanner {
     var references: [ImportCatalogue.Reference] = []
     for (role, value) in References.all(in: resource) {
       guard var reference = catalogue.reference(value, role, context) else { continue }
-      // Do not resolve these URNs across bundles. A dispense embeds a copy of the prescription item with the original
-      // order's URNs, and a cancellation may use the same URNs.
+      // Resolve this `urn:` reference only within its own bundle. A dispense embeds a copy of the prescription item,
+      // with the URNs of the original order. A cancellation may use the same URNs, so a match in another bundle could
+      // be the wrong resource.
       if mention != nil, type == R4.MedicationDispense.type, role == .other { reference.urn = nil }
       references.append(reference)
     }
@@ -415,7 +418,7 @@ struct ImportScanner {
 
 /// The source, input and bundle against which a resource's references are resolved.
 struct ReferenceContext {
-  /// The source whose ids are used.
+  /// The source system in which the ids in references are looked up, as an index into the catalogue's `sources`.
   var source: Int
   /// The source that the user specified for the input, or 0 for none.
   var given: Int
@@ -438,8 +441,9 @@ extension ImportCatalogue {
     return context
   }
 
-  /// Registers and returns the names and aliases that a reference may resolve to. Nil for contained resources and
-  /// unknown URLs.
+  /// Converts a FHIR Reference to the keys by which its target is looked up later: a name (source, type and id) and
+  /// aliases (such as a bundle entry's `fullUrl`). Adds these keys to the catalogue. Returns nil for a reference to a
+  /// contained resource or to an unknown URL.
   mutating func reference(_ value: JSONValue, _ role: Reference.Role, _ context: ReferenceContext) -> Reference? {
     guard let text = value["reference"]?.string else { return nil }
     var reference = Reference(role: role)

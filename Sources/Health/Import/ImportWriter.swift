@@ -31,8 +31,8 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     }
 
     func hasRoom(for item: ImportItem) -> Bool {
-      // Start a new batch if this item adds details to a patient record for which the batch already has a different
-      // item. Warnings name only the record, so they could not be attributed to the right item.
+      // Do not batch an item that adds details to a patient record with a different item for the same record. The
+      // cluster's warnings identify only the record, so the report could not say which of the two items caused them.
       if item.addition != nil, items.contains(where: { $0.record == item.record && $0.digest != item.digest }) {
         return false
       }
@@ -44,7 +44,8 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     var batch: Batch
     /// The rejected items, keyed by their index in the batch.
     var refusals: [Int: ImportRefusal] = [:]
-    /// The indexes of rejected items whose record exists in another version, so that references to them still resolve.
+    /// The batch indexes of items that were rejected although the cluster has another version of the same resource.
+    /// Resources that refer to these items can still be imported, because their references resolve to that version.
     var kept: Set<Int> = []
     var warnings: [EncounterWarning] = []
     /// An error that stops the whole import.
@@ -73,8 +74,8 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
       guard range.count > 1 else {
         let item = batch.items[range.lowerBound]
         let isKept = error.code == .duplicate && error.rule == nil
-        // An archived encounter leaves a stub, so resources that refer to it, such as a new allergy, can still be
-        // imported.
+        // The encounter cannot be replaced because it is archived, but a stub of it remains in the cluster. Count it as
+        // existing (`kept`), so that resources that refer to it, such as a new allergy, can still be imported.
         if error.code == .archived, item.type == R4.Encounter.type { done.kept.insert(range.lowerBound) }
         if item.isConditional, isKept { return }
         if isKept { done.kept.insert(range.lowerBound) }

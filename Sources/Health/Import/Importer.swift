@@ -38,8 +38,8 @@ public struct Importer<Store: KeyValueStore> {
   private var run = Identifier.zero
   private var lastMark = ContinuousClock.now
   private var failure: ImportError?
-  /// The patients whose imported version was not stored, because another version was kept. Their merge links are
-  /// ignored.
+  /// The catalogue indexes of imported patients who were not written, because the cluster kept its existing version.
+  /// The import does not carry out the merges that these patients' links ask for.
   private var unchanged: Set<Int> = []
 
   private struct BatchKey: Hashable {
@@ -81,7 +81,8 @@ public struct Importer<Store: KeyValueStore> {
     catalogue = ImportCatalogue()
     try await finder.find(in: order)
     links.catalogue = finder.end()
-    // Sort again, so that resources that share a record are stored after the one that creates it.
+    // Matching may have assigned several imported resources to the same stored record. Recompute the write order, so
+    // that the resource that creates the record (`holder`) is written first.
     if links.catalogue.nodes.contains(where: { $0.holder != nil }) { _ = links.catalogue.setLevels() }
     reportMatchingProblems(homeless: finder.homeless)
     for (node, other) in finder.sharing {
@@ -223,7 +224,8 @@ public struct Importer<Store: KeyValueStore> {
       throw .unreadable("'\(links.catalogue.inputs[node.input])' changed while it was being read: import it again")
     }
     if trail.now.order <= start.order {
-      // This resource is before the checkpoint, so an earlier run sent it. If it is missing, the cluster rejected it.
+      // This resource comes before the checkpoint, so an earlier run has already sent it. If it is nevertheless not in
+      // the cluster, that run's write was rejected.
       if !node.isThere {
         links.catalogue.refuse(place, "refusedBefore", "the resource was refused by an earlier run of this import")
       }
@@ -283,7 +285,8 @@ public struct Importer<Store: KeyValueStore> {
   /// stored.
   private func link(of node: ImportCatalogue.Node, _ record: ResourceID) -> SourceLink? {
     if ResourceID(node.id)?.isMadeHere ?? true { return nil }
-    // A bundle-local id needs no mapping: later bundles find this patient by their NHS, CHI or H&C number.
+    // Store no mapping for a patient who was matched to an existing record, and whose id is valid only within one
+    // bundle. Later bundles find that record by NHS, CHI or H&C number instead.
     if node.isPlaceholder, node.isLinked { return nil }
     // Keep the existing mapping: the id maps to a merged record, which in turn points to the surviving one.
     if node.mergedRecord != nil { return nil }
@@ -374,8 +377,9 @@ public struct Importer<Store: KeyValueStore> {
     }
     report.storedBefore += mark.accepted
     report.refusedBefore += mark.refused
-    // Under `--replace`, request ids include the run's id, which is saved at once. So a resumed run does not replace a
-    // resource twice, but a new run of the same files replaces it again.
+    // The cluster executes each request id only once. Under `--replace`, mix the run's id into the request ids, and
+    // save it immediately. A resumed run then reuses the request ids and replaces nothing twice, while a new run of the
+    // same files gets new request ids and replaces the resources again.
     if options.replaces {
       salt = Identifier(high: salt.high ^ run.high, low: salt.low ^ run.low)
       try await saveCheckpoint(mark)

@@ -135,7 +135,8 @@ struct ImportEntry {
   var method: String?
   /// `ifNoneExist` of a conditional create.
   var condition: String?
-  /// An id that the caller assigns in the given source. It overrides the resource's own id and `fullUrl`.
+  /// If set, the id that the resource has in its source system. The import then uses it instead of taking the id from
+  /// the resource or its `fullUrl`.
   var assignedID: String?
 
   init(_ resource: JSONValue, _ place: ImportPlace, _ order: Int, entry: JSONValue? = nil, number: Int? = nil) {

@@ -76,8 +76,8 @@ extension RecordFinder {
     guard let stage = catalogue.mentions[node]?.stage else { return false }
     let one: ImportCatalogue.Node = catalogue.nodes[node]
     var copies: [Matcher.Item] = storedItems[node] ?? []
-    // Earlier releases stored a cancellation as a second item with the same number. Pick the item that is still open,
-    // since that is the one to stop.
+    // Two stored items can have this number, because earlier releases stored a cancellation as a second item. If the
+    // imported message ends the item, apply it to the stored item that is still open.
     if stage != .open, copies.contains(where: { $0.stage == .open }) { copies.removeAll { $0.stage != .open } }
     let stored: Matcher.Item? =
       copies.first { $0.record == own } ?? copies.first { $0.content == one.content } ?? copies.first
@@ -89,7 +89,8 @@ extension RecordFinder {
     catalogue.nodes[node].record = record
     catalogue.nodes[node].isThere = stored != nil
     catalogue.nodes[node].isIDTaken = own != nil || one.first.map { catalogue.nodes[$0].record != record } == true
-    // Skip the write for a resent message, which differs from the first only in its references.
+    // Skip the write (`isSettled`) if this is a resent prescription message. A resent item has the same content as the
+    // earlier copy, apart from its references.
     catalogue.nodes[node].isSettled =
       one.isPlaceholder && one.content == (earlier.map { catalogue.nodes[$0].content } ?? stored?.content)
     return true

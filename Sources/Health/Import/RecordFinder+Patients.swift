@@ -16,8 +16,10 @@ extension RecordFinder {
   ) async throws(ImportError) {
     guard let person = identity(node) else { return }
     if let same = recordOfSamePerson(node, known) { return try await take(node, same) }
-    // Reject the patient if their id belongs to another person's record. An id without a source may exist in several
-    // nations, so for such an id only the record in the patient's own nation counts.
+    // No stored record with this id is the same person. Reject the imported patient if storing them would overwrite
+    // somebody else's record. That can happen in two ways. An earlier import may have mapped the id to that record
+    // (`isMapped`). Or the patient must keep their id, as in a file imported without `--source`, and that id is taken
+    // in the nation where they would be stored. The same id in another nation is no conflict.
     let home = home(of: node) ?? Self.fallbackNation
     if let other = known.first(where: { isMapped || !mayBeRenamed(node) && $0.record.home == home }) {
       let earlier = PersonIdentity(patient: other.stored.body, at: now)
@@ -33,8 +35,8 @@ extension RecordFinder {
         return refuse(node, "anothersRecord", reason)
       }
     }
-    // A patient with a `replaced-by` link gets a separate record instead of being matched by number, so the link is
-    // kept.
+    // A patient with a `replaced-by` link is a duplicate that the source system has merged into another. Give them a
+    // record of their own, because matching them to an existing record by patient number would lose that link.
     guard successor(of: node) == nil else { return assignNewRecord(node, isFree: known.isEmpty) }
     var others = people.map { CandidatePatient(record: $0.record, identity: $0.identity) }
     for holder in person.numbers.compactMap({ holders[$0] }) {
@@ -70,8 +72,9 @@ extension RecordFinder {
 
   private func isExported(_ node: Int) -> Bool { ResourceID(catalogue.nodes[node].id)?.isMadeHere ?? false }
 
-  /// True if two patients with the same number must stay separate, because a Quartet export lists them as two records
-  /// and must import completely. The exception is an active patient who shares a verified number with the other.
+  /// True if two patients with the same NHS, CHI or H&C number must not be combined into one record. That is the case
+  /// when the input is a Quartet export that contains both, because importing an export must reproduce all its records.
+  /// The exception is an active patient whose number is verified in both records.
   private func areKeptApart(_ node: Int, _ person: PersonIdentity, _ other: CandidatePatient) -> Bool {
     guard catalogue.nodes[node].source == 0,
       let listed = catalogue.knownName(R4.Patient.type, other.record.text, of: 0).flatMap({ catalogue.names[$0].node }),
@@ -85,8 +88,8 @@ extension RecordFinder {
     guard let person = identity(node) else { return nil }
     return known.first { one in
       let other = PersonIdentity(patient: one.stored.body, at: now)
-      // If the patient's id is local to a source or a bundle, and is not mapped to this record, the equal ids may be a
-      // coincidence. Then require that the personal details match beyond doubt.
+      // An id that is local to a source system or a bundle can equal a stored id by chance. Unless an earlier import
+      // mapped the id to this record (`isMeant`), require that the personal details match beyond doubt.
       guard one.isMeant || !mayBeRenamed(node) else { return person.isCertainly(other) }
       return person.obstacle(toReplacing: other) == nil
     }
@@ -109,7 +112,8 @@ extension RecordFinder {
       catalogue.nodes[node].mergedRecord = known.record
       catalogue.nodes[node].isSettled = marks.contains(content)
     }
-    // A patient with a bundle-local id is just a message's copy of the details, and must not replace the stored record.
+    // A Patient whose id is valid only within its bundle merely repeats the person's details for that one message. If
+    // those details differ from the stored record, use the record but do not overwrite it.
     let isCopy = catalogue.nodes[node].isPlaceholder && marks[0] != content
     catalogue.nodes[node].isLinked = record != known.record || !isOwn(node, record) || isCopy
     catalogue.nodes[node].isThere = true
@@ -125,8 +129,8 @@ extension RecordFinder {
   }
 
   mutating func registerPatientNumbers(_ node: Int) {
-    // Do not match later patients against a replaced or merged one, whose details may differ from the surviving
-    // record's.
+    // Remember this patient's numbers, so that later patients in the import can be matched to them. Skip a patient who
+    // was replaced or merged, because their details may differ from those of the surviving record.
     guard let person = identity(node), successor(of: node) == nil, catalogue.nodes[node].mergedRecord == nil else {
       return
     }

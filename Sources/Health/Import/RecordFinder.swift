@@ -27,8 +27,9 @@ struct RecordFinder<Store: KeyValueStore> {
   var namedRecords: [ResourceID?]?
   /// Maps each patient number to the node of the first imported patient who has it.
   var holders: [PatientNumber: Int] = [:]
-  /// The numbers of patients who were rejected as a different person, as search conditions. A reference by such a
-  /// number is ambiguous, because it may mean the rejected patient.
+  /// The NHS, CHI or H&C numbers that two different people appear to share, each as a query `identifier=SYSTEM|VALUE`.
+  /// The import has rejected one of the two patients. A reference by such a number is ambiguous, because it could mean
+  /// either of them.
   var contested: Set<String> = []
   /// The patients who get a separate record although another record has the same number. They cause a warning.
   var sharing: [(node: Int, other: ResourceID)] = []
@@ -187,7 +188,8 @@ struct RecordFinder<Store: KeyValueStore> {
 
   private func sought(_ name: ImportCatalogue.Name) -> EncounterStore<Store>.IDLookupQuery? {
     if name.id.hasPrefix("?") {
-      // Look up the id that a conditional create with this search condition would have generated.
+      // This name is a search query, such as `?identifier=…`. A FHIR conditional create derives its resource's id from
+      // its query, so derive the same id here and look that up.
       let id = BundleLinks.id(of: .object([]), type: name.type, condition: String(name.id.dropFirst()))
       let renamed = SourceID(source: "", type: name.type, id: id)
       return ResourceID(id).map { EncounterStore<Store>.IDLookupQuery(name.type, $0, names: [renamed]) }
@@ -297,8 +299,9 @@ struct RecordFinder<Store: KeyValueStore> {
     func hasIdenticalContent(_ one: CandidateRecord) -> Bool {
       [one.stored.body, one.stored.first].contains { References.mark(of: $0, isLinked: false) == content }
     }
-    // Find the stored version of this resource. Where equal ids may be a coincidence, the content must be identical
-    // too.
+    // Find the stored version of this resource among the candidates with its id. An id that is local to a bundle or a
+    // source system can equal a stored id by chance. Unless an earlier import recorded the match (`isMapped`), such a
+    // candidate must therefore have identical content too.
     let same = known.first {
       concernsSamePatient(node, $0.stored.body) && (isMapped || !mayBeRenamed(node) || hasIdenticalContent($0))
         || catalogue.patient(of: node) == nil && $0.stored.body.patientReferred?.hasPrefix("#") == true
@@ -308,8 +311,8 @@ struct RecordFinder<Store: KeyValueStore> {
     if !(same.map(hasIdenticalContent) ?? false) { validateReferences(of: node) }
     guard catalogue.nodes[node].refusal == nil else { return }
     if assignByItemNumber(node, own: (same ?? (isMapped || !mayBeRenamed(node) ? known.first : nil))?.record) { return }
-    // If the source's id is mapped to a record, use it even if the patient differs: a source may correct its own
-    // resource.
+    // If an earlier import from the same source recorded which stored resource this id means (`isMapped`), use that
+    // resource even if it is about another patient. A source is allowed to correct the patient of its own resource.
     if let known = same ?? (isMapped ? known.first : nil) {
       catalogue.nodes[node].record = known.record
       catalogue.nodes[node].isThere = true
@@ -342,7 +345,8 @@ struct RecordFinder<Store: KeyValueStore> {
       && catalogue.targets(of: node).contains { $0.role == .described && catalogue.record(of: $0.target) != nil }
   }
 
-  /// True if a stored resource refers to an imported patient's old record, which has since been merged into another.
+  /// True if the imported resource `node` refers to a patient whose record has been merged into another, and `stored`
+  /// still refers to that patient's record from before the merge.
   private func namesMergedRecord(_ node: Int, _ stored: JSONValue) -> Bool {
     guard let record = PatientReference(in: stored)?.record else { return false }
     return catalogue.targets(of: node).contains {
@@ -355,8 +359,8 @@ struct RecordFinder<Store: KeyValueStore> {
     if namesMergedRecord(node, stored) { return true }
     guard let patient = catalogue.patient(of: node) else {
       guard stored.patientReferred != nil else { return true }
-      // The input has only an identifier, to which an earlier import may have added a `reference`. Compare the
-      // identifiers.
+      // The imported resource has no direct reference to its patient, but the stored one does. An earlier import may
+      // have added that reference by resolving the patient's identifier, so compare the two identifiers instead.
       let condition = ImportCatalogue.condition(PatientReference(in: stored)?.json["identifier"])
       return condition != nil && catalogue.condition(describingPatientOf: node) == condition
     }
@@ -366,7 +370,7 @@ struct RecordFinder<Store: KeyValueStore> {
     case (.absolute(let base, let type, let id), _):
       return catalogue.knownTarget(type, id, at: base, from: catalogue.nodes[node].input) == patient
     case (.relative(let type, let id), .name(let name)):
-      // The patient is still not in the cluster, so compare the unresolved references.
+      // The patient is neither in this import nor in the cluster, so compare the type and id in the two references.
       let named = catalogue.names[name]
       return named.source == 0 && named.type == type && named.id == id
     default: return false

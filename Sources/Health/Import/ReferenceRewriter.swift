@@ -167,8 +167,9 @@ struct ReferenceRewriter {
     return "\(catalogue.base(of: context.source))/\(type)/\(id)"
   }
 
-  /// Resolves a conditional reference (`Type?query`). If a query by identifier has no match, it becomes a logical
-  /// reference, which keeps the type and identifier.
+  /// Resolves a reference that is written as a search, such as `Patient?identifier=SYSTEM|VALUE`. If a search by
+  /// identifier matches nothing, the `reference` field is replaced by the fields `type` and `identifier` (a FHIR
+  /// logical reference).
   private mutating func conditional(
     _ members: [JSONMember], _ value: JSONValue, _ type: String, _ query: String, _ context: ReferenceContext
   ) -> [JSONMember] {

@@ -44,9 +44,11 @@ enum References {
     }
   }
 
-  /// Returns the references that give a patient only by identifier or as a contained resource, each with the search
-  /// condition that finds the record. Returns none for a resource with a Quartet-generated id, so that exports import
-  /// unchanged.
+  /// Returns the references that describe a patient, by an identifier or a contained Patient, instead of giving a
+  /// record's id. Each comes with the query (`condition`) that finds the patient's record.
+  ///
+  /// Returns none if Quartet generated the resource's id, because such a resource comes from an export and must be
+  /// imported unchanged.
   static func described(in resource: JSONValue) -> [(
     role: ImportCatalogue.Reference.Role, value: JSONValue, condition: String
   )] {

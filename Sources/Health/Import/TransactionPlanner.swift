@@ -60,13 +60,15 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     var entry: ImportEntry = ImportEntry(sent.resource, ImportPlace(source: "", line: 1, entry: ""), 1, number: place)
     entry.fullURL = sent.fullURL
     entry.assignedID = sent.name.flatMap { $0.isIdentifier ? nil : $0.id } ?? "\(request.id)-\(place)"
-    // Drop an id in Quartet's own format, because the import rules would trust the resource as part of an export.
+    // Remove the resource's id if it looks like one that Quartet generated. The import code would take such an id to
+    // mean that the resource comes from a Quartet export, and would trust it.
     if ResourceID(sent.resource["id"]?.string ?? "")?.isMadeHere == true { entry.resource.setMember("id", to: nil) }
     return entry
   }
 
-  /// Resolves references to resources outside the transaction. Source ids are looked up as the sender's own, so a
-  /// sender cannot use a URL to look up another source's ids.
+  /// Resolves references to resources outside the transaction. Ids that Quartet did not generate are looked up in this
+  /// sender's namespace, whatever base URL they have. This stops a sender from looking up another system's ids by using
+  /// that system's URL.
   private func findReferenced(
     in catalogue: inout ImportCatalogue, _ directory: EncounterStore<Store>, timeout: Interval
   )
@@ -87,8 +89,10 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     let names: [SourceID] = asked.map { sender.name(catalogue.names[$0].type, id: catalogue.names[$0].id) }
     let found: [SenderLookup] = try await directory.lookUp(names, of: sender, needsAllNations: true, timeout: timeout)
     for (place, lookup) in zip(asked, found) {
-      // Ignore a match by this cluster's own id in two cases. An id under the sender's base URL is the sender's, not
-      // the cluster's. And a sole match on an all-digit id may be a coincidence, because every supplier counts from 1.
+      // The lookup also finds a resource whose Quartet id equals the referenced id (`isByStoreID`). Ignore such a match
+      // if the reference is under the sender's own base URL, because it then means an id in the sender's system. Also
+      // ignore it if it is the only match and the id is all digits: every supplier counts from 1, so it may be a
+      // coincidence.
       let matches: [SenderLookup.Match] = lookup.matches.filter {
         !$0.isByStoreID
           || catalogue.names[place].source == given
@@ -141,8 +145,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     }
   }
 
-  /// Returns an entry's relative attachment URLs. They must be resolved like references, because another caller would
-  /// interpret them against its own ids.
+  /// Returns an entry's relative attachment URLs, such as `Binary/1`. They use the sender's ids, so they must be
+  /// rewritten like references. Otherwise another caller would take `Binary/1` to mean its own resource with that id.
   private func attachments(of node: Int) -> [String] {
     uris[node].filter { if case .relative = ParsedFHIRReference($0) { true } else { false } }
   }
@@ -167,8 +171,8 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     for (node, given) in entries.enumerated() {
       var entry: ReceiveResources.Entry = ReceiveResources.Entry(action(of: node), record(of: node), body(of: node))
       if entry.action == .keep, !given.isConditionalCreate { operation.warnings.append(.patientKept(entry.record)) }
-      // Do not write a record in another nation. It must be unchanged, or `home()` would have chosen that nation or
-      // thrown.
+      // A transaction writes to one nation only, so skip an entry whose resource is stored in another. No change is
+      // lost: if the entry had changed that resource, `home()` would have chosen its nation or thrown.
       if entry.record.home != nation { entry.action = .keep }
       if entry.action != .keep {
         guard !operation.entries.contains(where: { $0.action != .keep && $0.reference == entry.reference }) else {
@@ -231,8 +235,9 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     guard links.catalogue.nodes[node].isThere else { return .create }
     guard !entry.isConditionalCreate else { return .keep }
     guard entry.type == R4.Patient.type, entry.expectedVersion == nil else { return .replace }
-    // A conditional PUT by NHS, CHI or H&C number has no `name` or `match`. The operation itself checks who owns that
-    // record.
+    // The patient has a record, but it was not found by one of the sender's own ids. Replace it only for a conditional
+    // PUT by NHS, CHI or H&C number, which has no `name`. `ReceiveResources` checks later whether the sender is allowed
+    // to replace that record.
     guard let match = entry.match else {
       return entry.replaces && entry.name == nil && links.catalogue.nodes[node].holder == nil ? .replace : .keep
     }

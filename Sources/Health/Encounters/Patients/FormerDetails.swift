@@ -72,9 +72,10 @@ extension JSONValue {
 }
 
 extension Instant {
-  /// 1 January 2100, which stands in for the current time when indexing, because index rows must not depend on a clock.
-  /// A validity period that ends earlier counts as ended. Some systems write a later end, such as 9999-12-31, to mean
-  /// that the period is open.
+  /// 1 January 2100. Indexing uses this fixed date as "now", because index rows must not depend on when they are built.
+  ///
+  /// As a result, indexing treats a validity period with any realistic end date as ended. An end such as 9999-12-31,
+  /// which some systems write to mean "no end", still counts as current.
   static let farFuture: Instant = SharedRow.epoch.adding(seconds: 4_102_444_800)
 }
 

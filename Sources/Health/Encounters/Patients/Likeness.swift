@@ -12,9 +12,11 @@ struct DemographicPair: Hashable {
   /// people who match in three fields share an index hash.
   static let indexed = [(2, 3), (0, 1), (0, 4), (1, 4)].map { DemographicPair(one: $0.0, other: $0.1) }
 
-  /// The standard pairs, plus the date of birth with the given name and with the family name. The two extra pairs are
-  /// used only with plain (unaccented) spellings. They ensure that, among any three matching fields, each name is part
-  /// of some pair. So a name that matches only in its plain spelling still gives the two people a common index hash.
+  /// The pairs in ``indexed``, plus (date of birth, given name) and (date of birth, family name).
+  ///
+  /// The two extra pairs are used only with unaccented spellings, so that "Siân" can match "Sian". Such a match is
+  /// detected only through a pair that contains the name. With the extra pairs, any three matching fields include such
+  /// a pair for each name among them.
   static let all = indexed + [DemographicPair(one: 2, other: 0), birthDateAndFamily]
 
   static let birthDateAndFamily = DemographicPair(one: 2, other: 1)
@@ -31,15 +33,16 @@ struct DemographicPair: Hashable {
 
 /// Finds people with similar demographics by comparing the hashes in index rows, ignoring accents in names.
 ///
-/// Index rows hold hashes of the names as typed, because older releases compare those. If the plain (unaccented)
-/// spelling differs, the patient record or call is also indexed under pairs of plain spellings. Everybody who is
-/// indexed under such a pair matches in both of its fields.
+/// Index rows hold hashes of the names as typed, because older releases compare those. "Siân" and "Sian" therefore have
+/// different hashes. To let them match, a patient record or call with an accented name is also indexed under hashes of
+/// pairs of unaccented ("plain") values, such as given name and postcode. Anybody found under such a hash is known to
+/// match in both fields of the pair.
 struct Likeness {
   /// The hash of one pair of demographic values, under which the index lists people.
   struct Row: Hashable {
     var code: String
     var pair: DemographicPair
-    /// True if both values are plain (unaccented) spellings.
+    /// True if both of the hashed values are spelled without accents.
     var isPlain: Bool
   }
 

@@ -186,8 +186,8 @@ extension EncounterStore {
       guard old.resource.replacedBy == survivor, to.key == new.key, new.resource.isActive else { return [] }
       var staying = new.resource
       let isNews = !staying.replaces(duplicate)
-      // Missing alerts justify a write only if the survivor is still at its first version. Otherwise somebody may have
-      // removed the alert on purpose after the merge.
+      // Update the survivor if it lacks the link back to the duplicate (`isNews`). Also update it if it lacks the
+      // duplicate's alerts, but only if it has never been edited, because an edit may have removed an alert on purpose.
       let isUnchanged = try await read(R4.Patient.self, new.id, timeout: request.deadline).version == 1
       guard isNews || isUnchanged && !staying.takeAlerts(from: old.resource).isEmpty else {
         return doubt.map { [$0] } ?? []

@@ -5,17 +5,19 @@ import QuartetJSON
 /// Prevents two concurrent requests from both creating a patient after each has found no record with that national
 /// number.
 ///
-/// The requests may differ in every other detail, even in their home nation. They therefore compete for a reservation
-/// row in the nation that registers the number. An obsolete reservation is not deleted. If the reserving patient no
-/// longer has the number, the next reservation uses a new row, whose key is derived from that patient's id.
+/// The two requests may have only the number in common, and may write to different nations. So each first tries to
+/// write the same reservation row, in the nation that registers the number, and only one succeeds.
+///
+/// A reservation is not deleted when its patient no longer has the number. Instead, the next request reserves a new
+/// row, whose key is derived from that patient's id, so the rows form a chain.
 extension DecisionView {
   /// A reservation counts as abandoned if its patient has not been stored after this many seconds.
   private static let reservationSeconds: Int64 = 30
   private static let reservationsMax: Int = 16
 
-  /// Reserves an active patient's national numbers. Refuses the request if another patient holds a number that the
-  /// request searched by.
-  /// - Parameter condition: the only number that the request searched by, or nil if it searched by all.
+  /// Reserves an active patient's national numbers, for a request that creates the patient because a search by number
+  /// found nobody. Refuses the request if another patient has reserved a number that was searched for.
+  /// - Parameter condition: the number that was searched for, or nil if all the patient's numbers were.
   mutating func reserveNumbers(of patient: R4.Patient, for id: ResourceID, condition: PatientNumber? = nil)
     throws(DecisionStop)
   {

@@ -26,7 +26,7 @@ enum NumberVerification {
       "https://fhir.nhs.uk/R4/CodeSystem/UKCore-NHSNumberVerificationStatus": old,
       "https://fhir.nhs.uk/R4/CodeSystem/CodeSystem-UKCore-NHSNumberVerificationStatus": old,
       "https://fhir.hl7.org.uk/STU3/CodeSystem/CareConnect-NHSNumberVerificationStatus-1": numbered,
-      // Older files leave the system out.
+      // Older FHIR data gives the status code without a code system.
       "": old,
     ]
   }()

@@ -28,7 +28,8 @@ extension EncounterStore {
       do {
         found = try await matchPatients(patient.demographics, timeout: deadline.rest / (person.numbers.isEmpty ? 1 : 2))
       } catch {
-        // Ignore `unavailable` if a search by number follows, because that search also reports the unreachable nations.
+        // If the demographic search failed because a nation is unreachable, carry on with the search by national number
+        // below, which reports unreachable nations itself. Without a number to search by, rethrow.
         guard error.code == .unavailable, !person.numbers.isEmpty else { throw error }
       }
     }

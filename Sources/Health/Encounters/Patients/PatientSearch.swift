@@ -22,8 +22,8 @@ struct PatientSearch {
   /// One index range that the search reads.
   private struct IndexRange {
     var range: KeyRange
-    /// For a range of plain (unaccented) spellings, the two fields in which all its patients match, regardless of the
-    /// hashes in their rows. Nil for other ranges.
+    /// Set if this range lists patients by the unaccented spellings of two fields. Every patient in the range matches
+    /// in those two fields, even if the row's hashes, which are of the names as typed, differ from the search's.
     var pair: DemographicPair?
   }
 

@@ -125,7 +125,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     case (false, _, _): return .number
     case (_, .another, false), (_, .partly, false): return .nameAndBirthDate
     case (true, _, _), (_, .same, _), (_, .partly, true), (_, .unknown, true): return nil
-    // Accept this if only the family names could be compared, because a family name may change by marriage.
+    // The dates of birth match, but the names differ. Accept that if either record has no given name: then only the
+    // family name is known to differ, and it can change by marriage.
     case (nil, .another, true): return given == nil || earlier.given == nil ? nil : .name
     case (nil, .another, nil), (nil, .partly, nil): return .name
     case (nil, .unknown, false): return .birthDate
@@ -224,10 +225,12 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
       || names.contains { name in other.names.contains { name.family == nil || $0.family == name.family } }
   }
 
-  /// Returns true if these details, which a caller gave, could describe the patient to whom the call is linked.
+  /// Returns true if these details, which were given during a call, could describe the patient to whom the call is
+  /// linked.
   ///
-  /// If the national number matches, one other detail may be wrong. If the caller gave a number and the patient has
-  /// none to compare it with, it could be a stranger's, so the date of birth must match too.
+  /// If the national numbers match, one conflicting detail is tolerated. If they cannot be compared, none is. A number
+  /// that was given but cannot be compared could be somebody else's, so in that case the dates of birth must also be
+  /// known and match.
   func canDescribe(_ patient: PersonIdentity) -> Bool {
     guard isKnown else { return true }
     let wrong = contradictions(with: patient).count

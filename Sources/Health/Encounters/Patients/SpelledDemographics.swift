@@ -8,9 +8,9 @@ struct SpelledDemographics {
     let indexed: String
     /// The normalised value without accents. Alternative spellings have their own plain forms, in ``plainTexts``.
     private(set) var plain: String
-    /// The distinct forms under which the value may be indexed. The plain forms come first. There can be several,
-    /// because some systems record two given names where others record one. The as-typed forms that older releases
-    /// index follow.
+    /// All distinct spellings under which the value may be indexed: first the unaccented ones, then those with accents
+    /// as typed, which older releases index. There can be several unaccented spellings, because one system may record
+    /// "Mary Ann" where another records "Mary".
     private(set) var texts: [String]
     private var plainCount: Int
 

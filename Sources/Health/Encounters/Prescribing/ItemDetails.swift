@@ -56,7 +56,8 @@ extension R4.MedicationRequest {
       return EncounterWarning(
         .notValid, "the item has expired: ask the prescriber before dispensing it", about: [name])
     }
-    // Allow one hour, because in summer a UK day begins an hour before the UTC day.
+    // Warn only if the start is more than an hour away. A date without a time is read as midnight UTC, but in summer
+    // that day begins an hour earlier in the UK.
     guard let start, start.seconds(since: time) > 3_600 else { return nil }
     return EncounterWarning(
       .notValid, "the item is not valid yet: do not dispense it before its start date", about: [name])

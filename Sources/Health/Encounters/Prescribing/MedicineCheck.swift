@@ -17,8 +17,9 @@ struct MedicineCheck {
   /// The patient's stored items that are open or were recently dispensed.
   var current: [Item]
 
-  /// Returns a warning for each active allergy, in the order of the safety summary. If an item has the allergy's code
-  /// or name, the wording stays the same and only gains a hint, because most dangerous combinations share neither.
+  /// Returns a warning for every active allergy, in the order of the safety summary, whether or not it matches a
+  /// prescribed item. A match by code or name only appends a hint to the same text. The lack of a match must not sound
+  /// reassuring, because most medicines that are dangerous with an allergy have a different code and name.
   func warnings(of allergies: [RecordEntry]) -> [EncounterWarning] {
     var all: [(warning: EncounterWarning, hasHint: Bool)] = []
     for entry in allergies {
@@ -35,7 +36,8 @@ struct MedicineCheck {
     }
     let rest: Int = all.count - SafetySummary.namedMax
     guard rest > 0 else { return all.map(\.warning) }
-    // There are too many warnings. Drop those without a hint first, because released clients rely on the hints.
+    // There are too many warnings to list. Prefer those for allergies that match an item by code or name (`hasHint`),
+    // because released clients rely on them.
     let named = (all.indices.filter { all[$0].hasHint } + all.indices.filter { !all[$0].hasHint }).dropLast(rest)
     return named.sorted().map { all[$0].warning } + [
       .allergiesUnchecked("\(rest) more active allergies are not listed here")

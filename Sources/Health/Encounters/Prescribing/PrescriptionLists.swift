@@ -10,9 +10,9 @@ extension IndexEntries {
       let entry = SharedRow.Entry(
         id: id.text, at: SharedRow.epoch, value: item.item.map { .integer($0) } ?? .null)
       entries.append(IndexEntry(key: Keys.items(ofPrescription: code), place: .shared(entry, .whole)))
-      // Choose the owner of the claim row that keeps the prescription number unique. For a prescription that Quartet
-      // issued, this is its first item. An import does not say which items belong together, so all imported items with
-      // one number share an owner.
+      // A claim row keeps the prescription number unique by reserving it for one owner. For a prescription that Quartet
+      // issued, the owner is its first item. Imported items do not say which prescription they form, so they all use
+      // the owner `NATION/import`, which lets them share a number.
       let owner =
         switch item.item {
         case nil: "\(home)/import"
@@ -147,17 +147,19 @@ extension EncounterStore {
       ?? serial
   }
 
-  /// Throws `archived` if one of these claim rows shows that the prescription's items were archived or erased. Called
-  /// when no items were found. Archiving keeps the claim row, and gives it a placeholder owner. A claim that is still
-  /// owned by an item belongs to an unfinished request, and is ignored.
+  /// Distinguishes an unused prescription number from one whose items were archived or erased, and throws `archived`
+  /// for the latter. Call it when no items were found.
+  ///
+  /// `claims` are the rows that reserve the number. Archiving keeps such a row, but replaces its owner with a
+  /// placeholder. A row whose owner is still an item comes from an unfinished request, and is ignored.
   private func requireNotArchived(_ claims: Set<RowAddress>, _ clock: Deadline) async throws(EncounterError) {
     for address in claims {
       let row: KeyValue?
       do throws(EncounterError) {
         row = try await RecordReader(self) { clock.rest }.rows([address.key], of: address.nation)[0]
       } catch {
-        // Ignore a permission error if nothing has been archived, so that a custom role needs to read claim rows only
-        // in a cluster with an archive.
+        // A custom role may lack permission to read the row. Ignore that error if the cluster has never archived
+        // anything, so that roles need the extra permission only once there is an archive.
         guard error.code == .unauthorised, try await archiveWarnings(in: Nation.allCases, timeout: clock.rest).isEmpty
         else { throw error }
         continue

@@ -41,8 +41,9 @@ extension RecordDispense {
     let areAllKnown: Bool = amounts.count == earlier.count + 1
     let share: Double = amounts.reduce(0, +) / whole
     let tolerance: Double = 1e-9
-    // A dispense of unknown quantity supplied more than zero. So if there is one, the item is oversupplied as soon as
-    // the known amounts reach the prescribed quantity.
+    // Warn if more was supplied than prescribed. `share` is the fraction of the prescribed quantity that the known
+    // amounts add up to. If any amount is unknown, exactly 100 % is already too much, because that dispense supplied
+    // something too.
     if share > (areAllKnown ? 1 + tolerance : 1 - tolerance) {
       let text = "the recorded dispenses add up to more than was prescribed: check them, and void any that is wrong"
       view.warnings.append(EncounterWarning(.overSupplied, text, about: [item.reference]))

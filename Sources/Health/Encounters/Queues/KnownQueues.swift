@@ -30,7 +30,8 @@ extension EncounterStore {
     let clock = Deadline(min(clock.rest, .seconds(1)))
     do throws(QuartetError) {
       if try await keyspace.get(key, options: clock.reading).value == nil {
-        // Imports and older releases do not write the marker row, so also look for other queued tasks and busy units.
+        // The row that marks this service as having had a task is missing, but imports and older releases never write
+        // it. So also count the service's queued tasks and busy units. The task that was just queued counts as one.
         var tasks = 0
         for range in [
           Keys.dispatch(service.nation, service.code), Keys.callbacks(service.nation, service.code),
@@ -46,7 +47,7 @@ extension EncounterStore {
               "this seems to be the first task for \(service): check that a dispatcher is watching its queue")
           )
         }
-        // Do not write the marker for a retried request, because a retry must not change any row.
+        // Record that the service has had a task, unless this request is a retry, which must not change any row.
         if performed.isRepeat { return }
         try await keyspace.put(key, [UInt8](), options: WriteOptions(timeout: clock.rest))
       }

@@ -119,9 +119,11 @@ extension QueueItem: ListItem {
     self = QueueItem(task, id).shortened
   }
 
-  /// Returns true if the Task itself must be read, because it may have a pending handover or a callback's original
-  /// deadline. The index row holds neither, because the invariant checker of earlier releases rejects additional fields
-  /// in it. Only a task that has been claimed can have either.
+  /// Returns true if the index row is not enough to show this item, so that the Task must be read too.
+  ///
+  /// The row lacks two details: a pending handover, and a callback's original deadline. They cannot be added, because
+  /// the invariant checker of earlier releases rejects unknown fields. Both arise only after a task has been claimed,
+  /// so a task that was never claimed needs no read.
   func needsResource(for row: ListIndexRow) -> Bool {
     guard let lease else { return false }
     return QueueKey(row)?.kind == .callback || lease.isHeld && BorderIntent.mayBeHolder(lease.holder)

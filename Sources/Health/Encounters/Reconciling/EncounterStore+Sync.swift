@@ -1,11 +1,13 @@
 import QuartetBase
 import QuartetClient
 
-// Operations run `SyncTask` after changing a call, and before a claim, allocation or stand-down.
+// Keeps an ambulance task up to date when its call is stored in another nation. Operations run `SyncTask` after
+// changing a call, and before a claim, allocation or stand-down.
 //
-// A transaction cannot update a task in another nation, so it stores a warning that the task may be out of date. A
-// follow-up step synchronises the task, and then removes the warning from the result. If the caller crashes in between
-// and retries, the stored result still has the warning, so it never reports an update that has not happened.
+// The transaction that changes a call cannot also write to another nation. Its stored result therefore includes a
+// warning that the task may be out of date. A second step updates the task, and only then removes the warning from the
+// result that is returned. A caller that crashes between the steps and retries gets the stored result with the warning,
+// so it is never told of an update that has not happened.
 extension EncounterStore {
   /// Synchronises a task or, if it was handed over, its latest successor. Returns nil if that task has ended.
   func sync(_ first: ResourceID, as request: Request, _ clock: Deadline) async throws(EncounterError)
@@ -14,7 +16,8 @@ extension EncounterStore {
     var task: ResourceID = first
     for _ in 0..<SyncTask.handOversMax {
       var step: Request = request.step("sync \(task)").within(clock)
-      // Record the task's update at the current time, even if the call's change was entered from a paper form.
+      // A change that is entered from a paper form is backdated to the time on the form. Do not backdate the task's
+      // update: record it at the current time.
       step.isFromPaper = false
       let performed = try await perform(SyncTask(task), as: step)
       if performed.result.isOpen { return performed }
@@ -55,8 +58,9 @@ extension EncounterStore {
       if let priority, priority.rank < outcome.rank ?? .max { continue }
       warnings.removeAll { $0 == warning }
       outcomes.append(outcome)
-      // If this run wrote nothing, a server may already have applied the change in the background without notifying
-      // anybody. The caller must then still be warned to tell the crew.
+      // Decide whether to warn the caller to tell the crew. If `SyncTask` found nothing to write, a server may have
+      // updated the task in the background, which notifies nobody. In that case, warn if the caller's own request made
+      // a change (`hasChanged`).
       let isNews: Bool = outcome.wasWritten ? outcome.hasNews : hasChanged
       let tellCrew: EncounterWarning = .tellCrew(of: outcome.task.reference)
       if outcome.hasCrew, isNews, !warnings.contains(tellCrew) { warnings.append(tellCrew) }
@@ -74,8 +78,8 @@ extension EncounterStore {
         + "The task's address, danger and priority may be out of date: "
         + "ring the service that took the call", about: about)
     if let nation, contacts.finding(of: rawStore(of: nation).name) == .away { return [unchecked] }
-    // Wait at most 200 ms, unless the caller has shown that it prefers to wait by setting a deadline far above the
-    // default.
+    // Wait for a quarter of the request's deadline, but at most 200 ms, so that dispatch is not held up. The 200 ms cap
+    // does not apply if the deadline is far above the default, because such a caller prefers to wait.
     let patience: Interval =
       request.deadline > AbsenceWatch.timeoutMax * 6
       ? request.deadline / 4 : min(request.deadline / 4, .milliseconds(200))

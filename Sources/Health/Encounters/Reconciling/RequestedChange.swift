@@ -3,10 +3,12 @@ import QuartetJSON
 
 /// A pending change to a task in another nation, which the requesting transaction cannot write directly.
 ///
-/// The transaction stores the change on a task in its own nation, called the holder. This is usually the original task,
-/// which ended when it was handed over. ``SyncTask`` applies the change later, and records its sequence number on the
-/// target. The change therefore survives a crash of its caller, and is applied only once, so it cannot undo a later
-/// downgrade.
+/// The transaction instead stores the change on a task in its own nation, called the holder, so that the change
+/// survives a crash of the caller. The holder is usually the original task, which ended when it was handed over.
+///
+/// ``SyncTask`` later applies the change to the target task, and records the change's sequence number there, so that it
+/// is applied only once. Otherwise an old request for a higher priority could be applied again after somebody had
+/// lowered the priority.
 struct RequestedChange: Hashable, Sendable {
   /// The task to change. If that task has since been handed over, the change applies to its successor.
   var target: ResourceID
@@ -58,7 +60,8 @@ extension R4.Task {
   /// The changes for other tasks that are stored on this task, oldest first.
   var requestedChanges: [RequestedChange] { json.extensions(RequestedChange.url).compactMap { RequestedChange($0) } }
 
-  /// For each task that stores changes for this one, the sequence number of the last change that was applied.
+  /// Records which ``RequestedChange``s this task has already received. The key is the task on which the changes are
+  /// stored, and the value is the sequence number of the last one applied.
   var appliedChanges: [ResourceID: Instant] {
     get {
       json.extensions(RequestedChange.appliedURL).reduce(into: [:]) { applied, entry in

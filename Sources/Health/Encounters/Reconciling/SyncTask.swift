@@ -32,8 +32,8 @@ package struct SyncTask: EncounterOperation, Reconciling {
     outcome.otherTargets = chain.flatMap(\.task.requestedChanges).map(\.target).filter { target in
       !chain.contains { $0.id == target }
     }
-    // Complete a pending handover first. Completing it later would overwrite the address with the original task's older
-    // one.
+    // If this task is the receiving end of an unfinished handover (`intent`), complete the handover first. Completing
+    // it copies the original task's address, which would otherwise overwrite the newer address that is set below.
     if let intent = loaded.resource.intent, intent.origin != task {
       loaded = try view.received(loaded, by: intent)
       loaded.resource.setStatus(.requested, at: view.at)
@@ -90,8 +90,8 @@ package struct SyncTask: EncounterOperation, Reconciling {
     return chain
   }
 
-  /// Returns the call's other handed-over tasks, because they may store a requested priority upgrade for this task.
-  /// Tasks that cannot be read are skipped.
+  /// Returns the call's other tasks that were handed over between nations, skipping any that cannot be read. They are
+  /// needed because a request to make this task more urgent may be stored on one of them, as a ``RequestedChange``.
   private func otherHandedOverTasks(
     of call: ResourceID, in nation: Nation, besides chain: [TaskWithID], _ view: inout DecisionView
   ) throws(DecisionStop) -> [TaskWithID] {
@@ -129,10 +129,11 @@ package struct SyncTask: EncounterOperation, Reconciling {
     return changes
   }
 
-  /// Copies the call's address and danger to the task.
+  /// Copies the call's address, and any danger at the scene, to the task.
   ///
-  /// If the call's nation was restored from a backup, the task may have newer values than the call. An address or
-  /// danger of which the call has no record is therefore kept until somebody changes the call again.
+  /// If the call's nation was restored from a backup, the call may have lost an address or danger that the task still
+  /// has. Copying would then replace newer information with older. So the task keeps a value that the call has no
+  /// record of, until somebody changes the call again.
   private func copyAddressAndDanger(
     of id: ResourceID, in nation: Nation, to task: inout R4.Task, after changes: [RequestedChange],
     _ view: inout DecisionView
@@ -175,7 +176,8 @@ extension SyncTask {
     /// True if the task received a change that a dispatcher must read: an amendment, or a new address, danger or
     /// priority.
     var hasNews: Bool = false
-    /// The call's other tasks for which this task or its predecessors store requested changes.
+    /// Other tasks of the same call that may need synchronising too. Each is the target of a ``RequestedChange`` that
+    /// is stored on this task, or on an earlier task in its chain of handovers.
     var otherTargets: [ResourceID] = []
 
     package var recorded: JSONValue {

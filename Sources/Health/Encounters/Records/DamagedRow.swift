@@ -72,8 +72,9 @@ extension EncounterStore {
 
   func reportDamage(_ key: Key, of nation: Nation) { damageReport?(DamagedRow(key, of: nation)) }
 
-  /// Runs a read whose result the caller assumes to be complete, such as a prescription. Corrupt parts may be omitted
-  /// only if the caller receives corruption reports. Otherwise a corrupt row makes this throw.
+  /// Runs a read whose result must not be silently incomplete, such as the items of a prescription. If this store has a
+  /// handler from ``reportingDamage(to:)``, corrupt rows are reported to it and left out. Without a handler nobody
+  /// would notice the omission, so a corrupt row makes this throw.
   func failingOnUnreportedCorruption<Value>(
     _ read: (EncounterStore) async throws(EncounterError) -> Value
   ) async throws(EncounterError) -> Value {

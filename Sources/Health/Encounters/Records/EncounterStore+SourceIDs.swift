@@ -164,8 +164,8 @@ package struct StoredPerson: Sendable {
 
 extension EncounterStore {
   /// Returns the people in all nations who have this national number, verified or not. Their records may be inactive.
-  ///
-  /// - Parameter releases: if true, releases the claim on the number if the record that holds it has marked it as old.
+  /// - Parameter releases: if true, and the number is still reserved for a patient whose record lists it as a former
+  ///   number, frees it for use by another patient.
   package func people(
     with number: PatientNumber, releases: Bool = false, timeout: Interval
   ) async throws(EncounterError) -> [StoredPerson] {

@@ -9,7 +9,7 @@ public struct LastKnown<Value> {
   public var staleValue: Value
   /// The age of the oldest part of the answer.
   public var age: Interval
-  /// True if `age` is only a lower bound, because a node could not reach a leader.
+  /// True if the data may be even older than `age`, because a node that answered could not reach a leader.
   public var isAgeLeast: Bool
   /// The names of the nodes that answered, sorted.
   public var nodes: [String]

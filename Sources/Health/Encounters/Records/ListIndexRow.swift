@@ -38,8 +38,8 @@ protocol ListItem: Sendable {
   init?(_ id: ResourceID, resource: JSONValue)
   /// Returns true if this item, built from its index row, lacks details that must be read from the resource.
   func needsResource(for row: ListIndexRow) -> Bool
-  /// Returns the item to show for a stray index row, or nil to omit it. A row is stray if it yields no item by itself
-  /// and does not match its resource.
+  /// Decides what the list shows for a "stray" index row: one from which no item can be built, and which also disagrees
+  /// with the resource that it points to. Returns nil to leave the row out of the list.
   static func stray(_ row: ListIndexRow, resource: JSONValue) -> Self?
 }
 

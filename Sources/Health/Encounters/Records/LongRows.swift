@@ -43,8 +43,8 @@ final class LongRows: Sendable {
 }
 
 extension JSONValue {
-  /// The size limit of a truncated row. It is large enough to keep a task intact even if the task has as many units as
-  /// one transaction can release.
+  /// The size limit of a truncated row. An ambulance task grows with each unit (vehicle) allocated to it. This limit
+  /// leaves a task intact even with the largest number of units that one transaction can release.
   private static let shortBytesMax: Int = 32 << 10
   private static let textBytesMax: Int = 2 * TextLimit.place
   private static let membersMax: Int = 64

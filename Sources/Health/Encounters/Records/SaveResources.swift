@@ -41,7 +41,7 @@ package struct SaveResources: EncounterOperation {
     package var condition: Condition?
     /// An existing resource that matches the condition. If set, this entry creates nothing.
     package var existing: VersionedID?
-    /// The fields in which the caller's reference was replaced by a different one.
+    /// The names of the fields in which Quartet stores a different reference from the one that the caller sent.
     package var replacedMembers: [String] = []
     /// Warning texts for codes and identifiers that are invalid in their code systems.
     package var doubts: [String] = []
@@ -73,8 +73,9 @@ package struct SaveResources: EncounterOperation {
   /// Returns a reference to the entry at this index, which works even if that entry has no placeholder.
   package static func link(toEntry place: Int) -> String { "urn:quartet:entry:\(place)" }
 
-  /// Returns the start time of the encounter that this request opens as a call. It backdates the request, like the time
-  /// on a paper form.
+  /// Returns the start time of the encounter that this request opens as a call. The request is recorded as having
+  /// happened at that time, as when a call is entered later from a paper form. Returns nil if there is no such
+  /// encounter, or if it is planned for the future.
   package func openingTime(now: Instant) -> Instant? {
     guard let encounter = opening.flatMap({ R4.Encounter(json: entries[$0].json) }), let start = encounter.start else {
       return nil
@@ -130,8 +131,9 @@ package struct SaveResources: EncounterOperation {
     return Written(names)
   }
 
-  /// Returns the id for a new entry. The patient and the main encounter get the ids that `OpenEncounter` would give
-  /// them, because other operations derive those ids from the request id.
+  /// Returns the id for the new resource at index `place`. The patient and the main encounter get the ids that
+  /// `OpenEncounter` would derive from this request id, because other operations find them by repeating that
+  /// derivation.
   private func id(of place: Int, _ request: Identifier) -> ResourceID {
     let first = opening ?? entries.firstIndex { $0.existing == nil && $0.json.resourceType == R4.Encounter.type }
     return switch entries[place].json.resourceType {

@@ -20,8 +20,9 @@ package struct SearchCandidates {
   /// `warnings` and `doubtful` apply to every page of the result. See ``PatientRecord`` for their meaning.
   package var warnings: [EncounterWarning] = []
   package var doubtful: [String] = []
-  /// Patient records that are only possible matches, whose resources `select` reports as doubtful. A caller that has
-  /// not loaded all candidates must report these records too.
+  /// Other patient records that might be the same person's. `select` reports their resources as doubtful, but it sees
+  /// only the candidates that are loaded. A caller that stops before loading them all must therefore report these
+  /// records itself.
   package var possibleRecords: [String] = []
 }
 
@@ -64,8 +65,8 @@ extension EncounterStore {
     return candidates
   }
 
-  /// Lists the resources of ``record(of:only:timeout:)`` as candidates. The list may be truncated, but not below
-  /// `limit`. Resources that were entered in error are not selected.
+  /// Like ``record(of:only:timeout:)``, but returns ids for the caller to load page by page. The listing may stop once
+  /// it has at least `limit` candidates. Resources that were entered in error are filtered out of the final result.
   package func candidates(inRecordOf patient: ResourceID, only type: String, limit: Int, timeout: Interval)
     async throws(EncounterError) -> SearchCandidates
   {

@@ -22,7 +22,8 @@ public struct SourceLink: Hashable, Sendable, Encodable {
   public var id: SourceID
   /// The resource's id in Quartet.
   public var record: ResourceID
-  /// True marks the id as ambiguous. This applies to ids whose `source` is empty. Nil means false.
+  /// Set to true to record that several suppliers use this id for different resources. This applies to ids that were
+  /// imported without naming a source system, so that `source` is empty. Nil means false.
   public var isDisputed: Bool?
 
   public init(_ id: SourceID, to record: ResourceID) {

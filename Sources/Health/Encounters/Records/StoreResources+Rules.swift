@@ -4,8 +4,9 @@ import QuartetJSON
 
 /// Checks that an import does not violate the invariants that operations maintain.
 ///
-/// The checks on slots and dispenses protect only resources that operations wrote in this cluster. Everything in
-/// another cluster's export arrives as an imported resource, so these checks do not prevent importing it in full.
+/// For example, an import must not book a slot that was published in this cluster, or dispense an item that was issued
+/// here. These two checks do not apply to slots and items that were themselves imported, so another cluster's export
+/// can be imported in full.
 extension StoreResources {
   func requireRules(_ view: inout DecisionView) throws(DecisionStop) {
     if let dispensed { try mark(dispensed.item, by: dispensed.dispense, &view) }

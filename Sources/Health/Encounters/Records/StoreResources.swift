@@ -76,7 +76,8 @@ public struct StoreResources: EncounterOperation {
     for (type, id, json) in items { written.append(try store(&view, type, id, json, of: services[id])) }
     for link in links ?? [] { try store(&view, link) }
     for addition in additions ?? [] { try addition.apply(&view) }
-    // Another cluster's export may contain stubs of archived calls. Record that calls up to this time may be archived.
+    // An export from another cluster may contain the stubs that archived calls leave behind. If one is imported,
+    // advance the archive horizon, which tells readers that calls up to this time may have been archived.
     if view.staged.contains(where: { R4.Encounter(json: $0.body)?.archiveFile != nil }) {
       view.put(Keys.archiveHorizon, Array("\(view.now)".utf8))
     }
@@ -114,8 +115,9 @@ public struct StoreResources: EncounterOperation {
   /// Refuses a new version that would turn a patient record into another person's, or move a resource to another
   /// patient.
   ///
-  /// A named source may correct the patient of its own resource. Without a source, there is no way to know that the new
-  /// version is the same resource.
+  /// Moving a resource is allowed if the request identifies the system that it came from, as with `--source`, because
+  /// that system is then correcting its own data. Otherwise the new version could be another supplier's unrelated
+  /// resource that happens to have the same id.
   private func requireSameRecord(
     _ before: JSONValue, _ json: JSONValue, _ type: String, _ id: ResourceID, at time: Instant
   ) throws(DecisionStop) {
@@ -138,8 +140,8 @@ public struct StoreResources: EncounterOperation {
         about: ["\(type)/\(id)"]))
   }
 
-  /// Counts imported encounters of the last 96 hours towards the repeat caller check, whichever system took the call.
-  /// Older encounters are skipped, because the rows of recent calls would not retain them.
+  /// Adds imported encounters to their patients' recent calls, so that the repeat caller check also counts calls that
+  /// other systems took. That check keeps only the last 96 hours, so older encounters are skipped.
   private func countCalls(_ view: inout DecisionView) throws(DecisionStop) {
     let encounters = view.staged.filter { $0.type == R4.Encounter.type }
     let known = encounters.filter { $0.before != nil }.map(\.id)
@@ -201,8 +203,8 @@ public struct StoreResources: EncounterOperation {
       if record.operation == Self.name, type != R4.Patient.type { return true }
       let stored = record.operation == Self.name ? Written(recorded: record.result, home: view.home)?.resources : nil
       if stored?.contains(where: { $0.type == type && $0.id == id }) == true { return true }
-      // For a patient, look past versions that these operations wrote. A new import preserves their changes, so they
-      // need not block it.
+      // If one of the operations in `kept` wrote this version of a patient, examine the previous version instead. A new
+      // import preserves changes such as a merge or a corrected number, so they are no reason to refuse it.
       let kept = [Self.name, MergePatients.name, AnnounceMerge.name, CorrectNumber.name]
       guard type == R4.Patient.type, kept.contains(record.operation), head.version > 1,
         let earlier = try view.row(Keys.oldHead(type, id, head.version - 1)).flatMap({ ResourceHead($0) })
@@ -225,8 +227,8 @@ public struct StoreResources: EncounterOperation {
     }
     let isHidden = sender == nil ? json["status"]?.string == "entered-in-error" : json.isEnteredInError
     let id = ResourceID(id.text, at: view.home) ?? id
-    // For a resource that is expected to be new, check only its head (version) row. There is no body without a head, so
-    // one transaction condition is enough.
+    // If the resource is expected to be new, check only that its version metadata (head row) is absent. Its JSON (body
+    // row) cannot exist without that row, so the transaction needs one comparison instead of two.
     if view.isFirstTry && !replaces || sender != nil, try view.fresh(Keys.head(type, id)) == nil {
       view.stage(Staged(type: type, id: id, before: nil, body: json, isHidden: isHidden, isImported: true))
       return VersionedID(type: type, id: id, version: 1)
@@ -255,8 +257,9 @@ public struct StoreResources: EncounterOperation {
       return VersionedID(type: type, id: id, version: before.head.version)
     }
     try R4.Encounter(json: before.body)?.requireNotArchived()
-    // Skip these checks if an older release stored exactly what was sent. The new version then only adds the fields
-    // that lists need.
+    // Check that replacing the stored version is allowed, unless it is byte for byte what was sent. In that case an
+    // older release stored it unchanged, and the new version differs only by the fields that Quartet adds for its
+    // lists.
     if before.bytes != sent.serialized() {
       try requireSameRecord(before.body, json, type, id, at: view.at)
       let undoesMerge = R4.Patient(json: before.body)?.replacedBy != nil && R4.Patient(json: json)?.replacedBy == nil

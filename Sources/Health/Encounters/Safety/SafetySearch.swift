@@ -49,7 +49,8 @@ extension EncounterStore {
 /// The patient and call that a safety summary is about.
 struct SafetySummarySubject: Hashable, Sendable {
   var home: Nation
-  /// The call, if any. The patients of calls that were cancelled as its duplicates count as possible matches.
+  /// The call, if any. If other calls were cancelled as duplicates of this one, the search treats their patient records
+  /// as possibly the same person's.
   var call: ResourceID?
   /// The patient, or nil to use the call's patient.
   var patient: ResourceID?

@@ -107,8 +107,10 @@ extension JSONValue {
       ?? ["active", "intended", "on-hold", "unknown"].contains(self["status"]?.string)
   }
 
-  /// Returns a Flag as text, or nil if it should not be shown. An imported scene safety flag applies to one location of
-  /// one call, so "the scene is safe" is not shown for any other call or location.
+  /// Returns a Flag as text, or nil if it should not be shown.
+  ///
+  /// An imported flag about scene safety describes one location during one call. For another call, or once the patient
+  /// has moved, an "unsafe" flag is shown as concerning an earlier scene, and a "safe" flag is hidden.
   package func flagText(in call: R4.Encounter?, hasMoved: Bool) -> String? {
     guard let code = self["code"], code.code(in: SceneSafety.system) != nil else {
       return self["code"]?.conceptText ?? "A flag has no text."

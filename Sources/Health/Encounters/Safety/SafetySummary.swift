@@ -41,8 +41,8 @@ extension PatientRecord {
     /// The items that the caller's roles may not read, as `Type/id`.
     var unreadableItems: [String] = []
     var silent: [Nation] = []
-    /// The warnings for an operation to return: `unchecked` for an incomplete search, and the alerts of unmerged
-    /// records.
+    /// The warnings that an operation passes on to its caller. They report an incomplete search (`unchecked`), and a
+    /// death or restriction on an unmerged record that may be this patient's.
     package var warnings: [EncounterWarning] = []
     /// The unmerged records that are the patient's, or may be.
     package var related: [RelatedRecord] = []
@@ -68,8 +68,9 @@ extension PatientRecord {
 
     var activeAllergies: [RecordEntry] { allergyEntries.filter { $0.activeAllergy != nil } }
 
-    /// Removes the flags, medicines and calls, and records a gap for each of these parts. Also removes the possible
-    /// records that contribute no allergy. The allergies, the alerts and this call's danger are kept.
+    /// Withholds the flags, medicines and earlier calls, and adds a ``Gap`` with `reason` for each of these sections.
+    /// ``possibleRecords`` is reduced to the records that have an allergy in the summary. The allergies, the alerts and
+    /// the danger at this call's scene are kept.
     package mutating func withholdDetails(because reason: String) {
       flags = []
       medicines = []

@@ -40,7 +40,8 @@ extension DecisionView {
 
   mutating func storedBody(of entry: ReceiveResources.Entry) throws(DecisionStop) -> JSONValue {
     let key: Key = Keys.body(entry.type, entry.record)
-    // The resource may not be stored yet, because two entries of this transaction can resolve to the same new patient.
+    // If the resource is not stored yet, use the version that this transaction is about to write. This happens when two
+    // entries of the transaction resolve to the same new patient.
     guard case .row(let bytes?) = try elsewhere(entry.record.home ?? home, key, mustAnswer: true) else {
       return staged.first { $0.type == entry.type && $0.id == entry.record }?.body ?? entry.json
     }
@@ -147,8 +148,8 @@ extension DecisionView {
     guard encounter.repeatCaller == nil, let subject = encounter.patient else { return }
     let patient: R4.Patient = try evidence(R4.Patient.self, subject)
     warn(ofAlertsIn: patient, subject)
-    // `StoreResources` has counted this call, but has not run the repeat caller check that a call in progress needs.
-    // Undo the count, and redo it with that check.
+    // `StoreResources` has added this call to the patient's recent calls, but has not checked whether the patient is a
+    // repeat caller. `counting` does both, so remove the call first to avoid counting it twice.
     _ = try forgetCall(staged.id)
     var judged: Staged = staged
     judged.body = try counting(encounter, staged.id, of: subject, patient).json

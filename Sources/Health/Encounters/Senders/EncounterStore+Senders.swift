@@ -31,8 +31,8 @@ package struct SenderLookup: Sendable {
 
   /// The matching resources. If there are several, the id or identifier is ambiguous.
   package var matches: [Match] = []
-  /// Every resource that the mapping rows listed during the lookup. If the later write finds an additional one, a
-  /// concurrent request has created it first.
+  /// Every resource that the sender's id or identifier was mapped to at the time of the lookup. The write that follows
+  /// reads the mapping again: a resource that is not in this set was created by a concurrent request.
   package var seen: Set<ResourceID> = []
 
   package init() {}

@@ -4,7 +4,8 @@ package import QuartetJSON
 /// Stores a FHIR transaction from a sender (a caller of the FHIR server). The operation uses ``StoreResources``, and
 /// adds the checks that an import skips because it trusts its input.
 package struct ReceiveResources: EncounterOperation, Reducible {
-  /// Shares the name of `StoreResources`, so that every release treats these resources as records of another system.
+  /// This operation is recorded under the name of `StoreResources`, the import operation, so that older releases also
+  /// treat its resources as imported from another system.
   package static let name: String = StoreResources.name
   static let amendingAdvice: String =
     "GET the stored resource, edit it, and PUT it under its Quartet id in a separate request"
@@ -16,8 +17,8 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     package var record: ResourceID
     /// The resource as it would be stored.
     package var json: JSONValue
-    /// The sender's id or identifier, if it is not yet mapped to `record`, and the resources that it was mapped to at
-    /// lookup.
+    /// Set if the sender's id or identifier (`name`) still has to be mapped to `record`. `seen` holds the resources
+    /// that it mapped to when it was looked up, so that a concurrent request that adds another can be detected.
     package var newName: (name: SourceID, seen: Set<ResourceID>)?
     package var expectedVersion: UInt64?
     package var isPut: Bool = false
@@ -116,8 +117,9 @@ package struct ReceiveResources: EncounterOperation, Reducible {
 
   private func keep(patient entry: Entry, _ stored: JSONValue, _ view: inout DecisionView) throws(DecisionStop) {
     guard let sent = R4.Patient(json: entry.json), let record = R4.Patient(json: stored) else { return }
-    // Refuse a single PUT whose alert would be dropped, rather than warn. Standard FHIR clients do not show warnings,
-    // and the refusal blocks no other entry.
+    // The stored patient is not being replaced, so a death or restriction in the submitted version would be lost. If
+    // the request is a single PUT, refuse it, because standard FHIR clients do not show warnings. In a larger
+    // transaction only warn, because a refusal would block the other entries.
     if entries.count == 1, entry.isPut, let alert = sent.alerts(missingIn: record).first {
       let text: String =
         "the alert '\(alert)' was not stored, because others have written to this record: \(Self.amendingAdvice)"

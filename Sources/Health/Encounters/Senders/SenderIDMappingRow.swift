@@ -8,12 +8,14 @@ import QuartetJSON
 struct SenderIDMappingRow: Hashable {
   struct Target: Hashable {
     var record: ResourceID
-    /// False for a patient who already had a record before the sender referred to them.
+    /// Whether the resource is the sender's own. False if the sender's patient was merely matched to a patient record
+    /// that already existed.
     var isOwn: Bool
   }
 
-  /// The maximum number of resources in a row. Two would be enough to detect an ambiguous identifier, but more are
-  /// needed to find the remaining resource after duplicates are withdrawn.
+  /// The maximum number of resources that a row lists for one identifier. Two would be enough to show that the
+  /// identifier is ambiguous. The row lists more, so that the valid resource can still be found after its duplicates
+  /// have been deactivated or marked as entered in error.
   fileprivate static let targetsMax: Int = 8
   fileprivate static let namesMax: Int = 32
 
@@ -50,10 +52,11 @@ extension DecisionView {
     }
   }
 
-  /// Maps a sender's identifiers to a patient without changing the patient's record.
+  /// Maps a sender's identifiers, such as a hospital number, to a patient without changing the patient's record.
   ///
-  /// When the sender corrects an identifier, the old one must stop resolving to this patient. The unchanged record
-  /// cannot show which identifiers are current, so an additional row lists those that the sender supplied last.
+  /// When the sender corrects an identifier, the old value must stop resolving to this patient. The old value may not
+  /// be in the patient's record, so a separate row lists the identifiers that the sender supplied last. Comparing
+  /// `names` with that list shows which mappings to remove.
   mutating func relink(_ names: [SourceID], to record: ResourceID, _ stored: JSONValue, of sender: Sender)
     throws(DecisionStop)
   {
@@ -89,8 +92,10 @@ extension DecisionView {
     put(secrets.key(of: name), json.serialized())
   }
 
-  /// Indexes the new identifiers of the resources that this transaction writes. If the request is being retried in its
-  /// minimal form, because it was too large or lacked permission, this adds a warning instead.
+  /// Indexes the new identifiers of the resources that this transaction writes.
+  ///
+  /// A request that was too large, or lacked permission, is retried without such optional writes (`request.isMinimal`).
+  /// In that retry, this function only warns that the identifiers were not indexed.
   mutating func linkIdentifiers() throws(DecisionStop) {
     let sender: Sender = Sender(software: request.agent.software)
     var names: [(name: SourceID, target: SenderIDMappingRow.Target)] = []

@@ -14,14 +14,17 @@ enum SenderOwnership {
 }
 
 extension DecisionView {
-  /// Operations that do not prevent a sender from replacing a resource. The sender's next version either keeps their
-  /// changes, or is refused for contradicting them.
+  /// Normally a sender cannot replace its resource once an operation has changed it, because that change would be lost.
+  /// These operations are exempt: their changes are carried over to the sender's next version, or that version is
+  /// refused for contradicting them.
   private static let preserved: Set<String> = [
     MergePatients.name, AnnounceMerge.name, CorrectNumber.name, LinkPatient.name, RelinkResource.name,
   ]
-  /// Operations that edit the stored version. The ownership check skips such an edit by the sender, and examines the
-  /// earlier versions. The edit does not prove that the copy in the sender's own system includes other callers'
-  /// changes.
+  /// Operations that edit the stored version of a resource.
+  ///
+  /// If the sender itself made such an edit, the ownership check goes on to the earlier versions, to look for changes
+  /// by other callers. The sender edited Quartet's copy, so the copy in its own system may still lack those changes,
+  /// and would overwrite them.
   private static let amendments: Set<String> = [AmendPatient.name, ReviseFinding.name]
   private static let versionsMax: UInt64 = 16
 

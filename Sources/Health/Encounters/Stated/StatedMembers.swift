@@ -38,15 +38,16 @@ extension JSONValue {
     }
   }
 
-  /// Returns this Reference with the caller's descriptive fields, such as `display`, added. If the caller's Reference
-  /// has its own target, it is ignored entirely, because its fields describe that target.
+  /// Returns this Reference with descriptive fields, such as `display`, added from the caller's Reference `stated`.
+  /// Adds nothing if `stated` has its own `reference` or `identifier`, because its fields may then describe something
+  /// else.
   func keepingWords(of stated: JSONValue?) -> JSONValue {
     guard let stated, stated["reference"] == nil, stated["identifier"] == nil else { return self }
     return stated.completed(by: self)
   }
 
-  /// Returns this caller-supplied Reference, redirected to the target of `own`, and with missing fields copied from
-  /// `own`.
+  /// Combines this caller-supplied Reference with `own`, the Reference that the operation would store by itself. The
+  /// result takes `reference` from `own`, along with any fields that the caller omitted.
   func completed(by own: JSONValue) -> JSONValue {
     var completed = self
     guard completed.setMember("reference", to: nil), !completed.localReferences.contains(where: \.mustExist) else {

@@ -117,8 +117,8 @@ extension DecisionView {
     guard let stated else { return own }
     let refusal = EncounterError.contradicting(path, "refers to another patient, not the one in the request")
     guard let id = own.referenced(R4.Patient.type) else {
-      // An imported encounter may describe its patient without referring to a record, so compare the References' fields
-      // literally.
+      // `own` points to no Patient record, which can happen in an imported encounter. With no record to check against,
+      // require that any `reference` or `identifier` that the caller gave is also in `own`.
       for member in ["reference", "identifier"] {
         if let value = stated[member], own[member]?.covers(value) != true { throw .refused(refusal) }
       }
@@ -152,8 +152,9 @@ extension DecisionView {
     var chain = try successors(of: id)
     guard let last = chain.last else { return [:] }
     chain += try merged(into: last.patient, last.id).records
-    // Also follow merges forward from `target`. When linking a call replaces a placeholder patient, the surviving
-    // record gets no link back to it.
+    // `target` may have been merged into this person even though the search above missed it. When a call is linked to
+    // its real patient, the call's placeholder record points to that patient, but nothing points back. So also follow
+    // the merge links that start at `target`.
     if let target, target.type == R4.Patient.type, target.isRelative || target.id.isMadeHere,
       !chain.contains(where: { $0.id == target.id })
     {

@@ -9,7 +9,8 @@ package enum NotArchivedReason: Error, Hashable, Sendable {
   case recentChange
   /// The call's last change has not been compacted yet, so a revert may still need its rows.
   case inHistory
-  /// One of the call's resources refers to another patient. The call's history is needed to determine its true patient.
+  /// One of the call's resources refers to a different patient than the call does. Readers work out the correct patient
+  /// from the call's version history, which archiving would remove.
   case otherPatient
   case corrupt
   case tooLarge
@@ -97,7 +98,8 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
       [call] + parts.filter { ArchivableResources.includes($0.json, isImported: $0.head.isImported) }
     var rows: RowSet = current.only(leaving.flatMap { [$0.address.head, $0.address.body] })
     try await cluster.addHistory(of: leaving, to: &rows)
-    // If there is a follow-up Encounter, keep the call's Locations in the cluster, because it uses the same address.
+    // Archive the call's Locations too, unless a later Encounter continues this call and so uses the same address. Such
+    // an Encounter is in `listed` but not in `names`.
     let places: [ResourceAddress] = listed.count == names.count ? rows.places() : []
     let held: RowSet = try await cluster.read(resources: places + cluster.slots(heldBy: leaving))
     guard held.resources.count * 2 == held.rows.count else { throw NotArchivedReason.corrupt }
@@ -135,8 +137,9 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
     }
   }
 
-  /// Adds a copy of each of the patient's records that a version of the call refers to. Also adds the patient's old
-  /// access log entries for requests that wrote nothing, unless they concern another call.
+  /// Adds patient data to the rows that go into the archive file. For each record of the call's patient that any
+  /// version of the call refers to, this adds a copy of the Patient resource. It also adds that record's old access log
+  /// entries for requests that wrote nothing, except entries about another call.
   private func addPatient(of call: Resource, to rows: inout RowSet) async throws {
     guard let encounter = R4.Encounter(json: call.json) else { throw NotArchivedReason.corrupt }
     let home: Nation = call.address.nation
@@ -178,8 +181,9 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
     var log: RowSet = RowSet()
     for nation in try await cluster.nations(meaning: patient) {
       try await cluster.scanAccessLog(of: patient.id, in: nation, before: limit.cutoff) { page in
-        // Archive only reads, and requests that belong to a call. For the latter, the call's stub rejects a retry once
-        // the request record is gone. Other requests must keep their record to stay idempotent.
+        // Archiving an entry removes the request record that stops a retry from running twice. That is harmless for a
+        // read. It is also safe for a request about a call, because a retry fails once the call is archived. Leave all
+        // other requests in the cluster.
         let old: [StoredRequest] = page.requests.filter {
           $0.record.writes.isEmpty && ($0.record.operation == Access.operation || $0.record.encounter != nil)
             && $0.time <= limit.cutoff && limit.isCompacted($0.row, in: page)

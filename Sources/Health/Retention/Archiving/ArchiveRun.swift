@@ -17,8 +17,9 @@ package struct ArchiveReport: Sendable {
   package var listReads: Int = 0
   package var files: Int = 0
   package var kept: [NotArchivedReason: NotArchivedCalls] = [:]
-  /// The nations whose uncompacted history starts over a day before the age cutoff, each with that start time. Calls
-  /// that changed after it cannot be archived until it is compacted.
+  /// The nations in which compaction is holding up archiving, each with the time of its oldest uncompacted change. A
+  /// call can be archived only after its last change has been compacted. A nation is listed if its oldest uncompacted
+  /// change is more than a day older than the archiving age.
   package var longHistories: [Nation: Instant] = [:]
   /// The paths of files that were missing in one archive directory, and were copied from the other.
   package var restoredCopies: [String] = []
@@ -98,7 +99,8 @@ final class ArchiveRun<Store: ChangeSource> {
     for nation in Nation.allCases {
       let history: (compacted: Revision, start: Instant?) = try await cluster.history(of: nation)
       compacted[nation] = history.compacted
-      // Allow a day of slack, because compaction runs hourly and waits for backups.
+      // Report a nation whose compaction lags behind the archiving cutoff. Tolerate a lag of one day, because
+      // compaction runs only hourly and waits for backups.
       if let start = history.start, cutoff.seconds(since: start) > 86_400 { longHistories[nation] = start }
     }
     self.cluster = cluster
@@ -133,8 +135,8 @@ final class ArchiveRun<Store: ChangeSource> {
           steps.filter { $0.modRevision <= compacted }.map { [.set(RowAddress(nation, $0.key), nil)] })
       }
     }
-    // Archiving is blocked if the cluster has old history but has never compacted it. Do not record a successful run
-    // then, so that the alert for missed runs fires.
+    // Only compacted changes can be archived, so a cluster that has old data but has never been compacted archives
+    // nothing. Do not record such a run as successful, so that the alert for missed archive runs fires.
     let isBlocked: Bool = !report.longHistories.isEmpty && limit.compacted.values.allSatisfy { $0 == .zero }
     if report.problems.isEmpty, !isBlocked { try await noteRun() }
     return report

@@ -30,8 +30,9 @@ struct CallArchiveEdits {
   private var marker: RowAddress { RowAddress(home, Keys.archiving(call.address.id)) }
   var addresses: [ResourceAddress] { ([call] + parts).map(\.address) }
 
-  /// Writes the "move in progress" marker, by which the next run finds an interrupted move. If the move fits in one
-  /// transaction, this edit and the marker's deletion cancel out.
+  /// The edit that writes a row to mark this call as being archived or recalled, so that the next run can finish the
+  /// work after an interruption. A later edit deletes the row, so it is never stored if all the edits fit in one
+  /// transaction.
   private var marking: RowEdit {
     let names: [String] =
       addresses.map(\.description)
@@ -138,7 +139,8 @@ struct CallArchiveEdits {
       if request.record.operation == RetentionOperation.archive {
         group.append(.set(request.row, nil))
       } else {
-        // The stub was imported. That request's record lists other resources too, so remove only the stub from it.
+        // An import wrote this stub, not an archive run. The import's request record can list other resources too, so
+        // keep the record and remove only the stub from its list.
         group.append(.request(RequestEdit(kind: .archive, request: request, resources: [stub.address])))
       }
     }

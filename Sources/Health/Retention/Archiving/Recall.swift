@@ -19,8 +19,8 @@ extension RetentionClient {
   }
 
   /// Restores one archived call to the cluster.
-  /// - Parameter file: the archive file to use if the call has no stub to name one. After a restore from backups, such
-  ///   a call may still lack some resources.
+  /// - Parameter file: the archive file to read if the cluster does not mark the call as archived, and so names no
+  ///   file. This is needed when a restore from backups has brought back the call, but not all its resources.
   package func recall(encounter: ResourceID, file: String? = nil, from storage: ArchiveStorage) async throws
     -> RecallReport
   {

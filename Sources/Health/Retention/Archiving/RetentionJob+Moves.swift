@@ -71,8 +71,8 @@ extension RetentionJob {
   private func finishMove(of call: ResourceAddress, _ file: String, _ storage: ArchiveStorage) async throws {
     let move: CallArchiveEdits = try storage.read(file).move(of: call, in: file, secrets: cluster.secrets)
     let isStub: Bool = try await cluster.read(resources: [call]).resource(call)?.archiveFile == file
-    // Finish deleting only if both directories have a good copy of the file. Otherwise recall the call, so that the
-    // cluster is its second copy.
+    // Finish deleting the call from the cluster only if both archive directories have a readable copy of its file.
+    // Otherwise restore the call to the cluster, so that its data still exists in two places.
     if isStub, (try? storage.requireCopyInEachDirectory(file)) != nil {
       do { return try await apply(move.removal) } catch is ConcurrentChange {
         // Fall through to the recall, which restores the rows deleted so far.

@@ -39,7 +39,8 @@ extension RetentionClient {
         } catch let error as ArchiveError where error.code == .unfinished && unmatched[file.name] == nil {
           report.leftovers.append(file.path)
         } catch let error as ArchiveError {
-          // With the wrong key, do not also report the file's calls as lost, since the other copy would not help.
+          // If the file is encrypted to another key, report only that. Reporting its calls as lost would advise copying
+          // the file from the other directory, which would not help.
           if error.code == .wrongKey { unmatched[file.name] = nil }
           report.problems.append("\(error)")
         }
@@ -78,8 +79,9 @@ extension RetentionClient {
         continue
       }
       if call.archiveFile == file.name { matches += 1 }
-      // Check that an unarchived call still has its resources in other nations. A restore or revert can take one nation
-      // back to before the call was archived, and leave another after it.
+      // If the call is in this file but is live in the cluster, check that its resources in other nations exist too. A
+      // restore or revert can take the call's nation back to before the archiving, while the resources in another
+      // nation stay deleted.
       let abroad: [RowAddress] = rows.addresses.filter { $0.nation != address.nation && $0.type != R4.Slot.type }.map(
         \.head)
       if call.archiveFile == nil, try await read(abroad).rows.count < abroad.count {
@@ -91,8 +93,10 @@ extension RetentionClient {
     return matches
   }
 
-  /// Returns a message for each file that lacks calls whose stubs refer to it. `suspects` are the files that had fewer
-  /// matching calls than stubs. A concurrent recall can cause that too, so the stubs are scanned again.
+  /// Returns a message for each archive file that lacks calls which the cluster says are archived in it.
+  ///
+  /// `suspects` are the files that contained fewer such calls than expected. That also happens if a call is recalled
+  /// during the verification, so this function rereads the archived calls' stubs before it reports a loss.
   private func lostCalls(in suspects: Set<String>, _ storage: ArchiveStorage) async throws -> [String] {
     guard !suspects.isEmpty else { return [] }
     let present: [String: Set<ResourceAddress>] = suspects.reduce(into: [:]) { calls, name in

@@ -6,7 +6,8 @@ import QuartetJSON
 struct ErasedPerson {
   /// All the person's resources, in the cluster and in the archive.
   var resources: Set<ResourceAddress>
-  /// The person's Patient ids, repeated for each nation in which that id refers to this person.
+  /// Each of the person's Patient ids, paired with every nation in which it means this person. The nation matters,
+  /// because another nation may have imported a different patient under the same id.
   var recordNames: Set<ResourceAddress> = []
 
   func isSubject(of request: StoredRequest) -> Bool {

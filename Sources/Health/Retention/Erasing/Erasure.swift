@@ -66,7 +66,8 @@ private struct Erasure<Store: ChangeSource> {
       person.recordNames.formUnion(
         try await cluster.nations(meaning: record).map { ResourceAddress(record.type, record.id, in: $0) })
     }
-    // Include the Locations of archived calls. They stay in the cluster if the call had a follow-up.
+    // Also erase the Locations of the person's archived calls. Such a Location can still be in the cluster, because
+    // archiving leaves it there if a later Encounter continues the call at the same address.
     let places: [ResourceAddress] = archived.places(exceptOf: plan.sharedCalls)
     // Leave out archived slots. A slot is only erased if one of the person's bookings currently holds it.
     person.resources.formUnion(archived.addresses.filter { $0.type != R4.Slot.type } + places)
@@ -84,8 +85,8 @@ private struct Erasure<Store: ChangeSource> {
     try await eraseAccessLog()
     try await replan()
     try await eraseRecords(reason: reason)
-    // Check once more for new data. A call opened in another nation cannot be conditional on the Patient's row, so it
-    // may have raced with the deletion.
+    // Check once more for new data, because another nation may have opened a call for this patient during the deletion.
+    // A transaction covers only one nation, so that one could not atomically check that the Patient still existed.
     try await replan()
     return report
   }
@@ -106,8 +107,10 @@ private struct Erasure<Store: ChangeSource> {
     ArchiveLabel.hash(ofSubject: "\(address)", cluster.secrets)
   }
 
-  /// Finds the archive files that contain the person, and the rows of their calls. This reads every file's label,
-  /// because no stub points to the copies left by recalled calls and interrupted runs.
+  /// Finds the archive files that contain the person, and the rows of the person's calls in them.
+  ///
+  /// This reads the label (unencrypted metadata) of every file. Following the cluster's references to files would not
+  /// be enough: recalled calls and interrupted runs leave copies in files to which nothing refers.
   private mutating func findFiles() async throws -> (files: [[ArchiveFile]], rows: RowSet) {
     // If the patient was erased before, read the hashed ids of their merged records from the tombstone. Nothing else in
     // the cluster still lists those records.
@@ -142,7 +145,8 @@ private struct Erasure<Store: ChangeSource> {
     return found
   }
 
-  /// Returns the person's calls, and those that were archived under the person and are not in the cluster any more.
+  /// Returns the calls to erase from one archive file. These are the calls known to be the person's, plus calls that
+  /// were archived with a copy of the person's Patient record and no longer exist in the cluster.
   private func ownCalls(in contents: ArchiveContents) async throws -> [ResourceAddress] {
     let filed: [ResourceAddress] = contents.calls.filter { !person.resources.isDisjoint(with: $0.value.patients) }.map(
       \.key)
@@ -184,9 +188,11 @@ private struct Erasure<Store: ChangeSource> {
     return edits
   }
 
-  /// Returns the edits that clean up after the person's archived calls: they release reserved ids, detach prescription
-  /// numbers and write a tombstone for each write request. Once the calls' stubs are erased, these tombstones are
-  /// needed to reject a retry.
+  /// Returns the edits that clean up in the cluster after the person's archived calls. They release the ids reserved
+  /// for the archived resources, and detach prescription numbers from the calls.
+  ///
+  /// They also leave a tombstone for each write request, so that a late retry is rejected. Until the erasure, the stub
+  /// that each archived call leaves in the cluster serves that purpose.
   private func archivedCallCleanupEdits(_ archived: RowSet) -> [RowEdit] {
     let writes: [StoredRequest] = archived.requests.filter { $0.record.operation != Access.operation }
     return writes.map { .replaceIfUnchanged($0.row, old: nil, new: $0.tombstone) } + prescriptionEdits(archived)

@@ -110,8 +110,9 @@ extension RetentionClient {
     try await add(found.filter { $0.type != R4.Location.type && !joint.contains($0) }, to: &plan.rows)
     let own: [Resource] = plan.rows.resources
     plan.sharedCalls = try await callsContinuedForOthers(in: plan.rows)
-    // Ignore the Patient's own requests when looking for Locations. The request that created the Patient may also have
-    // created a call and its Location, which have since been relinked to somebody else.
+    // A Location has no patient reference, so find the person's Locations through the requests that wrote the person's
+    // resources. Leave out the requests for the Patient resource itself. The request that created it may also have
+    // created a call and its Location, and that call may since have been linked to somebody else.
     let requests: RowSet = plan.rows.only(
       own.filter { $0.address.type != R4.Patient.type }.flatMap(plan.rows.requestRows))
     let attachments: [Resource] = try await read(resources: own.flatMap { $0.mentions("Binary") }).resources

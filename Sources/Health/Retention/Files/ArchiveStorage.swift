@@ -85,8 +85,9 @@ package struct ArchiveStorage: Sendable {
 
   func read(_ name: String) throws -> ArchiveContents { try read(name, from: copies(of: name)) }
 
-  /// Throws unless every directory has a readable copy of the file. This catches an empty mount point or a wrong key,
-  /// with which a run would start a second archive.
+  /// Throws unless every directory has a readable copy of the file. This detects unmounted storage or a wrong key.
+  /// Without the check, a run would write its new files to another place, or under another key, than the rest of the
+  /// archive.
   func requireCopyInEachDirectory(_ name: String) throws {
     for directory in directories {
       let copies: [ArchiveFile] = try copies(of: name).filter { $0.directory == directory }

@@ -13,11 +13,15 @@ struct RequestEdit: Sendable {
     case erase(patient: ResourceID?)
   }
 
-  /// The resource types that can be created without an existing call. When a request that created one is archived, it
-  /// leaves a tombstone to reject retries. For other types, the archived call's stub rejects them.
+  /// The resource types that can be created without an existing call.
+  ///
+  /// Archiving removes the request record that stops a retry from running twice. A request that created one of these
+  /// types therefore leaves a tombstone, which rejects the retry. Other requests need none: they act on a call, and
+  /// fail when they find that it is archived.
   private static let independentTypes: Set<String> = [R4.Encounter.type, R4.Slot.type]
-  /// The operations that open a call. They need no tombstone, because a retry derives the same Encounter id and finds
-  /// the stub. A tombstone would add a sixth to the space that each archived call still takes.
+  /// The operations that open a call. When archived, their requests need no tombstone to reject a retry: the retry
+  /// derives the same Encounter id, and finds the stub that archiving left under that id. Omitting the tombstone
+  /// matters, because it would add a sixth to the space that each archived call takes in the cluster.
   private static let openings: Set<String> = [OpenEncounter.name, ReopenEncounter.name, TakeCall.name]
 
   let kind: Kind

@@ -48,7 +48,8 @@ struct ResourceEdits {
     var edits: [RowEdit] = [address.head, address.body].map { .replace($0, old: replaced[$0], new: rows[$0]) }
     edits += outdated.map { .removeEntry($0, of: address) }
     edits += entries(of: resource).filter { needsFiling || !$0.key.isPatientFiling }.map { .addEntry($0, of: address) }
-    // Do not restore an Encounter's row for repeat caller detection, because an archived call is too old to count.
+    // Restore the auxiliary rows (`sideRows`) too, except for an Encounter. Its auxiliary row serves to detect repeat
+    // callers, and a call that was archived is too old to count for that.
     guard address.type != R4.Encounter.type else { return edits }
     return edits + resource.sideRows.map { .replaceIfUnchanged($0, old: nil, new: rows[$0]) }
   }

@@ -63,8 +63,8 @@ package struct RetentionClient<Store: ChangeSource>: Sendable {
     }
   }
 
-  /// The nations in which this id refers to this resource, that is, those without a different resource under the same
-  /// id.
+  /// Returns the nations in which a reference to `address.id` means this resource. That excludes any nation that has
+  /// imported a different resource under the same id.
   func nations(meaning address: ResourceAddress) async throws -> [Nation] {
     let others: [Nation] = try await store.namesakes(of: address.id, address.type, timeout: timeout)
     return Nation.allCases.filter { !others.contains($0) }

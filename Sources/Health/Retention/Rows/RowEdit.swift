@@ -15,8 +15,8 @@ enum RowEdit: Sendable {
   case replaceIfUnchanged(RowAddress, old: [UInt8]?, new: [UInt8]?)
   case removeEntry(IndexEntry, of: ResourceAddress)
   case addEntry(IndexEntry, of: ResourceAddress)
-  /// Changes the owner of a prescription number's claim, and sets or clears the id of the archived call that contains
-  /// it.
+  /// Changes the owner in the row that reserves a prescription number. `call` is stored in the row too: it is the
+  /// archived call that contains the prescription, or nil to clear that field.
   case reassignClaim(RowAddress, from: String, to: String, call: ResourceID?)
   case request(RequestEdit)
 
@@ -76,7 +76,8 @@ enum RowEdit: Sendable {
 
 /// Edits of one nation that go into one transaction.
 struct EditBatch: Sendable {
-  /// Two of a transaction's conditions are reserved, for the fencing token and the key fingerprint.
+  /// The maximum number of rows in a batch. This leaves room in the transaction for two more comparisons, which check
+  /// the job's fencing token and the key fingerprint.
   static let rowsMax: Int = Limits.transactionOperationsMax - 2
   private static let bytesMax: Int = Limits.transactionBytesMax / 2
 

@@ -83,7 +83,8 @@ struct RowSet: Equatable, Sendable {
   struct Row: Equatable, Sendable {
     var value: [UInt8]
     var revision: Revision = .zero
-    /// The number of writes to the key. `stamp` identifies the original writer only if this is 1.
+    /// The number of writes to the key. `stamp` describes the latest write, so it shows who created the row only if
+    /// this is 1.
     var version: UInt64 = 0
     var stamp: Stamp?
   }
@@ -119,8 +120,8 @@ struct RowSet: Equatable, Sendable {
     return Resource(address: address, head: head, json: json)
   }
 
-  /// The resources that have a head row in this set. This excludes an archive file's Patient copies, which have only a
-  /// body.
+  /// The resources whose version metadata (head row) is in this set. The Patients that are copied into an archive file
+  /// are not among them, because only their JSON (body row) is copied.
   var addresses: [ResourceAddress] { addresses(under: "v/") }
   var resources: [Resource] { addresses.compactMap(resource) }
   var patients: [ResourceAddress] { addresses(under: "r/\(R4.Patient.type)/") }

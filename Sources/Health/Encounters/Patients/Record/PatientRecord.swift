@@ -89,8 +89,9 @@ extension EncounterStore {
     return found
   }
 
-  /// Returns references to the unmerged records that may be the patient's, and warnings about their active allergies. A
-  /// whole record is used for exports, so it includes merged records only, and merely lists these.
+  /// Returns references to other Patient records that may be the same person's but were never merged, and warnings
+  /// about their active allergies. A person's whole record is used for exports, so it only names these records and does
+  /// not include their contents.
   func unmergedRecords(of patient: ResourceID, scanning: [Nation], timeout: Interval) async throws(EncounterError)
     -> (names: [String], warnings: [EncounterWarning])
   {

@@ -80,7 +80,8 @@ extension IndexEntries {
   func filing(_ type: String, _ id: ResourceID, _ json: JSONValue) -> IndexEntry? {
     let reference = PatientReference(in: json)
     guard let prefix = filingPrefix(json, reference) else { return nil }
-    // These encounters need no such row, because the separate index of a patient's encounters already lists them.
+    // Write no row for a valid Encounter that refers to its patient by id, because a separate index already lists each
+    // patient's encounters.
     if let status = R4.Encounter(json: json)?.status, status != .enteredInError,
       json["subject"]?.referenced(R4.Patient.type) != nil
     {
@@ -96,9 +97,9 @@ extension IndexEntries {
 
   /// Returns true if a resource can be found through its encounter, and so needs no index row under its patient.
   ///
-  /// This holds for resources that operations write, because they get the encounter's patient. Appointments are an
-  /// exception, because an older release may have booked one for another patient. Allergies are always indexed by
-  /// patient.
+  /// That is safe for resources that Quartet's operations write, because they have the same patient as their encounter.
+  /// Imported resources, allergies and appointments are always indexed by patient. For appointments, the reason is that
+  /// an older release could book one for somebody other than the encounter's patient.
   package static func isFoundByEncounter(_ json: JSONValue, isImported: Bool) -> Bool {
     let isAlwaysFiled = json.resourceType == R4.Appointment.type || json.resourceType == R4.AllergyIntolerance.type
     return !isImported && !isAlwaysFiled && json.encounterReferred != nil

@@ -150,17 +150,17 @@ struct RecordSearch<Store: KeyValueStore> {
     return Set(numbers.map { Keys.filing(number: store.secrets.code(of: $0.number)) }).sorted()
   }
 
-  /// Restricts index prefixes to the wanted resource type, and to encounters, through which such resources are also
-  /// found.
+  /// Narrows each index key prefix to the wanted resource type. Except for allergies, also returns a prefix for the
+  /// patient's encounters, because many resources are indexed only under their encounter.
   private func narrowed(_ prefixes: [String]) -> [String] {
     guard let type else { return prefixes }
     let types = isForAllergies ? [type] : [type, R4.Encounter.type]
     return prefixes.flatMap { prefix in types.map { "\(prefix)\($0)/" } }
   }
 
-  /// True if the search is for allergies, which needs fewer reads. Allergies are indexed directly under their patient.
-  /// A lookup by encounter is needed only for relinked encounters, and can be limited to the encounter's own nation,
-  /// because its allergies are stored there.
+  /// True if the search is for allergies. Such a search needs fewer reads, because allergies are indexed directly under
+  /// their patient. It looks under an encounter only if that encounter has been relinked from one patient to another.
+  /// Even then it reads only the encounter's own nation, where the encounter's allergies are stored.
   private var isForAllergies: Bool { type == R4.AllergyIntolerance.type }
 
   // MARK: Results
@@ -335,7 +335,8 @@ struct RecordSearch<Store: KeyValueStore> {
         try await store.listReader(of: nation, clock).list(EncounterFound.self, Keys.ofPatient(id), limit: limit)
       }
       for (nation, listed) in try answers.all() where !listed.isEmpty {
-        // Skip these encounters if the id resolves to somebody else in this nation, as an imported id can.
+        // Two nations may have imported different patients under the same id. Skip this nation's encounters if the id
+        // means another person here.
         guard let meant = ResourceID(id.text), try await reader.person(meant, near: nation) == person else { continue }
         found += listed.map(\.item)
       }

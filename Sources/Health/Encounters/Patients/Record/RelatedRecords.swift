@@ -31,14 +31,18 @@ extension RecordReader {
     numberRanges(of: patient) + searches(for: patient).flatMap(\.ranges)
   }
 
-  /// Finds the unmerged records that are certainly or possibly the patient's.
-  /// - Parameters:
-  ///   - merged: the records that were merged into the patient's.
-  ///   - own: all the person's records.
-  ///   - callers: the records that were created together with the person's calls.
-  ///   - suspected: records to treat as possible matches even if their demographics differ.
-  ///   - alert: if set, returns only records with this alert, and examines all candidates without a limit.
-  /// - Returns: the related records, and the candidates beyond `relatedMax`, which were not examined.
+  /// Finds other Patient records that certainly or possibly describe the same person as `patient`, but have not been
+  /// merged with it. Candidates are found by NHS, CHI or H&C number and by similar demographics.
+  ///
+  /// `merged` holds the duplicates that were already merged into `patient`, whose details widen the search. `own` holds
+  /// the records already known to be this person's, which are left out of the result.
+  ///
+  /// `callers` and `suspected` add candidates, even if their demographics differ. `callers` are the Patient records
+  /// that were created when the person's calls were opened. `suspected` are any others, such as the patient of a
+  /// duplicate call.
+  ///
+  /// At most `relatedMax` candidates are examined, and the rest are returned as `overlooked`. If `alert` is set, there
+  /// is no such limit, and only records with that alert, such as `restricted`, are returned.
   mutating func related(
     to patient: R4.Patient, merged: [Record] = [], besides own: Set<Person> = [], callers: [ResourceID] = [],
     suspected: [ResourceID] = [], having alert: PatientAlert? = nil
@@ -71,8 +75,9 @@ extension RecordReader {
       else { continue }
       var theirs = survivor.identity
       theirs.add(record.identity)
-      // A shared number does not make the match certain if it is unverified and appears only on a merged record, not on
-      // its survivor. It may have been mistyped.
+      // The match is certain if the two records share a national number and no details conflict. There is one
+      // exception: the candidate was merged into a record that lacks the number, and the number was never verified.
+      // Such a number may have been mistyped.
       let isByNumber =
         identity.sharesNumberBeyondDoubt(with: record.identity) && identity.contradictions(with: theirs).isEmpty
         && identity.agreesInNumber(with: theirs) ?? !record.identity.verified.isEmpty
@@ -85,9 +90,11 @@ extension RecordReader {
     return (Self.downgradingAmbiguousMatches(found, for: identity), Array(candidates.dropFirst(examined.count)))
   }
 
-  /// Downgrades certain matches to possible ones if different people share a national number by mistake. A record that
-  /// has the number and no other details would match both people equally well. This applies whether it is the patient's
-  /// own record or a related one that lacks the details.
+  /// Downgrades certain matches to possible ones if different people share a national number by mistake.
+  ///
+  /// Suppose Ann and Bob have the same number, and a third record has only that number, with no name or date of birth.
+  /// The third record fits both equally well, so it is not a certain match for either. Likewise, if the third record is
+  /// the patient's own, neither Ann nor Bob is a certain match for it.
   private static func downgradingAmbiguousMatches(_ all: [RelatedPatient], for patient: PersonIdentity)
     -> [RelatedPatient]
   {
@@ -144,8 +151,9 @@ extension RecordReader {
       let ids = encounters.filter { $0.isMadeHere && $0.home == nation }
       let keys = ids.flatMap { [Keys.body(R4.Encounter.type, $0), Keys.oldHead(R4.Encounter.type, $0, 1)] }
       let found = try await rows(keys, of: nation)
-      // Use the caller's record id that is stored in the encounter, or else derive it from the encounter's first
-      // version. The version history works after a link by any release, but an imported encounter has no history.
+      // Prefer the patient id that the encounter stores in `callerRecord`. Not every release writes that field when it
+      // links a call, so fall back to deriving the id from the encounter's first version. The fallback alone would not
+      // be enough, because an imported encounter has no version history.
       callers += ids.enumerated().compactMap { place, id in
         found[2 * place]?.json.flatMap { R4.Encounter(json: $0) }?.callerRecord
           ?? ResourceHead(found[2 * place + 1]?.value?.bytes ?? [])?.caller(of: id)
@@ -156,8 +164,9 @@ extension RecordReader {
 }
 
 extension ResourceHead {
-  /// Returns the id that a patient record has if the same request created it and `encounter`. Call this on the head
-  /// (version metadata) of the encounter's first version.
+  /// Returns the id of the Patient record that was created when `encounter` was opened, without checking that it
+  /// exists. Both ids are derived from the id of the opening request, so call this on the version metadata of the
+  /// encounter's first version. Returns nil if the encounter's id was not derived in that way.
   package func caller(of encounter: ResourceID) -> ResourceID? {
     guard let home = encounter.home, encounter == ResourceID(home: home, request: request, role: "encounter") else {
       return nil
