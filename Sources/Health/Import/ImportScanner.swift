@@ -304,7 +304,7 @@ struct ImportScanner {
       case .contained, .urn, .elsewhere: "the resource at the entry's URL"
       }
     return "deletions are not imported, so \(what) was not deleted. "
-      + "If it is wrong, use --replace to import a version that is marked as wrong"
+      + "To withdraw it, use --replace to import a version that is marked as entered in error or inactive"
   }
 
   private mutating func take(_ entry: ImportEntry, _ map: InputResourceIndex, _ bundle: Int?) -> Int {

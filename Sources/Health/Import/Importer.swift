@@ -331,7 +331,8 @@ public struct Importer<Store: KeyValueStore> {
         guard let other = links.catalogue.record(of: target) else {
           warn(
             place, "notMerged",
-            "not merged, because the linked patient was not found: import both patients together, with --replace")
+            "this patient was not merged, because the linked patient was not found: "
+              + "import both patients together, with --replace")
           continue
         }
         guard other != record else { continue }

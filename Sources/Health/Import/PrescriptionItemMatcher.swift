@@ -104,7 +104,10 @@ struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
         for item in copies where item.stage == .open && seen.insert(item.record).inserted {
           let about: String = "\(R4.MedicationRequest.type)/\(item.record)"
           if copies.contains(where: { $0.stage != .open }) {
-            note("notStopped", "\(about) was not stopped, although another item with the same item number has ended")
+            note(
+              "notStopped",
+              "\(about) was not stopped, although a copy with the same item number has ended: check whether to cancel it"
+            )
           }
           guard let dispense = given.first(where: { $0.number.matches(item.number) })?.dispense else { continue }
           if let issue = try await writer.mark(item.record, dispensedBy: dispense) {

@@ -102,7 +102,8 @@ extension RecordFinder {
     guard !itemOwners.isEmpty else { return [] }
     let matcher: Matcher = try await Matcher(encounters, options)
     let reason: String =
-      "the patient has no prescription item with this number. This resource was stored, but nothing was stopped"
+      "this resource ends a prescription item, but the patient has no prescription item with this number. "
+      + "The resource was stored, but nothing was stopped"
     let notes: [Matcher.ItemWarning] = try await queryInChunks(itemOwners, size: 1) {
       (part) async throws(EncounterError) in
       try await matcher.complete(part[0], writer)

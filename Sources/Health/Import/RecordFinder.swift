@@ -210,7 +210,7 @@ struct RecordFinder<Store: KeyValueStore> {
   {
     if let record = sighting.linked.compactMap({ $0 }).first { return .record(record) }
     if sighting.isDisputed {
-      return .unsafe("several suppliers use this id: import it together with this resource, or use --source")
+      return .unsafe("several suppliers use this id: import both resources together, or use --source")
     }
     let id =
       name.id.hasPrefix("?")
@@ -221,7 +221,7 @@ struct RecordFinder<Store: KeyValueStore> {
     if name.source == 0, id.isBareNumber {
       return .unsafe(
         "another supplier may use the same numeric id for somebody else: "
-          + "import it together with this resource, or use --source"
+          + "import both resources together, or use --source"
       )
     }
     if sighting.homes.count > 1 { return .namesakes(sighting.homes) }

@@ -53,7 +53,8 @@ extension DecisionView {
     if earlier.alerts(missingIn: next).contains(.restricted) { liftsRestriction = true }
     if [earlier, next].allSatisfy({ $0.alerts.contains(.restricted) }), next.mayLiftRestriction(of: earlier) {
       let text =
-        "the patient's restriction no longer protects unmerged records that match only the old details. "
+        "this restricted patient's details have changed, so "
+        + "the restriction no longer protects unmerged records that match only the old details. "
         + "Merge those records, or keep the old "
         + "name and address with 'use: old'"
       warnings.append(EncounterWarning(.restricted, text, about: ["\(R4.Patient.type)/\(id)"]))

@@ -98,7 +98,7 @@ public struct RecordDispense: EncounterOperation {
     try view.require(Service.isCode(pharmacy), "pharmacy", "the pharmacy must be a valid ODS code")
     var loaded = try view.item(item)
     if loaded.resource.status == .completed, loaded.resource.hasVoidedDispense {
-      let text = "the item stays completed although a dispense was voided: ask for a new prescription"
+      let text = "the item is completed, and voiding a dispense does not reopen it: ask for a new prescription"
       throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference]))
     }
     if loaded.resource.status == .completed, let other = keyPart(try lastPharmacy(&view)) {
@@ -126,7 +126,7 @@ public struct RecordDispense: EncounterOperation {
       view.warnings.append(
         EncounterWarning(
           .replaced,
-          "'dispenseRequest.performer' is now \(pharmacy), so the item was removed from the list of \(first). "
+          "'dispenseRequest.performer' is now \(pharmacy), so pharmacy \(first) no longer has the item on its list. "
             + "If that is a mistake, void the dispense",
           about: [loaded.reference]))
     }

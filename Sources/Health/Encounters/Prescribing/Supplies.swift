@@ -56,7 +56,7 @@ extension RecordDispense {
     throw .refused(
       .invalid(
         "quantity",
-        "the quantity is less than the amount still to be dispensed: "
+        "this dispense would complete the item, but the quantity is less than the amount still to be dispensed: "
           + "record a part supply, and cancel the item if no more will follow"))
   }
 }

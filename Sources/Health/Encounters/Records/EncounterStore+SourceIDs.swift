@@ -49,11 +49,12 @@ extension EncounterStore {
     }
     guard !found.isEmpty, let own else { throw .ambiguous(type, own ?? records[0], homes) }
     let names =
-      Set(found.map(\.source)).sorted().map { $0.isEmpty ? "a file without a source" : "'\($0)'" }
-      + homes.map { "a file without a source in \($0)" }
+      Set(found.map(\.source)).sorted().map { $0.isEmpty ? "an import without --source" : "'\($0)'" }
+      + homes.map { "an import into \($0) without --source" }
     throw EncounterError(
       .conflict,
-      "\(names.joined(separator: " and ")) each use this id for a different \(type): give the id as SOURCE/ID",
+      "the id is ambiguous: it matches different \(type) resources from \(names.joined(separator: " and ")). "
+        + "Write it as SOURCE/ID, where SOURCE is the system that the resource was imported from",
       about: ["\(type)/\(own)"])
   }
 

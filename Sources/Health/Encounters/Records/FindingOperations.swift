@@ -23,7 +23,8 @@ package struct ReviseFinding: EncounterOperation {
     let json = resolved
     let type = json.resourceType ?? ""
     try view.require(
-      SaveResources.findingTypes.contains(type), type, "this resource type cannot be updated directly: use an operation"
+      SaveResources.findingTypes.contains(type), type,
+      "this resource type cannot be updated directly: use a FHIR $operation"
     )
     guard let before = try view.stored(type, id) else { throw .refused(.notFound(type, id)) }
     if let expected = view.request.expectedVersion, expected != before.head.version {

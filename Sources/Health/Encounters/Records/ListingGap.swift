@@ -26,7 +26,7 @@ public struct ListingGap: Hashable, Sendable {
       self.init(reason, resource)
     } else if let schedule = R4.Schedule(json: resource), schedule.dosService == nil, schedule.healthcareService == nil
     {
-      self.init("the schedule's slots cannot be listed: none of its actors is a healthcare service", resource)
+      self.init("the schedule's slots cannot be listed: 'Schedule.actor' names no healthcare service", resource)
     } else {
       self.init(of: resource)
     }

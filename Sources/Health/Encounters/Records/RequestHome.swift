@@ -13,7 +13,8 @@ extension EncounterStore {
     guard let away = answers.stale.first(where: \.value) else { return nil }
     var error = EncounterError(
       .unavailable,
-      "'\(away.nation)' has a record of this request, but does not answer: retry when that nation is reachable")
+      "this request was already carried out in '\(away.nation)', which does not answer now: "
+        + "retry when that nation is reachable to get the result")
     error.outcome = .unknown
     throw error
   }

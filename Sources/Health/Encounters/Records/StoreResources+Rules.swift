@@ -23,7 +23,8 @@ extension StoreResources {
       {
         throw .refused(
           .broken(
-            rule: 2, "the appointment's slot was published in Quartet: book it with 'quartet encounter book'",
+            rule: 2,
+            "an import cannot book a slot that was published in Quartet: book it with 'quartet encounter book'",
             [about, slot.reference]))
       }
       if let item = R4.MedicationRequest(json: staged.body) { try requireNumberNotIssued(item, about, &view) }

@@ -99,7 +99,8 @@ public struct StoreResources: EncounterOperation {
       guard row.claim.owner == reference || link.isDisputed == true else {
         throw .refused(
           EncounterError(
-            .conflict, "the source's id is already mapped to another resource", about: [row.claim.owner, reference]))
+            .conflict, "this id from the source system is already mapped to another stored resource",
+            about: [row.claim.owner, reference]))
       }
       guard isNews else { return }
       view.put(key, SourceIDMappingRow(claim: row.claim, source: row.source, isDisputed: true).bytes)
@@ -268,7 +269,7 @@ public struct StoreResources: EncounterOperation {
           EncounterError(
             .duplicate,
             (replaces
-              ? "the resource was created or changed by an operation, so an import cannot replace it"
+              ? "the resource was created or changed in Quartet itself, so an import cannot replace it"
               : "a different resource is already stored under this id")
               + adviceOnStopping(before.body, by: json),
             about: ["\(type)/\(id)"]))

@@ -61,7 +61,7 @@ extension DecisionView {
           || old?.json["identifier"] != nil
             && old?.json["identifier"] == new?.json["identifier"],
         "Encounter.subject",
-        "use $linkPatient to set an encounter's patient, which also updates the encounter's resources")
+        "an update cannot set an encounter's patient: use $linkPatient, which also updates the encounter's resources")
     }
     guard let old else { return }
     if let new, try isSamePatient(new, in: entry.json, as: old) { return }

@@ -159,7 +159,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     }
     try R4.Encounter(json: before.body)?.requireNotArchived()
     let isAmendable: Bool = ([R4.Patient.type] + SaveResources.findingTypes).contains(entry.type)
-    let advice: String = "omit this entry, or " + (isAmendable ? Self.amendingAdvice : "use an operation")
+    let advice: String = "omit this entry, or " + (isAmendable ? Self.amendingAdvice : "use a FHIR $operation")
     let cause: String
     switch try view.ownership(of: entry.type, entry.record, before.head, by: sender) {
     case .replaceable: return try view.version(received: entry, after: before.body)
@@ -170,8 +170,8 @@ package struct ReceiveResources: EncounterOperation, Reducible {
       return Optional.none
     case .changed(let sent?) where entry.expectedVersion == nil && sent.hasSameContent(as: entry.json):
       let text: String =
-        "this version was skipped, because it was sent before. "
-        + "An operation or another caller has changed the resource since then"
+        "this version was skipped, because it was sent before, "
+        + "and storing it again would undo a later change to the resource"
       view.warnings.append(EncounterWarning(.olderVersion, text, about: [entry.reference]))
       return Optional.none
     case .changed: cause = "an operation or another caller has changed it: \(advice)"

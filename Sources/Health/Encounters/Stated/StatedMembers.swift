@@ -168,7 +168,7 @@ extension EncounterWarning {
 extension EncounterError {
   /// The error for a field of the caller's resource that contradicts the request.
   static func contradicting(_ path: String, _ what: String) -> EncounterError {
-    .invalid(path, "'\(path)' \(what): correct the one that is wrong")
+    .invalid(path, "'\(path)' \(what): correct either that field or the request")
   }
 
   /// The error for a prescription item or booking with a field which says that it must not be carried out.

@@ -56,11 +56,12 @@ extension RetentionJob {
           let call: ResourceAddress = ResourceAddress(R4.Encounter.type, id, in: nation)
           guard let file = ArchiveMove(marker.value?.bytes ?? [])?.file else {
             problems.append(
-              "\(call) is half archived, and its progress marker is corrupt: run 'quartet archive recall'")
+              "\(call) is half archived, and the row that names its archive file is corrupt: run 'quartet archive recall'"
+            )
             continue
           }
           do { try await finishMove(of: call, file, storage) } catch let error as ArchiveError {
-            problems.append("\(call) is half archived: \(error)")
+            problems.append("\(call) is half archived after an interrupted job, and could not be repaired: \(error)")
           }
         }
       }

@@ -86,8 +86,8 @@ extension RetentionClient {
         \.head)
       if call.archiveFile == nil, try await read(abroad).rows.count < abroad.count {
         report.problems.append(
-          "\(address) is missing resources in another nation: "
-            + "recall the call with --encounter \(address.id) --file \(file.name)")
+          "\(address) is in the cluster, but some of its resources in another nation are only in the archive: "
+            + "run 'quartet archive recall' with --encounter \(address.id) --file \(file.name)")
       }
     }
     return matches
@@ -113,7 +113,7 @@ extension RetentionClient {
         present[file] == nil
         ? "is missing or unreadable: copy it from the other directory"
         : "does not contain those calls: if an erasure was undone, see cluster/ERASURE.md"
-      return "the file '\(file)', needed for \(calls.count) call(s) such as \(calls.example), \(cause)"
+      return "the file '\(file)', which should hold \(calls.count) archived call(s) such as \(calls.example), \(cause)"
     }
   }
 }

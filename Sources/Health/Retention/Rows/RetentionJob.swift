@@ -53,7 +53,8 @@ struct RetentionJob<Store: ChangeSource>: Sendable {
     let fences: [RowAddress] = Nation.allCases.map(RetentionJobKeys.fence)
     let rows: RowSet = try await cluster.read(fences)
     guard fences.allSatisfy({ rows[$0] == token }) else {
-      throw EncounterError(.leaseLost, "another archive run, recall or erasure has taken over")
+      throw EncounterError(
+        .leaseLost, "another archive run, recall or erasure has taken over, because only one can run at a time")
     }
   }
 
