@@ -56,7 +56,7 @@ extension RetentionJob {
           let call: ResourceAddress = ResourceAddress(R4.Encounter.type, id, in: nation)
           guard let file = ArchiveMove(marker.value?.bytes ?? [])?.file else {
             problems.append(
-              "\(call) is half archived, and the row that names its archive file is corrupt: run 'quartet archive recall'"
+              "\(call) is half archived, and the row naming its archive file is corrupt: run 'quartet archive recall'"
             )
             continue
           }
