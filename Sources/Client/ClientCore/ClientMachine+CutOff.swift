@@ -43,7 +43,8 @@ extension ClientMachine {
     for node in nodes.indices where nodes[node].isUsable { askForMap(node, at: now, into: &effects) }
     guard !overdue.isEmpty else { return }
     let reasons = routes.indices.map(partitionMessage)
-    // Fail the newest calls first. Failing an older write would free a slot, and a queued write would be sent.
+    // Fail the newest calls first. Failing an older write first would make room for a queued write, which would then be
+    // sent just before it is failed too.
     for id in overdue.sorted(by: >) {
       guard let slot = calls[id]?.slot, let reason = reasons[slot] else { continue }
       end(id, .unavailable, reason, at: now, into: &effects)

@@ -6,7 +6,8 @@ struct DialPlan: Sendable {
   var deferred: [Int] = []
   var nextReview: Moment = .never
   var nextBackgroundDial: Moment = .zero
-  /// Until this moment further nodes are dialled without the background pause, because a read needs another node.
+  /// The end of the period in which a read is looking for another node to ask. Until then, the client skips the usual
+  /// pause between background dials.
   var searchEnds: Moment = .zero
   /// The longest that a connection has taken since nodes were deferred. It shows how loaded the cluster is.
   var slowestConnection: Interval = .zero
@@ -23,9 +24,9 @@ struct DialPlan: Sendable {
 extension ClientMachine {
   /// How long a TCP connection may take before another node is dialled beside it.
   private static let tcpPatience: Interval = .milliseconds(100)
-  /// How long a TLS handshake may go unanswered before another node is dialled, by the number of unfinished handshakes.
-  /// The wait grows, because one slow handshake suggests a frozen node, but several suggest that all nodes are
-  /// overloaded.
+  /// How long a TLS handshake can go unanswered before the client dials another node as well. The first value applies
+  /// with one unfinished handshake, the second with two, and so on. The wait grows, because one slow handshake suggests
+  /// a frozen node, but several suggest that all nodes are overloaded.
   private static let silencePatience: [Interval] = [300, 900, 2_700, 8_100].map(Interval.milliseconds)
   private static let backgroundPauses: ClosedRange<Interval> = Interval.milliseconds(500)...Interval.seconds(8)
   private static let yieldLimit: Interval = .seconds(30)
@@ -47,7 +48,8 @@ extension ClientMachine {
     guard !dials.deferred.isEmpty, !isClosed else { return }
     dials.deferred = dials.deferred.filter { nodes[$0].wantsConnection }
     for node in dials.deferred where isNeeded(node, at: now) { connect(node, at: now, into: &effects) }
-    // An unnamed address may turn out to be one of the listed nodes, which then needs no connection of its own.
+    // Dial addresses whose node name is unknown first. Such an address may turn out to lead to a node in the cluster
+    // map, which saves dialling that node separately.
     while let node = dials.deferred.first(where: { nodes[$0].name.isEmpty }) ?? dials.deferred.first {
       let due = nextDial(at: now)
       guard due <= now else { return dials.nextReview = due }
@@ -60,8 +62,9 @@ extension ClientMachine {
     }
   }
 
-  /// Returns a leader that this client writes to and that reported being busy, or nil. Background dials wait for such a
-  /// leader, because their handshakes would delay other clients that have not had their first answer yet.
+  /// Returns a leader that this client writes to and that reported being busy, or nil. While there is one, the client
+  /// postpones its background dials, because the extra TLS handshakes would delay other clients that are still waiting
+  /// for their first response.
   private func leaderToYieldTo(at now: Moment) -> Int? {
     guard !needsAnotherNode(at: now) else { return nil }
     let leaders = routes.filter { $0.session != nil }.compactMap { $0.leader.flatMap(node(named:)) }
@@ -72,7 +75,8 @@ extension ClientMachine {
 
   private func isNeeded(_ node: Int, at now: Moment) -> Bool {
     let name = nodes[node].name
-    // An address that the map does not list may be this client's only way to some node, as behind NAT.
+    // An entry without a name is an address that the cluster map does not list. Dial it if calls are waiting for a node
+    // or a leader is unreachable, because it may be the only route to that node, for example behind NAT.
     guard !name.isEmpty else {
       return !listedNodes.isEmpty && (!parked.isEmpty || routes.contains { isLeaderOutOfReach($0, at: now) })
     }
@@ -133,8 +137,9 @@ extension ClientMachine {
     guard routes[slot].leaderlessAt == nil, let leader = routes[slot].leader.flatMap(node(named:)) else { return false }
     let node = nodes[leader]
     if node.state == .ready {
-      // Any busy node counts, because busy followers slow commits down too. But handshakes run on their own thread, so
-      // they cannot explain why a connected leader sends nothing for long.
+      // Treat the leader as busy if any node is, because busy followers slow commits down too. The exception is a
+      // leader that has sent nothing for a long time: TLS handshakes run on their own thread, so a backlog of them
+      // would not stop it from responding on an open connection.
       return isAnyNodeBusy(at: now) && (!node.isSuspect || node.silence < configuration.hedgeAfter * 2)
     }
     guard now < node.busyUntil else { return false }

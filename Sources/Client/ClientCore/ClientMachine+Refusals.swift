@@ -38,8 +38,9 @@ extension ClientMachine {
       failure.message +=
         ". The cluster id has changed from \(cluster) to \(other.cluster): after a restore, restart this program"
     } else if isConnected, let refusing = nodes.first(where: { $0.wasRefused && $0.state != .ready && !$0.isRetired }) {
-      // Certificates are checked when a connection opens. During a rolling restart, only the restarted nodes reject an
-      // expired one, while the older connections keep working.
+      // Mention a node that rejects the certificate even if other connections work. Certificates are checked only when
+      // a connection opens, so during a rolling restart an expired one is rejected only by the nodes that have
+      // restarted.
       failure.message += "; no connection to \(refusing.address): \(refusing.problem)"
     }
   }

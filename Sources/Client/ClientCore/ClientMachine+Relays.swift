@@ -8,8 +8,9 @@ import QuartetWire
 /// resent with the same session and sequence number, so they are applied at most once.
 extension ClientMachine {
   private static let reviewInterval: Interval = .milliseconds(500)
-  /// The minimum time on a relay before the client returns to the direct connection. A path with a wrong MTU carries
-  /// the small greeting and so looks healthy, and each return to it may delay a write by half a second.
+  /// The minimum time on a relay before the client returns to the direct connection. Returning often is costly, because
+  /// a broken connection can look healthy: with a wrong MTU, the small hello message arrives but large packets are
+  /// lost. Each return to such a connection can delay a write by half a second.
   private static let shortestUse: Interval = .seconds(30)
 
   /// Returns the index in `nodes` of the connection to the leader `name`: the relayed one while in use, or else the
@@ -20,8 +21,8 @@ extension ClientMachine {
     return relayed
   }
 
-  /// Opens a relay through `teller` if calls are waiting and the leader does not respond. `teller` has just reported
-  /// who leads, so it can probably reach the leader.
+  /// Opens a relayed connection to the leader if calls are waiting and the leader does not respond. The relay is
+  /// `teller`, the node that has just reported who leads, because that node can probably reach the leader.
   mutating func relayIfNeeded(
     _ slot: Int, to leader: String, through teller: Int, _ map: ClusterMap, at now: Moment,
     into effects: inout [ClientEffect]
@@ -55,8 +56,8 @@ extension ClientMachine {
     return map.nodes.filter { $0.supplier == supplier }.map(\.name) + last.map(\.name)
   }
 
-  /// Counts the writes that are still unanswered on the direct connection as waiting again, so that another relay is
-  /// opened if they stay unanswered.
+  /// Adds the keyspace's writes that were sent directly to the leader, and are still unanswered, back to
+  /// `waitingWrites`. `relayIfNeeded` checks that count, so it can open another relay if the leader never answers them.
   mutating func awaitDirectCopies(of slot: Int) {
     guard let direct = routes[slot].leader.flatMap(node(named:)) else { return }
     for number in nodes[direct].sent {

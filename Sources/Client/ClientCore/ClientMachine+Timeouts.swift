@@ -14,7 +14,8 @@ extension ClientMachine {
   }
 
   private func timeoutMessage(for call: PendingCall) -> String {
-    // A write that waits for a session has not been sent, so use the refusal of the request that opens the session.
+    // A write that is queued until a session opens was never sent, so it has no error of its own. Report the last error
+    // of the request that opens the session instead.
     let opening = call.place == .queued ? call.slot.flatMap { routes[$0].opening }.flatMap { calls[$0] } : nil
     let refusal: CallFailure? = call.lastRefusal ?? opening?.lastRefusal
     let hasOtherCause: Bool = refusal.map { ![.unavailable, .notLeader, .connectionLost].contains($0.code) } ?? false

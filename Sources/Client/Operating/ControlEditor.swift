@@ -17,9 +17,10 @@ package struct ControlEditor {
   package init(_ client: QuartetClient) async throws {
     let system = client.keyspace(ControlKey.keyspace)
     var read = try await system.range(RangeQuery(range: ControlKey.range))
-    // A new client may first reach nodes that run from old disk copies, which would accept a revocation and later lose
-    // it. The client abandons them once a node of a later era answers. So ask every node, and read again if one is in a
-    // later era.
+    // The read above may have been answered by nodes that run from old disk copies. They would accept a change, such as
+    // a revocation, and later lose it. Such nodes are in an outdated era (a counter of membership changes), and the
+    // client stops using them once any node answers from a later era. So ask every node for its status, and repeat the
+    // read if one is in a later era.
     let nodes = try await client.cluster().nodes.map { ClusterFile.Node($0) }
     let groups = await ClusterView.answers(client, nodes, timeout: .milliseconds(500)).flatMap {
       $0.status?.groups ?? []

@@ -54,9 +54,10 @@ package struct ImmediateBackup: Sendable {
       try await Task.sleep(nanoseconds: 200_000_000)
       let waited = Clock.now() - begun
       let backup = try await client.status(at: address).facts.backup ?? BackupStatus()
-      // Require evidence that the writer has checked its storage since this command began, because earlier files may
-      // have been lost. A small lag shows that. So does any progress by a writer with a backlog, since it checks its
-      // storage before each file.
+      // The revision that the writer reports is not enough, because its files may have been lost since it wrote them.
+      // So also require that it has checked its storage since this command began. That is so if its lag is no longer
+      // than the time waited here, or if its revision has advanced, because it checks the storage before writing each
+      // file.
       let before = first ?? backup
       first = before
       let isChecked =

@@ -36,8 +36,8 @@ extension Keyspace: ChangeSource {
 }
 
 extension ChangeSource {
-  /// Finds by binary search a row such that all rows up to its revision were written before `time`. Returns nil if it
-  /// finds none.
+  /// Finds, by binary search, a starting point for reading the changes since `time`. The returned row and all earlier
+  /// ones were written before `time`. Returns nil if it finds no such row.
   package func lastRow(before time: WallTime, through end: Revision? = nil, options: ReadOptions)
     async throws(QuartetError) -> StateRow?
   {

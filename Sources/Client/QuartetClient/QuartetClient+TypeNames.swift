@@ -1,8 +1,9 @@
 public import QuartetBase
 public import QuartetModel
 
-// At the top level these names would hide Foundation's Operation, Swift's Actor, Swift Crypto's Digest or common names
-// in a service's other modules, and so break services that use those.
+// These type aliases are nested in `QuartetClient` to avoid name clashes in services that import this library. At the
+// top level they would hide Foundation's `Operation`, Swift's `Actor`, Swift Crypto's `Digest`, or common names in a
+// service's other modules.
 extension QuartetClient {
   /// One step of a transaction.
   public typealias Operation = QuartetModel.Operation

@@ -12,11 +12,12 @@ package struct RangeWalk: Sendable {
   private let end: Key?
   /// The common prefix of the current sub-range. If it is empty, the sub-range extends to the end of the whole range.
   private var prefix: [UInt8] = []
-  /// The number of bytes to drop from the prefix when a sub-range runs out. It doubles while sub-ranges turn out empty.
+  /// How many bytes to drop from the end of `prefix` to widen the sub-range once all its keys are read. It doubles
+  /// while the wider sub-ranges are empty too, so that few requests are wasted.
   private var step = 1
 
-  /// A range is narrowed only if more than this many pages remain. For fewer, the extra requests cost more than the
-  /// counting.
+  /// The range is split into sub-ranges only if more than this many pages remain. Splitting saves the node from
+  /// counting all remaining keys for each page, but for a short range the extra requests would cost more than that.
   private static let pagesMin = 16
   private static let rowsMin = 100
 

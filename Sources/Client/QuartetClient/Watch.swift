@@ -9,7 +9,8 @@ public struct WatchUpdate: Hashable, Sendable {
   public var changes: [KeyChange]
   /// All changes through this revision have been delivered. A new watch can resume after it.
   public var through: Revision
-  /// Whether changes that are older than ``WatchOptions/maxAge`` may still be missing.
+  /// True if the watch may be lagging by more than ``WatchOptions/maxAge``, so that changes older than that may not
+  /// have been delivered yet.
   public var isBehind: Bool
   /// The watch's staleness: every change that was committed at least this long ago has been delivered. Nil until a node
   /// has reported such a bound.
@@ -58,7 +59,8 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
   fileprivate let start: Revision?
   fileprivate let options: WatchOptions
 
-  /// How long a node may hold a long poll. It answers at its next tick after that, which makes about one second.
+  /// How long a node waits for changes before it answers a long poll. The node notices the timeout only at its next
+  /// timer tick, so an idle poll takes about one second.
   private static var wait: Interval { .milliseconds(900) }
   private static var patience: Interval { .milliseconds(1_600) }
 

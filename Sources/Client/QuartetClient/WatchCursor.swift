@@ -17,7 +17,8 @@ package struct WatchCursor: Sendable {
 
   /// The next query to send.
   package private(set) var query: ChangeQuery
-  /// The changes of the revision after `query.after` that have come so far.
+  /// The changes received so far of a revision that spans several pages. They are held back until that revision, the
+  /// one after `query.after`, is complete.
   private var begun: [KeyChange] = []
   private var begunBytes = 0
 

@@ -145,9 +145,9 @@ package final class BackupWriter {
     }
 
     let hasNewestEnded = try advance(&series, &keyspace.indexes, task, from: state)
-    // Clear the request for a new series only here, so that it survives a step that throws. If the newest series had to
-    // end, request its replacement for a later step, so that a running compaction cannot start one series after
-    // another.
+    // `renewal` is the pending request for a new series. Clear it only here, so that the request is retried if the code
+    // above throws. If the newest series could not be continued, set the request instead of starting a series at once,
+    // because a running compaction could otherwise end one new series after another.
     keyspace.renewal = hasNewestEnded ? .wanted : nil
 
     if series.last?.hasCaughtUp == true { series = series.suffix(1) }
@@ -165,7 +165,8 @@ package final class BackupWriter {
   private func openSeries(of name: String, in directory: String, _ keyspace: inout Keyspace) throws -> [SeriesWriter] {
     if let open = keyspace.series, open.allSatisfy(\.isInPlace) { return open }
 
-    // Skip the readability check if a new full copy was requested, because the last file may never be readable again.
+    // Skip the check that the last file is readable if a new full copy was requested. Otherwise a permanently
+    // unreadable file would block backups for ever.
     let lastWritten = keyspace.renewal == nil ? memory.ends[name] : nil
     try requireReadable(lastWritten, in: directory)
     let series = try resume(in: directory, &keyspace.lastNumber)
@@ -182,9 +183,11 @@ package final class BackupWriter {
     return series
   }
 
-  /// Throws if the last file written is listed but unreadable, so that an outage is not mistaken for lost backups. A
-  /// mount may still list files while its server is down. It may also list a failed write, so one readable file that
-  /// ends at that revision is enough.
+  /// Throws if the last backup file written appears in its directory but cannot be read. A network mount can behave
+  /// like that while its server is down, and such an outage must not be mistaken for lost backups.
+  ///
+  /// Failed write attempts can leave several files that end at the same revision. It is enough that one of them is
+  /// readable.
   private func requireReadable(_ end: SavedBackupProgress.SeriesPosition?, in directory: String) throws {
     guard let end else { return }
     let series = SeriesName(writer: setting.writer, number: end.series)
@@ -228,7 +231,7 @@ package final class BackupWriter {
     after newest: SeriesWriter?, renewal: BackupPace.FullBackupReason?, at now: WallTime
   ) -> Bool {
     guard let newest else { return true }
-    // A full copy that is under way is finished first.
+    // Do not start a new series while the newest one is still writing its full copy.
     guard newest.hasCaughtUp, let lastFile = newest.lastFile else { return false }
 
     let age = now.milliseconds - lastFile.label.began.milliseconds

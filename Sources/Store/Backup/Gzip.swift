@@ -2,8 +2,8 @@ import CQuartetZlib
 
 /// Compresses and expands the body of a row file, each in one call of zlib.
 package enum Gzip {
-  /// Deflate adds 5 bytes to a block that it cannot compress, and blocks have at least 16 KiB. One
-  /// byte for every thousand covers that, and the spare bytes cover gzip's header and trailer.
+  /// Used to size the output buffer for incompressible input. Deflate then adds 5 bytes to each block of at least 16
+  /// KiB, so one extra byte for every thousand is enough. The spare bytes cover gzip's header and trailer.
   private static let inputBytesPerExtraByte = 1_000
   private static let spareBytes = 1_024
 

@@ -26,14 +26,17 @@ package struct LabelledFile {
   }
 
   private static let version: UInt16 = 1
-  /// The format version of files that may hold encrypted values. The layout is that of version 1, but an older
-  /// `restore` would overlook encrypted operations, so it must refuse the file.
+  /// The format version of files whose rows can hold encrypted values. The layout is the same as in version 1. The
+  /// number differs so that older releases refuse the file, because their `restore` would silently miss operations
+  /// whose rows are encrypted.
   private static let encryptableVersion: UInt16 = 2
   private static let ending = Array("QUARTETB".utf8)
   private static let checksumBytes = 8
-  /// The size of the trailer: the description's length (4) and checksum (8), and `QUARTETB` (8).
+  /// The size of the file's trailer: the length (4 bytes) and checksum (8) of ``Summary/description``, and the magic
+  /// string `QUARTETB` (8).
   private static let tailBytes = 20
-  /// The description is the version, the label and the body's checksum. The label may be empty.
+  /// The minimum size of ``Summary/description``: the format version (2 bytes), an empty label, and the body's checksum
+  /// (8).
   private static let descriptionBytesMin = 10
   static let bytesMax = 256 << 20
 

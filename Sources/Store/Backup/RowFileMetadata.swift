@@ -25,7 +25,8 @@ package struct RowFileMetadata: Sendable {
   /// Identifies the newest row at or before `through`. The writer compares it with the node's state to detect a
   /// divergent history.
   package var anchor: RowExport.RowFingerprint
-  /// The state's header when the last rows were read. It may be of a later revision.
+  /// The header of the node's state file at the time when this file's last rows were exported. Its revision is above
+  /// `through` if the backup was lagging behind the node.
   package var header: StateHeader
   /// When the series began, and when this file was written, by the writer's clock. That clock may be wrong, so a
   /// restore uses `began` only to distinguish two series with the same name.
@@ -130,7 +131,8 @@ package struct RowFileMetadata: Sendable {
   /// that.
   private var isPlausible: Bool {
     let hasRevisions = after < through
-    // A restored cluster continues above the last revision, so require headroom there.
+    // Allow only half of the maximum revision, because a cluster restored from this file needs unused revision numbers
+    // above it.
     let revisionsFit = max(through.rawValue, header.applied, header.base) < RowID.revisionMax / 2
     let sizesFit = max(rowCount, imageBytes) <= UInt64(LabelledFile.bytesMax)
     return hasRevisions && revisionsFit && sizesFit
@@ -138,7 +140,7 @@ package struct RowFileMetadata: Sendable {
 }
 
 extension ByteReader {
-  /// This is about 8,900 years from 1970, so sums and differences of times cannot overflow.
+  /// The limit on a decoded time, about 8,900 years from 1970. It keeps sums and differences of times from overflowing.
   private static let millisecondsLimit: UInt64 = 1 << 48
 
   mutating func time() throws(DecodeError) -> WallTime {

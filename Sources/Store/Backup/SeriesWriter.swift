@@ -85,8 +85,9 @@ struct SeriesWriter {
     var export = try state.export(after: position)
     let isStateBehindBackup = export.header.revision < position
     if isStateBehindBackup {
-      // The state may be behind its backup for a while after a restart. If it is still behind once it is confirmed as
-      // up to date, the histories have diverged.
+      // The node's state has a lower revision than its own backup. That is normal while it catches up after a restart,
+      // so wait. But if the state has since been confirmed as up to date, the backup holds revisions that the cluster
+      // lacks, so the histories have diverged.
       if let confirmed = task.source.asOf, confirmed > knownSince { throw EndReason.otherHistory }
       hasBacklog = false
       return nil
@@ -129,7 +130,7 @@ struct SeriesWriter {
     return hasCompactionMoved && isBeyondBackup
   }
 
-  /// Appends further exports until the state ends or the file is full.
+  /// Adds further rows to `export`, until it reaches the state's newest revision or `limit` bytes.
   private func extend(
     _ export: inout RowExport, from state: any RowExporter, toBytes limit: Int
   ) throws {

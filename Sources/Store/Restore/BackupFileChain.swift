@@ -59,7 +59,8 @@ struct BackupFileChain: RowSource {
     outline.time = lastTimed?.stamped ?? .zero
     outline.timedRevision = lastTimed?.anchor.id.revision ?? .zero
 
-    // Every restorable revision is certain, because a backup holds only committed entries.
+    // A backup holds only committed entries, so the last revision known to be committed (`certain`) is the last
+    // restorable one.
     outline.certain = reach
     let covered = ([series] + standIns).filter { $0.reach <= reach }
     outline.asOf = covered.compactMap(\.asOf).latest
@@ -83,8 +84,10 @@ struct BackupFileChain: RowSource {
       return nil
     }
 
-    // A file exported after compaction lacks deletion records. It may only follow files that were compacted equally
-    // far, or deleted keys would reappear.
+    // Returns the next file that is safe to append. Compaction removes both a deleted key's rows and the record of its
+    // deletion. If a compacted file followed a less compacted one, the chain could contain the key's put but not its
+    // deletion, and the key would reappear. So the next file must either be untouched by compaction, or be compacted
+    // exactly as far as all files before it.
     func nextLink() -> Link? {
       if links.isEmpty { return nextLink { _ in true } }
       let last = RowID(lastOf: position)
@@ -165,8 +168,9 @@ struct BackupFileChain: RowSource {
     return lastRowTime.milliseconds > time.milliseconds
   }
 
-  /// Returns true if the labels show that the oldest restorable revision (the floor) existed by `time`. Compaction
-  /// removes deletion records, so an earlier time could wrongly map to a revision after those deletions.
+  /// Returns true if the file labels show that the keyspace had reached the oldest restorable revision (the floor) by
+  /// `time`. A time before the floor cannot be mapped to a revision: compaction has removed the deletion records there,
+  /// so the result could include deletions that were made after `time`.
   private func hadReachedFloor(at time: WallTime, _ files: [RowFile]) -> Bool {
     let floor = outline.floor
     if floor == .zero { return true }
@@ -184,7 +188,8 @@ struct BackupFileChain: RowSource {
   ) throws -> Revision? {
     let rows = try link.batch(keys).rows
     guard !rows.isEmpty else { return nil }
-    // According to its label, the file has a row later than `time`. If it does not, treat all its rows as later.
+    // The file's label says that some row is later than `time`, so this search should succeed. If the label is wrong,
+    // treat all the rows as later.
     let firstLaterRow = rows.firstIndex { $0.isStamped(after: time) } ?? 0
 
     if firstLaterRow == 0 {

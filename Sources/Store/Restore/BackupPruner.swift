@@ -63,8 +63,9 @@ package struct BackupPruner {
     guard let series = all.last(where: { $0.name == proof.series }) else { return nil }
     let isStillWhole = series.gaps.isEmpty && series.reach >= proof.revision
 
-    // Do not trust the proof's own date. The trial ran before the next rows were backed up, so use their timestamp to
-    // estimate its age.
+    // Estimate the age of the trial restore without using the date in its record (`proof`), whose clock may be wrong.
+    // The trial restored all that was backed up then, so it ran before the next backup file was written. Use the
+    // timestamp of that file's last row.
     let later = series.files.filter { $0.label.after >= proof.revision }
     let madeBy = later.lazy.compactMap(\.label.stamped).first ?? now
     let isRecent = now.milliseconds - madeBy.milliseconds <= Self.proofAgeMax.milliseconds
@@ -137,8 +138,11 @@ package struct BackupPruner {
     try? LocalFiles.remove(series.directory)
   }
 
-  /// Removes a writer's daily folders of marks from before the cutoff, except the newest. If the writer's most advanced
-  /// series of a keyspace was pruned, it removes all its marks, which would otherwise report that series as lost.
+  /// Removes a backup writer's old marks (progress files), which are stored in one folder for each day. It normally
+  /// removes the days before the cutoff, but keeps the newest day.
+  ///
+  /// If the writer's most advanced series of a keyspace was pruned, it removes all days. Otherwise the remaining marks
+  /// would refer to the pruned series, and make it look lost.
   private func removeOldMarks(of writer: String) throws {
     let directory = "\(repository.marksDirectory)/\(writer)"
     let days = try repository.files.folders(in: directory)

@@ -24,12 +24,14 @@ struct HistoryDivergence: Error {
   let keyspace: String
   /// The histories differ at this revision or before it.
   let revision: Revision
-  /// The side of the source that was to be restored. It is empty if that source contradicts itself.
+  /// The sources that agree with the one chosen for the restore. It is empty if the chosen source's rows contradict its
+  /// own digests.
   let chosen: Side
   let other: Side
 
-  /// Returns the side that was probably abandoned: the one in the earlier era, or else the one whose last change is
-  /// older. Returns nil if the times are equal, unknown, or in the future, which indicates a wrong clock.
+  /// Returns the history that was probably abandoned: the one that has missed a membership change (it has the lower
+  /// `era`), or else the one whose last change is older. Returns nil if the times are equal, unknown, or in the future,
+  /// which indicates a wrong clock.
   private func earlier(at now: WallTime) -> Side? {
     if chosen.era != other.era, !chosen.names.isEmpty { return chosen.era < other.era ? chosen : other }
     let chosenTime = chosen.lastChange.milliseconds

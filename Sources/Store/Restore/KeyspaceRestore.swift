@@ -12,10 +12,11 @@ import QuartetStorage
 ///
 /// A dry run (`--plan`) writes no state, and reads only what the report needs.
 final class KeyspaceRestore {
-  /// A restored cluster's revisions start just above a multiple of this step.
+  /// A restored cluster's revision numbers jump ahead to a multiple of this value, so that it reuses none of the old
+  /// cluster's. See `newBase(above:of:)`.
   private static let revisionStep: UInt64 = 1 << 32
-  /// The limit on the revision that a source may claim. A cluster that started much higher could not read its own
-  /// backups.
+  /// A restore fails if a source claims this revision or a higher one. The new cluster starts above the claimed
+  /// revision, and if that were much higher, its own backup files would be rejected as implausible.
   private static let revisionLimit: UInt64 = 1 << 46
 
   private let restoring: RestoreJob

@@ -6,8 +6,8 @@ import QuartetStorage
 /// Detects backup series whose history diverges from the chosen source's. That happens if a node's state was faulty, or
 /// if nodes ran from old copies of their disks.
 extension KeyspaceSources {
-  /// Checks that `source` contains every other source's last row up to `limit`, which costs one file read for each.
-  /// Returns nil if they all agree.
+  /// Checks that the other sources have the same history as `source`, and returns nil if they do. For each of them, it
+  /// takes a last row at or before revision `limit` and looks for that row in `source`, which costs one file read.
   func disagreement(with source: any RowSource, through limit: Revision) throws -> HistoryDivergence? {
     var differing: [Series] = []
     var first = limit
@@ -56,8 +56,8 @@ extension KeyspaceSources {
       era: headers.map { Term($0.appliedTerm).era }.max() ?? 0)
   }
 
-  /// Returns true if a longer series contains `row`. It then continues the same history, so it is enough to compare the
-  /// longer series.
+  /// Returns true if a series that goes further than `series` also contains `row`. The two then share one history, so
+  /// the caller needs to check only the longer one for divergence.
   private func isContinued(_ series: Series, after row: RowExport.RowFingerprint) throws -> Bool {
     for case let chain as BackupFileChain in ranked where chain.series.reach > series.end && chain.hasKeys {
       let holdsRevision = chain.outline.floor < row.id.revision
@@ -75,8 +75,9 @@ extension KeyspaceSources {
       return try source.rows(at: revision).contains { RowExport.RowFingerprint($0) == row }
     }
 
-    // Compaction may have removed the row, so compare timestamps instead. Within one history, a lower revision has a
-    // later time only if most clocks were wrong.
+    // Compaction may have removed the row from `source`, so its absence proves nothing. Compare timestamps instead: the
+    // row is from another history if it has a lower revision than the source's last row, but a later time. Within one
+    // history, that happens only if most clocks were wrong.
     guard let time, outline.time != .zero, outline.timedRevision > revision else { return true }
     return time.milliseconds <= outline.time.milliseconds
   }

@@ -67,8 +67,9 @@ struct KeyspaceSources {
     return ([known] + series.map(\.end) + ofStates + ofNames).max() ?? .zero
   }
 
-  /// `known`, capped at a revision that the cluster could plausibly have reached. File names and marks are untrusted,
-  /// because anybody who can write to the storage can put any number there.
+  /// The last revision that any source claims (`known`), capped at a value that the cluster could plausibly have
+  /// reached. The cap is needed because `known` comes partly from file names and progress files, which anybody who can
+  /// write to the storage can forge.
   var plausibleLastRevision: Revision {
     let proven = ranked.map(\.outline.end) + series.compactMap { $0.files.last?.label.header.revision }
     guard let last = proven.max() else { return min(known, Revision(Self.unprovenRevisionMax)) }
@@ -90,9 +91,9 @@ struct KeyspaceSources {
     ranked = sources.sorted { $0.outline.reach > $1.outline.reach }
   }
 
-  /// The tie-breaker for chains that end at the same revision, and so hold the same state. It prefers one that the keys
-  /// decrypt, then one that needs less from other series, then one that is compacted further. The name only makes the
-  /// choice deterministic.
+  /// The tie-breaker for chains of backup files that end at the same revision, and so hold the same state. It prefers a
+  /// chain that the given private keys can decrypt, then one that borrows fewer revisions from other series, then one
+  /// that is compacted further. The series name only makes the choice deterministic.
   private static func merit(of chain: BackupFileChain) -> (Int, Revision, Revision, SeriesName) {
     (chain.hasKeys ? 1 : 0, chain.series.reach, chain.outline.floor, chain.series.name)
   }
@@ -110,8 +111,9 @@ struct KeyspaceSources {
       case .success(let choice):
         // Also verify the top-ranked source, which is read for the changes after the recovery point.
         discardDamagedFiles(of: [choice.source] + ranked.prefix(1), readAfter: start(of: choice))
-        // Run the comparison of sources only to discover corruption in the earlier files that it reads. The caller asks
-        // for its result later.
+        // `disagreement` reads some early files that the check above skipped. Call it here so that a corrupt one is
+        // found while another source can still be chosen. Ignore the result, because the caller repeats the comparison
+        // later.
         if !readsAllRows { _ = try? disagreement(with: choice.source, through: choice.source.outline.reach) }
       case .failure:
         // Verify the files before failing, so that the error does not suggest a revision that is in a corrupt file.
@@ -125,7 +127,8 @@ struct KeyspaceSources {
 
   private var faultCount: Int { series.reduce(0) { $0 + $1.faults.count + $1.misindexed.count } }
 
-  /// Returns the revision after which the sources must be read.
+  /// Returns the revision after which reading starts. It is zero, except in a dry run from backups, which can skip
+  /// ahead to just before the recovery point.
   func start(of choice: Choice) -> Revision {
     guard !readsAllRows, let chain = choice.source as? BackupFileChain else { return .zero }
     return chain.start(beforeLastRowThrough: choice.revision)
@@ -160,8 +163,8 @@ struct KeyspaceSources {
   ) throws -> Revision? {
     switch point {
     case .end:
-      // Demand the last known revision, so that a source that ends earlier is rejected. To accept data loss, the
-      // operator must name a revision.
+      // Return the last revision known from any source, even if this source ends earlier. The caller then rejects this
+      // source instead of silently losing data. To accept data loss, the operator must name a revision with `--at`.
       return max(known, source.outline.reach)
 
     case .revision(let revision):
@@ -169,8 +172,10 @@ struct KeyspaceSources {
 
     case .time(let time):
       guard let revision = try source.revision(at: time) else { return nil }
-      // If the source has no row after `time`, it may be missing revisions from before `time`. So demand the last known
-      // revision, unless its writer was still up to date at that time and no later files are lost.
+      // A source that has no row after `time` is ambiguous: either the keyspace was idle, or the source stops too
+      // early. Accept its last revision only if its backup writer was still up to date around `time` and no later files
+      // are lost. Otherwise return the last revision known from any source, so that the caller rejects a source that
+      // ends earlier.
       let endsBeforeTime = revision == source.outline.reach
       let watchedUntil = source.outline.claimedAsOf.milliseconds + Self.markIntervalMax.milliseconds
       let coversTime = time.milliseconds <= watchedUntil && !hasLostFiles(after: revision)

@@ -8,8 +8,8 @@ struct LatestProgressMarkers {
     let entry: BackupProgressMarker.Entry
     let mark: BackupProgressMarker
 
-    /// A sort key for finding the latest mark. If this series has the same revision in two marks, the progress of the
-    /// other keyspaces decides.
+    /// A sort key for finding a series' latest mark (progress file). It compares the series' revision, then the sum of
+    /// the revisions of all series in the mark, and only then the writer's clock.
     fileprivate var order: (Revision, UInt64, Int64) {
       (entry.revision, mark.entries.reduce(0) { $0 + $1.revision.rawValue }, mark.written.milliseconds)
     }

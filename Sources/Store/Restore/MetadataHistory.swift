@@ -56,8 +56,9 @@ struct MetadataHistory {
     }
   }
 
-  /// True if `writer` is an administrator only because of ignored changes. Only administrators can write metadata, so a
-  /// writer who lacks that role in the trusted rows must have got it from the attacker.
+  /// True if `writer` must have been made an administrator by a principal named with `--distrust`. Only administrators
+  /// can write metadata. So if the trusted metadata does not give `writer` that role, it came from one of the
+  /// distrusted changes.
   private func owesRoleToDistrusted(_ writer: String) -> Bool {
     guard activities.values.contains(where: \.isIgnored), Principal(writer) != nil else { return false }
     let trusted = RestoredMetadata.parsed(newest)

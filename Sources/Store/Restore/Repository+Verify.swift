@@ -78,7 +78,8 @@ extension Repository {
       }
     }
 
-    // Summarise these files in one note, because full storage leaves an unfinished file at every attempt.
+    // Write a single note for all unfinished files whose revisions are in other files. There can be many, because every
+    // write attempt leaves one behind while the storage is full.
     guard let first = repeated.first else { return }
     let more = repeated.count > 1 ? ". The same applies to \(repeated.count - 1) more in this series" : ""
     verdict.notes.append("\(first); other files have its revisions\(more)")

@@ -48,8 +48,9 @@ package struct Repository {
     for one in series.values.joined() { one.markedAsOf = provenTime(of: one.mark) }
   }
 
-  /// Reads all series of a keyspace. To reveal a lost directory, it includes a series that only a mark mentions, unless
-  /// another series of the same writer goes at least as far.
+  /// Reads all backup series of a keyspace. If a mark (progress file) mentions a series whose directory is gone, that
+  /// series is included without files, so that the loss is noticed. It is omitted if another series of the same writer
+  /// reaches at least the same revision.
   private func readSeries(of keyspace: String, _ marks: LatestProgressMarkers, _ walk: inout RepositoryScanner)
     -> [Series]
   {
@@ -68,10 +69,11 @@ package struct Repository {
     return found.sorted { ($0.name, $0.end) < ($1.name, $1.end) }
   }
 
-  /// Returns a time before which the marked series holds every write, even if its writer's clock was fast.
+  /// Returns a time before which a series holds every write, based on its mark (progress file).
   ///
-  /// A mark is written after the rows that it covers, and those carry the cluster's time. So if the mark is dated later
-  /// than its last row, the result is that row's time minus the backup lag that the writer measured.
+  /// The mark states such a time (`asOf`), but by the backup writer's clock, which may be fast. Rows carry the
+  /// cluster's time instead. So if the mark is dated later than the newest row that it covers, treat the whole
+  /// difference as clock error and subtract it from `asOf`.
   private func provenTime(of marked: LatestProgressMarkers.MarkerEntry?) -> WallTime? {
     guard let marked, marked.entry.asOf != .zero else { return nil }
 

@@ -37,12 +37,12 @@ package struct RestoreJob {
     /// The revision that was restored, and the time of the last change at or before it.
     package var revision = Revision.zero
     package var time: WallTime?
-    /// No acknowledged write through this revision is lost or replaced.
+    /// The revision up to which the restored data is certain to contain every write that the old cluster acknowledged.
     package var certain = Revision.zero
     /// The last revision that any source is known to have held.
     package var known = Revision.zero
-    /// The highest revision that the old cluster is known to have reached. No intact file holds the revisions after
-    /// `known`.
+    /// The highest revision that the old cluster is known to have reached. If it is above `known`, the revisions in
+    /// between existed, but are in no intact file.
     package var seen = Revision.zero
     /// The sources have every write from before this time.
     package var completeUntil: WallTime?
@@ -89,8 +89,9 @@ package struct RestoreJob {
   package var files: any Files = PosixFiles()
   /// Receives the keyspace, the number of rows read so far, and their total if that is known.
   package var progress: (String, Int, Int?) -> Void = { _, _, _ in }
-  /// Called with the rows of each revision after the recovery point. It may return a marker row that stops the undone
-  /// request from running again.
+  /// Called with the keyspace and the rows of each revision that the restore discards because it is after the recovery
+  /// point. It can return a row to add to the restored state, which stops a retry of the discarded request from running
+  /// again.
   package var undoRows: (String, [StateRow]) throws -> (key: Key, value: Value)? = { _, _ in nil }
   /// Called with the keyspace, idempotency key and revision of each request that was applied after the recovery point.
   package var undoRequest: (String, Identifier, Revision) throws -> Void = { _, _, _ in }

@@ -114,8 +114,9 @@ struct RestoredMetadata {
     }
   }
 
-  /// Returns the roles that `grantee` has both at the recovery point and in the newest data. If either has no grants at
-  /// all, only the other counts.
+  /// Returns the roles that `grantee` keeps in the new cluster: those that it has both at the recovery point and in the
+  /// newest metadata. If access control was off (no grants at all) at one of those two times, it keeps its roles from
+  /// the other time.
   private func keptRoles(of grantee: String) -> [String] {
     let rolesAtPoint = parsedAtPoint.grants[grantee] ?? []
     let newestRoles = parsedNewest.grants[grantee] ?? []
@@ -129,7 +130,7 @@ struct RestoredMetadata {
     rows[.grant(grantee)] = nil
     guard !roles.isEmpty else { return }
 
-    // The transaction is never run. It only encodes the row.
+    // Build a transaction only to obtain the grant's encoded row. The transaction is never run.
     let transaction = ControlRows().transaction([.grant(grantee, roles: roles)])
     guard case .put(_, let value, _)? = transaction.success.first else { return }
     rows[.grant(grantee)] = value
@@ -148,8 +149,8 @@ struct RestoredMetadata {
     }
   }
 
-  /// Warns if an administrator's key was revoked after the recovery point. The metadata does not show whether that
-  /// person has another key.
+  /// Warns if an administrator's key was revoked after the recovery point, which could lock that person out of the new
+  /// cluster. It is only a warning, because the metadata does not show whether the person has another key.
   private mutating func warnOfRevokedKeys() {
     let kept = Self.parsed(rows)
     let later = kept.revoked.filter { parsedAtPoint.revoked[$0.key] == nil }.values
@@ -210,8 +211,8 @@ struct RestoredMetadata {
           "\(name) was not an administrator at the recovery point. It needs a certificate of that exact name from an "
             + "authority that was made with --administrators. Otherwise nobody can administer the new cluster")
       }
-      // Refuse instead of lifting the revocation: an attacker may have made it, but it may also be what keeps an
-      // attacker out.
+      // Fail the restore if the new administrator is revoked or isolated. Lifting the revocation would be unsafe:
+      // although an attacker may have made it, it may equally be a genuine one that keeps an attacker out.
       guard kept.isRevokedOrIsolated(name) else { continue }
       refusal = ArchiveError(
         .refused,

@@ -38,7 +38,8 @@ struct RestoreSourceSummary {
   /// The cluster's time of the last row, and that row's revision. They are zero if that is not known.
   var time = WallTime.zero
   var timedRevision = Revision.zero
-  /// The source holds all writes that were acknowledged through this revision.
+  /// The last revision that is known to be committed, so the source has every acknowledged write up to it. Later
+  /// revisions come from surviving nodes' log entries that may never have been committed.
   var certain = Revision.zero
   /// The source claims to hold all writes from before this time.
   var asOf: WallTime?
@@ -53,7 +54,8 @@ struct RestoreSourceSummary {
 
   func canRestore(_ revision: Revision) -> Bool { floor <= revision && revision <= reach }
 
-  /// Returns true if an earlier restore has jumped over `revision`.
+  /// Returns true if `revision` lies in a gap left by an earlier restore. A restored cluster continues numbering far
+  /// above its recovery point, so the revisions in between do not exist.
   func hasSkipped(_ revision: Revision) -> Bool {
     guard let header else { return false }
     return header.skipped.contains { $0.contains(revision) }

@@ -43,8 +43,8 @@ extension Series {
     if all.isEmpty { all = [Series(name, of: keyspace, began: 0, in: directory, files: [])] }
     all.sort { ($0.end, $0.began) < ($1.end, $1.began) }
 
-    // Marks and unreadable files do not show which of two same-named series they belong to, so assign them to the one
-    // that goes furthest.
+    // If the directory holds several series, nothing shows which of them the mark (progress file) and the unreadable
+    // files belong to. Assign them to the series with the highest revision.
     all.last?.take(mark, faults.reversed())
     if all.count > 1 {
       let everyFile = all.flatMap(\.files)

@@ -7,7 +7,7 @@ import QuartetStorage
 /// A backup series: one writer's full copy of a keyspace, and the incremental files that follow it.
 package final class Series {
   static let fileSuffix = ".rows"
-  /// No checksum covers a file's name, so the revision in it is capped.
+  /// The cap on a revision that is parsed from a file's name. No checksum covers the name, so it could hold any number.
   private static let revisionInNameMax: UInt64 = 1 << 47
   /// How many files `file(after:)` searches backwards. A few are enough, because files overlap only where a write was
   /// retried.
@@ -52,12 +52,14 @@ package final class Series {
     if files.contains(where: \.label.hasCaughtUp) { hasCaughtUp = true }
   }
 
-  /// Records the series' mark and unusable files, and raises `end` to the last revision that they show.
+  /// Records the series' latest mark (progress file) and its unusable files. Either can show that the series once held
+  /// later revisions than its readable files do, in which case `end` is increased.
   func take(_ mark: LatestProgressMarkers.MarkerEntry?, _ faults: [FileFault]) {
     self.mark = mark
     self.faults = faults
 
-    // Count corrupt files, which were once complete, but not unfinished ones, which may never have been.
+    // Extend `end` to the revision in the name of each corrupt file, because such a file was once complete. Skip
+    // unfinished files, because their revisions may never have been backed up.
     for fault in faults where fault.error.code == .damaged {
       end = max(end, Self.lastRevision(inName: fault.path))
     }

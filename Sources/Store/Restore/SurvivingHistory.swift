@@ -71,8 +71,9 @@ final class SurvivingHistory: RowSource {
 
   // MARK: The committed state
 
-  /// Returns the latest time at which the committed state is known to have been up to date. Each node dates its
-  /// confirmation by its own clock, so the earliest confirmation is used.
+  /// Returns the latest time at which the committed state is known to have been up to date. Each node records, by its
+  /// own clock, when its replica was last confirmed as up to date. A clock may be fast, so take the earliest of those
+  /// times, or the time of the last row if that is later.
   private func lastConfirmedTime(_ certain: StateHeader, _ replicas: [Replica]) -> WallTime? {
     let confirmations = replicas.compactMap(\.group.confirmation)
     let confirmed = confirmations.filter { $0.index.rawValue <= certain.applied }.map(\.date).earliest
@@ -132,7 +133,7 @@ final class SurvivingHistory: RowSource {
     }
   }
 
-  /// Returns true if the kept history includes the entry that ends the log of `replica`.
+  /// Returns true if the last log entry of `replica` also appears in `keptLogs`, the logs that the restore uses.
   private static func isLastEntry(of replica: Replica, in keptLogs: [Replica]) throws -> Bool {
     let last = replica.group.last
     let hashes = try keptLogs.compactMap { try $0.entry(at: last.index)?.hash }
@@ -146,8 +147,9 @@ final class SurvivingHistory: RowSource {
   func revision(at time: WallTime) throws -> Revision? {
     var point: Revision?
     var previousRowHasTime = true
-    // Track whether the oldest restorable revision (the floor) existed by `time`. Compaction removes deletion records,
-    // so an earlier time could wrongly map to a revision after those deletions.
+    // Track whether the keyspace had reached the oldest restorable revision (the floor) by `time`. A time before the
+    // floor cannot be mapped to a revision: compaction has removed the deletion records there, so the result could
+    // include deletions that were made after `time`.
     var isAboveFloor = outline.floor == .zero
 
     try read(after: .zero) { batch, _ in

@@ -95,8 +95,9 @@ struct SurvivingStates {
       let entryDiffers = hash != nil && hash != header.entryHash
       let stateDiffers =
         header.applied == furthestHeader.applied && header.chainHead != furthestHeader.chainHead
-      // Terms never decrease within one history. So a later term in a less advanced state reveals a divergence, such as
-      // an old disk copy, even if the log entry has been compacted.
+      // Raft terms never decrease along one log. So a state that has applied fewer entries but has a later term is from
+      // another history, for example that of an old disk copy. Unlike `entryDiffers`, this test works even if the log
+      // entry has been compacted.
       let hasLaterTerm = header.appliedTerm > furthestHeader.appliedTerm
 
       if entryDiffers || stateDiffers || hasLaterTerm {

@@ -17,7 +17,8 @@ package final class WorkDirectory {
   private let files = PosixFiles()
   private var lock: (any DirectoryLock)?
 
-  /// - Parameter target: the directory for the results. It must be missing, or empty apart from ``SystemFileFilter``.
+  /// - Parameter target: the directory for the results. It must be missing or empty. System files such as `.snapshot`
+  ///   do not count: see ``SystemFileFilter``.
   package init(for target: String) throws {
     self.target = try LocalFiles.absolute(target)
     path = "\(self.target)/\(Self.name)"

@@ -136,7 +136,8 @@ package struct AccessChange {
   package func renewToken(_ name: String, until expires: WallTime, overlapEnd: WallTime, now: WallTime, level: UInt16)
     throws(OperatingError) -> (token: AccessRules.Token, secret: String, changes: [ControlRows.Change])
   {
-    // An overlap needs this feature level, because older versions cannot revoke a token that has two secrets.
+    // Keeping the old secret valid alongside the new one (an overlap) needs `overlapLevel`, because older versions
+    // cannot revoke a token that has two secrets.
     guard level >= Self.overlapLevel || overlapEnd == now else {
       throw .refused(
         "an overlap needs feature level \(Self.overlapLevel): give --overlap 0s, or upgrade every node and run "

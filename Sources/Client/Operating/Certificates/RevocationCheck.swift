@@ -49,8 +49,8 @@ package struct RevocationCheck {
     for (address, node) in nodes where node.revocation(among: revoked) == nil {
       if node.revocation(among: added) == nil { staying[node.name.name] = address } else { out.insert(node.name.name) }
     }
-    // Skip the quorum check if the certificate is a client's and no node is affected. Any other key may belong to a
-    // node that did not answer the probe, but is still needed for a quorum.
+    // Skip the quorum check only if the certificate is known to be a client's and no probed node is affected. For other
+    // certificates an empty `out` is not enough, because the key may belong to a node that did not answer the probe.
     if out.isEmpty, isOfClient { return [] }
     var statuses: [NodeStatus] = []
     let own = try await client.cluster().cluster
@@ -75,8 +75,9 @@ package struct RevocationCheck {
   ) -> String? {
     let groups = staying.flatMap(\.groups)
     guard !groups.isEmpty else { return "no reachable node would remain" }
-    // A keyspace with a local quorum and no leader in sight is partitioned or down. Its voters are counted more
-    // leniently below, so that the outage does not block the revocation of a stolen key.
+    // Find the keyspaces that have a local quorum but no known leader (`away`). Their nation is partitioned or down.
+    // The loop below counts some of their unreachable voters as available, so that the outage does not block the
+    // revocation of a stolen key.
     let ruled = Set(staying.flatMap(\.controlRows.homeRules).map(\.nation.description))
     let away = ruled.subtracting(groups.filter { !$0.leader.isEmpty }.map(\.keyspace))
     let rows = staying.flatMap(\.controlRows.nodes.values)
@@ -94,8 +95,8 @@ package struct RevocationCheck {
           let members = Set(voters).subtracting(gone)
           let kept = members.filter { !leaves($0) }
           let home = kept.intersection(rows.filter { "\($0.node.nation)" == group.keyspace }.map(\.node.id.name))
-          // If none of the nation's voters answers, assume that they are running behind a partition and count them. If
-          // one answers, there is no partition.
+          // If none of the nation's voters answers, assume that they are running behind a partition, and count them as
+          // available. If one answers, the nation is not partitioned, so the others are taken to be down.
           if !staying.contains(where: { home.contains($0.node) }) { left += home.count }
           let isDownAnyway = (left + members.count - kept.count) * 2 <= voters.count
           if isDownAnyway { left = kept.count }
@@ -108,8 +109,9 @@ package struct RevocationCheck {
 }
 
 extension NodeStatus.Group {
-  /// Whether another replica of this group is in a later era, that is, has seen a later membership change. This replica
-  /// is then separated from the others even if it serves: its leader may run from an old disk copy.
+  /// Whether another replica of this Raft group is in a later era, that is, has seen a later membership change. If so,
+  /// this replica must not count towards the quorum even if it serves requests, because it may be following a leader
+  /// that runs from an old disk copy.
   func isOfEarlierEra(than others: [NodeStatus.Group]) -> Bool {
     others.contains { $0.group == group && Term($0.term).era > Term(term).era }
   }

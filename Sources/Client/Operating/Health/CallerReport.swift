@@ -20,7 +20,8 @@ package struct CallerReport: Sendable {
           (keyspace.name, "its leader \(leader) does not answer, or is older than 0.4.0 and has no quotas"))
         continue
       }
-      // Include other nodes' records of exceeded quotas, because former leaders and HTTP gateways refuse callers too.
+      // Usage figures come from the leader. Add the exceeded quotas (`met`) that other nodes recorded, because those
+      // nodes may have refused the caller too, as a former leader or as an HTTP gateway.
       let ofOthers = told.filter { $0.node != leader }.flatMap(\.uses).filter { !$0.met.isEmpty }
       for use in ofLeader.uses + ofOthers where use.keyspace == keyspace.name { add(use) }
     }

@@ -66,8 +66,9 @@ extension ClusterView {
     let first = ClusterView(nodes: await answers(client, cluster.nodes, timeout: timeout))
     guard let members = first.bestInformed?.detail?.members else { return first }
     let kept = first.nodes.compactMap { node -> NodeAnswer? in
-      // The file may give a member another address than the recorded one. Keep an answer from such an address only if
-      // it comes from the current member, because a replaced machine may still answer under the same name.
+      // A member's address in the cluster file can differ from the one that the cluster has on record. In that case
+      // keep the answer only if the node has the member's name and data directory, because a replaced machine may still
+      // answer at the old address under the same name.
       let isMember = node.status?.node == node.name && node.status?.cluster.isZero == false && !node.hasOtherStore
       guard let member = members.first(where: { $0.name == node.name }), member.client == node.file.client || isMember
       else { return nil }
@@ -78,8 +79,8 @@ extension ClusterView {
     let others = members.filter { member in !kept.contains { $0.name == member.name } }
     let more = await answers(client, others.map { ClusterFile.Node($0) }, timeout: timeout)
     var view = ClusterView(nodes: kept + more)
-    // Carry over the split-brain findings of the first round, because the divergent nodes may be missing from the
-    // member list that this view uses.
+    // Copy the signs of a split brain from `first`, the view of the cluster file's nodes. The new view covers only
+    // current members, so it may omit the nodes that have diverged.
     if !first.dissenters.isEmpty { view.dissenters = first.dissenters }
     let rivals = first.keyspaces.flatMap(\.rivals).map(\.node)
     view.removedRivals = first.nodes.map(\.name).filter { rivals.contains($0) && view.node($0) == nil }

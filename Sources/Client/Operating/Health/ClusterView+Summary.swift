@@ -107,8 +107,9 @@ extension KeyspaceHealth {
 }
 
 extension SurvivalMargin {
-  /// Describes the margin of a keyspace that currently takes writes. `writesPossible` can still be false, because the
-  /// margin counts only voters that could be relied on after a failure.
+  /// Describes the failures that a keyspace can tolerate. Use it only for a keyspace that currently takes writes.
+  /// `writesPossible` can be false even then, because it counts only voters that are healthy, caught up and have disk
+  /// space.
   var text: String {
     writesPossible ? description : "no node: too few voters are healthy, caught up and have disk space"
   }

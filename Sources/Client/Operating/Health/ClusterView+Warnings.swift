@@ -25,8 +25,8 @@ extension ClusterView {
     }
   }
 
-  /// Warns of an unfinished upgrade. Upgraded nodes rely on eras to reject nodes that run from old disk copies, and the
-  /// first era begins only when the upgrade is finished.
+  /// Warns that it is unsafe to start a node from an old disk copy until the upgrade is finished. Upgraded nodes detect
+  /// such a copy by its outdated era (a counter of membership changes), but the era stays at zero until then.
   private var upgradeWarnings: [String] {
     let hasUpgradedNode = nodes.contains { $0.status?.detail?.featureLevel ?? 1 >= Versions.levelOfEras }
     guard hasUpgradedNode, keyspaces.contains(where: { $0.leader?.era == 0 }) else { return [] }
@@ -134,8 +134,8 @@ extension ClusterView {
     var unlinked: [String] = []
     for peer in status.peers where revoked[peer.node] == nil && self.node(peer.node)?.isOfOtherCluster != true {
       let other = self.node(peer.node)?.status
-      // A node's `notServing` line already covers refused peer connections, so do not repeat them. It does not cover
-      // TLS failures.
+      // If either node is not serving, its "does not serve" warning already explains why the connection was refused, so
+      // add no second warning. TLS failures are still reported, because that warning does not mention them.
       let isTold = !status.notServing.isEmpty || other?.notServing.isEmpty == false
       if peer.refusal.isEmpty {
         if !peer.isConnected, other != nil { unlinked.append(peer.node) }

@@ -22,8 +22,8 @@ package struct KeyspaceHealth {
   /// The longest gap in a leader's contact with a follower, and the longest disk write, that still count as healthy.
   /// Clients would notice longer delays.
   static let delayMax = Interval.seconds(2)
-  /// The longest gap in a leader's contact with a follower that is also unreachable from this command. It is a few
-  /// heartbeats.
+  /// A stricter limit than `delayMax`, for a follower that does not answer this command either. It counts as failed
+  /// once the leader has had no contact with it for this long, which is a few heartbeats.
   static let doubleSilenceMax = Interval.milliseconds(500)
   /// How many entries a replica may lag and still count as caught up. A busy leader can have this many in flight.
   private static let lagMax: UInt64 = 4_096
@@ -40,8 +40,8 @@ package struct KeyspaceHealth {
   /// The replica that a majority of the current voters follows. Failing that, a replica that claims to lead these
   /// voters.
   package private(set) var leader: Replica?
-  /// Other nodes that claim to lead, which indicates a split brain. They have outdated voters, or a term of an earlier
-  /// era.
+  /// Other nodes that claim to lead, which indicates a split brain. Each has an outdated voter set, or is in an earlier
+  /// era, which means that it has missed a membership change.
   private(set) var rivals: [(node: String, voters: [String])] = []
   /// Why the keyspace takes no writes, or nil if it does.
   package private(set) var problem: WriteProblem?
@@ -75,8 +75,10 @@ package struct KeyspaceHealth {
   }
 
   package var term: UInt64 { leader?.group.term ?? replicas.map(\.group.term).max() ?? 0 }
-  /// True if an election may be in progress, so that asking again could help. An apparent split brain counts too: a
-  /// leader that starts a new era looks divergent if it answered just before doing so, and its followers just after.
+  /// True if an election may be in progress, so that requesting the status again could help.
+  ///
+  /// It is also true for an apparent split brain, which can be an artefact of timing. If the leader answered just
+  /// before a membership change and its followers just after, the leader seems to have missed that change.
   var mayBeElecting: Bool { problem?.mayEndByElection == true || (leader == nil && !rivals.isEmpty) }
   package var voters: Set<String> { Set(halves.joined()) }
 
@@ -146,9 +148,9 @@ package struct KeyspaceHealth {
   // MARK: Finding the leader
 
   private mutating func findLeader(wanted: Set<String>) {
-    // Find the newest configuration. Only the latest era counts, because nodes that run from old disk copies stay in an
-    // earlier one. Within an era, the highest configuration index wins. If some node reports no index, the voter set
-    // that is closest to the member list wins.
+    // Find the newest Raft configuration. Consider only replicas in the latest era (a counter of membership changes),
+    // because nodes that run from old disk copies stay in an earlier one. Among them, the configuration with the
+    // highest log index wins. If some node reports no index, the voter set that is closest to the member list wins.
     let era = replicas.map(\.era).max()
     let current = replicas.filter { $0.era == era }
     let knowsIndexes = replicas.allSatisfy { $0.facts.configurationIndex > 0 }
@@ -159,8 +161,9 @@ package struct KeyspaceHealth {
         ? (replica.facts.configurationIndex, 0, group.term, group.lastIndex)
         : (0, -members.symmetricDifference(group.voters).count, group.term, group.lastIndex)
     }
-    // Below feature level 4 there are no eras, and nodes on old disk copies can change their voters at any index. So
-    // prefer replicas whose voters exactly match the cluster metadata, if they have a leader or form a majority.
+    // Below feature level 4 there are no eras to filter out nodes that run from old disk copies, and such nodes can
+    // even have the highest configuration index. So prefer replicas whose voters exactly match the cluster metadata,
+    // provided that they have a leader or form a majority.
     let agreeing = current.filter { Set($0.group.voters) == wanted && $0.group.outgoing.isEmpty }
     let onRecord = agreeing.count > wanted.count / 2 ? agreeing : agreeing.filter { !$0.group.leader.isEmpty }
     guard let newest = (onRecord.isEmpty ? current : onRecord).max(by: { rank($0) < rank($1) })?.group else { return }

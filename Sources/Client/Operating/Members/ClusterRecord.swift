@@ -16,8 +16,8 @@ package struct ClusterRecord {
     do {
       editor = try await ControlEditor(client)
     } catch let error as QuartetError {
-      // Explain the failure from the cluster's status. The client's last error may come from a node that has not
-      // joined, and then does not show the real cause.
+      // If the cluster cannot take writes, report its status summary instead of `error`. That error may come from a
+      // node that has not joined the cluster, and would then hide the real cause.
       guard error.isTemporary else { throw error }
       let view = await ClusterView.ask(client, file)
       guard view.isAnswered, !view.writesPossible else { throw error }

@@ -20,8 +20,9 @@ struct FaultToleranceForecast {
   var margin: SurvivalMargin? {
     let standings = view.keyspaces.map { keyspace in
       let voters = members.filter { placed[keyspace.name]?.contains($0.node.id.name) ?? true }
-      // `dependable` is empty while writes are refused for lack of disk space. The change may fix that, so count the
-      // working nodes that have space instead.
+      // The healthy nodes normally come from `keyspace.dependable`, but that set is empty while writes are refused for
+      // lack of disk space. The membership change may end the shortage, so in that case count the working nodes that
+      // have space.
       let withDiskSpace = keyspace.working.filter { view.node($0)?.lacksRoom == false }
       let stores = stores(of: keyspace.problem == nil ? keyspace.dependable : withDiskSpace, in: keyspace)
       let healthy = Set(members.filter { stores.contains($0.store) }.map(\.node.id))
@@ -33,7 +34,8 @@ struct FaultToleranceForecast {
 
   /// The members that will still be out of service after the change.
   var lost: [String] {
-    // Ignore keyspaces with a local quorum, because there any learner that answers counts as ready.
+    // Ignore keyspaces with a local quorum. Some members are permanent learners there, and `ready(in:)` counts any
+    // learner that answers, so a faulty member could appear to work.
     let working = Set(view.keyspaces.filter { $0.home == nil }.flatMap(ready))
     return members.filter { !working.contains($0.store) }.map(\.node.id.name)
   }

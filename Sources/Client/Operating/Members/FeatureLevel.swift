@@ -19,8 +19,9 @@ package enum FeatureLevel {
     return highest
   }
 
-  /// Waits up to 30 s until every keyspace has committed an entry in an era above zero. Only then are nodes that run
-  /// from earlier disk copies fenced off.
+  /// Waits up to 30 s until every keyspace has committed an entry in an era above zero. The era is a counter in the
+  /// high bits of the Raft term. The cluster can reject nodes that run from old disk copies only once its era is higher
+  /// than theirs.
   package static func awaitFirstEra(_ client: QuartetClient, _ first: ClusterView) async throws {
     let file = ClusterFile(nodes: first.nodes.map(\.file))
     var waits: [String] = []

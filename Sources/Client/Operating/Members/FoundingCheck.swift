@@ -13,8 +13,8 @@ package enum FoundingCheck {
     if let refused = statuses.first(where: \.facts.isRefusedByCluster) {
       throw refusal("the peers of \(refused.node) belong to a cluster already")
     }
-    // Also ask the peers in the nodes' settings directly, because a node that has just started has not contacted them
-    // yet.
+    // The check above misses a node that has just started and has not contacted its peers yet. So also ask each peer in
+    // the nodes' settings whether it belongs to a cluster.
     let listed = Set(statuses.flatMap { $0.detail?.members ?? [] }).filter { peer in
       !peer.client.isEmpty && !statuses.contains { $0.node == peer.name }
     }

@@ -17,8 +17,9 @@ extension MembershipChange {
     before.homeRules.map(\.nation).filter { old in !roster.homeRules.contains { $0.nation == old } }.map(\.description)
   }
 
-  /// Throws if a local quorum rule cannot be met after the change, unless it was already unmet. Only isolating a
-  /// supplier may break such a rule implicitly.
+  /// Throws if the change would leave a nation unable to have its configured local quorum, unless that was already so.
+  /// The operator must then disable the local quorum explicitly. Only the isolation of a supplier is exempt from this
+  /// check.
   func refuseUnmetRules() throws(OperatingError) {
     guard newRules.isEmpty || record.level >= 3 else {
       throw .refused(

@@ -82,7 +82,8 @@ package struct MembershipChange {
       try admit(new, as: new.node)
       return try roster.remove(old)
     }
-    // The node has already been replaced by this data directory, so this is a repeated command with nothing to do.
+    // Do nothing if the command is being repeated: the metadata already records this data directory as the node's
+    // replacement.
     if new.store == row.store, !row.replaced.isEmpty, address == nil || address == listed,
       new.serves || !record.view.changes.isEmpty
     {

@@ -22,7 +22,8 @@ struct MembershipChangeWatcher {
     _ = try await watch(client, first, say: say) { _ in false }
   }
 
-  /// Waits only until the `leaving` nodes no longer vote, because the rest of an earlier change may never complete.
+  /// Waits until the `leaving` nodes no longer vote. It does not wait for the whole desired membership, because that
+  /// can include an earlier, unfinished change that may never complete.
   /// - Returns: what the leaders still wait for.
   func run(
     _ client: QuartetClient, _ first: ClusterView, untilGone leaving: Set<String>, say: (String) -> Void

@@ -9,8 +9,8 @@ import QuartetWire
 package struct MembershipRiskAssessment {
   /// An explanation of each risk, keyed by the name that `--accept-loss-of` takes, such as "supplier B".
   private var costs: [String: String] = [:]
-  /// Failures that would stop writes even before the change. They are recorded as accepted without asking the operator,
-  /// because the leaders would otherwise pause the change until they are.
+  /// The nodes, suppliers and nations whose loss would stop writes even before the change. Leaders pause a change until
+  /// its risks are accepted, so these existing risks are recorded as accepted without asking the operator.
   private var existingLosses: Set<NamedLoss> = []
   private let members: [NodeDescription]
   private let outlook: FaultToleranceForecast
@@ -28,7 +28,8 @@ package struct MembershipRiskAssessment {
     for keyspace in change.record.view.keyspaces { try forecast(keyspace, change) }
     let before = Electorate(voters: change.before.voters.map { Voter($0.node) })
     for goal in change.goals {
-      // Report only shortfalls that are new or worse, so that one accepted earlier does not block replacing a node.
+      // Report a violation of the survival goal only if the change introduces it or makes it worse. Otherwise a
+      // violation that the operator accepted earlier would block the replacement of a node.
       let known = change.record.rows.goals.contains(goal) ? before.shortfalls(of: goal) : []
       for new in electorate.shortfalls(of: goal)
       where !known.contains(where: { $0.value == new.value && $0.votes - $0.mayLose >= new.votes - new.mayLose }) {
@@ -64,7 +65,8 @@ package struct MembershipRiskAssessment {
       from: Configuration(members: present), to: try change.roster.goal(of: keyspace.name),
       ready: outlook.ready(in: keyspace))
     switch forecast.obstacle {
-    // Waiting for a new node from an earlier change is no reason to refuse. The cluster status names that node.
+    // `.newcomers` means that a node added by an earlier change is not ready yet. Allow this change anyway: it will
+    // wait, and `quartet cluster status` shows for which node.
     case nil, .newcomers: break
     case let obstacle?: throw OperatingError.refused("in \(keyspace.name) the change could not complete: \(obstacle)")
     }
@@ -106,8 +108,8 @@ package struct MembershipRiskAssessment {
         "nothing was changed, because\n" + open.map { "  \($0.value)\n" }.joined()
           + "To proceed anyway, add --accept-loss-of '\(costs.keys.sorted().joined(separator: ", "))'")
     }
-    // Also record any other loss that the operator named. Leaders may see a risk that this command does not, for
-    // example if a node answers but lags.
+    // Also accept the losses that the operator listed although this command found no risk in them. The leaders make
+    // their own assessment and may find more risks, for example if a node answers but lags.
     let possible = members.flatMap { [NamedLoss.node($0.id), .supplier($0.supplier), .nation($0.nation)] }
     return Array(existingLosses.union(costs.keys.compactMap { NamedLoss($0) }))
       + possible.filter { named.contains("\($0)".lowercased()) }

@@ -82,7 +82,8 @@ package struct Drill {
       }
       meter.reset()
       if case let refusals = await tell(.drill), let failure = refusals.first?.error {
-        // Cancel the drill, except on nodes that rejected it: they may be running another command's drill.
+        // The drill did not start on every node, so cancel it. Skip the nodes that rejected it, because they may be
+        // running another command's drill, which must not be ended.
         _ = await tell(.endOfDrill, except: refusals.filter { $0.error.code == .invalidArgument }.map(\.node))
         throw failure
       }
@@ -90,8 +91,8 @@ package struct Drill {
       var stuck = try await meter.keyspacesWithoutWrites(within: .seconds(5))
       if stuck.isEmpty {
         say("every keyspace takes writes \(isRuledAtHome ? "despite the partition of" : "without") \(subject)")
-        // Keep checking writes, and stop early if they stall. The nodes outside a nation cannot see whether it keeps
-        // its local quorum, so only this command can abort that drill.
+        // Keep sending test writes, and end the drill early if they stall. When a nation is partitioned, the other
+        // nodes cannot tell whether it still takes writes, so they rely on this command to abort the drill.
         let end = Clock.now() + length
         repeat {
           stuck = try await meter.keyspacesWithoutWrites(within: .seconds(2))

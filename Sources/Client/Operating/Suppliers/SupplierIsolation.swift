@@ -75,12 +75,13 @@ package struct SupplierIsolation {
 
   /// Describes a keyspace that would lack a quorum after the isolation, or returns nil if there is none.
   ///
-  /// A suspended replica counts as an available voter, unless a connection between its node and another remaining node
-  /// was refused. Without such a refusal it is either rejoining after a restart, or was suspended because of a claim by
-  /// the supplier's nodes. The isolation ends both waits.
+  /// A suspended replica does not vote now, but is counted as a voter if the isolation will let it resume. That is so
+  /// if it is waiting to rejoin after a restart, or was suspended because of a report from the supplier's nodes. It is
+  /// not counted if a connection between its node and another remaining node was refused, because that problem does not
+  /// involve the supplier.
   static func lostMajority(in view: ClusterView, without leftOut: [String] = []) -> String? {
     let staying = view.nodes.filter { !leftOut.contains($0.name) }.compactMap(\.status)
-    // The view holds only the members of the other suppliers.
+    // `view` holds only the other suppliers' members, so a node that is missing from it counts as leaving.
     let leaves = { (name: String) in view.node(name) == nil || leftOut.contains(name) || view.revoked[name] != nil }
     return RevocationCheck.lostMajority(among: staying, leaves: leaves) { node in
       node.peers.allSatisfy { $0.refusal.isEmpty || view.node($0.node)?.status == nil }

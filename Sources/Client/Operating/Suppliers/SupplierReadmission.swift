@@ -18,7 +18,8 @@ package struct SupplierReadmission {
   private let learning: MembershipChange
 
   /// Plans and validates the readmission, without changing the cluster.
-  /// - Parameter addresses: the client addresses of the blank nodes; nil for those that the supplier's nodes had.
+  /// - Parameter addresses: the client addresses of the nodes to add, which must have empty data directories. Pass nil
+  ///   to reuse the addresses that the supplier's nodes had before it was isolated.
   package init(
     _ name: String, authority: Certificate?, addresses: [String]?, _ client: QuartetClient, _ file: ClusterFile,
     caller: TLSCredentials?
@@ -72,8 +73,8 @@ package struct SupplierReadmission {
       throw OperatingError.badData("--authority holds \(authority.title), not the authority of supplier \(row.name)")
     }
     try caller.context.roots.verify([authority])
-    // Check the creation date as well as the revoked keys, because the isolation revoked only the authorities that
-    // nodes had seen.
+    // Reject an authority that was created before the isolation, even if its key is not revoked. The isolation revoked
+    // only the authorities that nodes had seen, so an unused one may have been stolen too.
     let isOld = authority.validity.made.milliseconds < row.at.milliseconds / 1_000 * 1_000
     guard !isOld, !revocations.keys.contains(authority.keyHash) else {
       throw OperatingError(

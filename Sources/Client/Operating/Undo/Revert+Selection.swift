@@ -4,7 +4,8 @@ package import QuartetModel
 extension Revert {
   /// How a revert handles one selected transaction.
   package enum Treatment {
-    /// Revert the transaction. It may be split if it is large, or if the selection is key by key.
+    /// Revert the transaction. It is split into parts that are reverted independently if it is too large for one
+    /// transaction, or if ``Selection/isKeyByKey`` is set.
     case plain
     /// Revert the transaction as a single unit.
     case whole

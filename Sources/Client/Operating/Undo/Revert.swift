@@ -17,7 +17,8 @@ package struct Revert {
   private struct Attempt {
     /// The keys that are still to be written, each with its family: the id of a group of transactions that share keys.
     var waiting: [Key: Int]
-    /// The families that are postponed to the next plan, because one of their keys changed during this attempt.
+    /// The ids of the families (groups of transactions that share keys) in which another client changed a key during
+    /// this attempt. They are postponed to the next plan.
     var disturbedFamilies: Set<Int> = []
   }
 
@@ -139,7 +140,8 @@ package struct Revert {
       ChangeFeed.Lookup(keys: keys, asOf: revision.previous)
     }
     let results = try await feed.values(of: lookups) { row -> Digest? in
-      // A leased key counts as absent, as it does in the ledger.
+      // Treat a leased key as absent, as ``RevertLedger`` does, so that the revert does not recreate a lock that would
+      // never expire.
       guard let row, row.lease == nil else { return nil }
       return row.value?.digest
     }
@@ -207,8 +209,8 @@ package struct Revert {
   ) async throws {
     let loaded = try await loadEarlierValues(of: batch)
 
-    // Check the change feed first. A transaction's compare cannot detect that an absent key was created and deleted
-    // again.
+    // Look for concurrent writes in the change feed before writing, because the transaction's compares miss one case: a
+    // key that was created and deleted again since planning still passes the test "is absent".
     let changedFamilies = try await catchUp(attempt.waiting)
     attempt.disturbedFamilies.formUnion(changedFamilies)
     let undisturbed = loaded.filter { !attempt.disturbedFamilies.contains($0.step.family) }

@@ -12,7 +12,8 @@ package struct RevertLedger {
     package let revision: Revision
     package let stamp: Stamp?
     package let keys: [Key]
-    /// If set, the unit is part of this named operation, and is reported instead of reverted.
+    /// The name of the higher-level operation that made these changes, if they must not be reverted. The plan then only
+    /// lists them under that name.
     package let operation: String?
   }
 
@@ -60,14 +61,16 @@ package struct RevertLedger {
     var revision = Revision.zero
     /// The revision of the key's newest change that is not being reverted.
     var foreign = Revision.zero
-    /// The digest before each unit that has changed the key, oldest first.
+    /// The digests of the values that the key had before each change selected for reverting (each ``Unit``), oldest
+    /// first.
     var earlier: [Digest?] = []
     /// The first index in `earlier` that equals the current digest. It is cached, because a key may have been changed
     /// very often.
     lazy var firstMatch: Int = earlier.firstIndex(of: digest) ?? .max
 
-    /// Whether a later change prevents reverting the unit at `revision`, the last one in `earlier`. There is no
-    /// conflict if the later change restored a value that the key had before this unit or before an older one.
+    /// Whether a later write to this key prevents reverting its change at `revision`, which is the last change in
+    /// `earlier`. A later write is no conflict if it already put back one of the values in `earlier`, as a previous run
+    /// of the revert would.
     mutating func blocks(_ revision: Revision) -> Bool {
       let hasChangedSince = foreign > revision
       guard hasChangedSince else { return false }
@@ -80,8 +83,8 @@ package struct RevertLedger {
       revision = row.value == nil ? .zero : row.revision
     }
 
-    /// Rewinds the key to its value before the last unit. Returns false if the key keeps a later change's value
-    /// instead.
+    /// Simulates reverting the key's newest remaining selected change, which was made at `revision`. Returns false and
+    /// keeps the current value if a later write, which is not being reverted, has replaced that change.
     mutating func undoLastUnit(at revision: Revision) -> Bool {
       guard !earlier.isEmpty else { return false }
       let before = earlier.removeLast()
@@ -90,7 +93,8 @@ package struct RevertLedger {
       return true
     }
 
-    /// Leaves the last unit unreverted. For older units it then counts as a later change that may conflict.
+    /// Skips the key's newest remaining selected change without reverting it. Because that change stays, it is recorded
+    /// in `foreign`, and can block the revert of older changes to the key.
     mutating func keepLastUnit(at revision: Revision) {
       guard !earlier.isEmpty else { return }
       earlier.removeLast()
@@ -138,7 +142,8 @@ package struct RevertLedger {
     let fitsOneTransaction = rows.count <= Limits.transactionOperationsMax
     if fitsOneTransaction { return [rows] }
 
-    // Only the deletion of a range makes a revision so large, so the puts can stay together.
+    // The revision has too many rows to revert in one transaction, which only a range deletion can cause. So make each
+    // deleted key a unit of its own, and keep the puts together.
     let deletions = rows.filter { $0.value == nil }
     let puts = rows.filter { $0.value != nil }
     var parts = deletions.map { [$0] }
@@ -176,7 +181,8 @@ package struct RevertLedger {
     }
   }
 
-  /// Stores the original digests of the keys that ``unread`` lists under `revision`. They must be in the same order.
+  /// Stores the digests of the values that keys had just before `revision`. `digests` must have one element for each
+  /// key in `unread[revision]`, in the same order.
   package mutating func learn(_ digests: [Digest?], before revision: Revision) {
     let keys = unread.removeValue(forKey: revision) ?? []
     for (key, digest) in zip(keys, digests) {

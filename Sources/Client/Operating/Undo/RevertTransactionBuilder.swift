@@ -3,10 +3,10 @@ import QuartetModel
 
 /// Packs the steps of a revert into transactions that stay within the store's limits.
 enum RevertTransactionBuilder {
-  /// A step with the values that it puts back.
+  /// One step of a revert plan, together with the earlier values that it will write back.
   struct LoadedStep {
     let step: RevertLedger.Step
-    /// There is one element for each key of the step that existed before, in the same order.
+    /// The values to write back, in the order of `step.keys`. Keys that the step deletes have no element.
     let earlierValues: [Value?]
   }
 

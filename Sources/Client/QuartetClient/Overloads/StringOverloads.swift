@@ -1,8 +1,9 @@
 public import QuartetBase
 public import QuartetModel
 
-// Everything here is disfavoured, so that a call with literals, or one to a service's own extension, is never ambiguous.
-// There are no new conformances, because a service may have declared the same.
+// These overloads are marked `@_disfavoredOverload`, so that they never make a call ambiguous, whether it passes
+// literals or uses a service's own extension of the same name. This file adds no protocol conformances, because they
+// could clash with ones that a service has declared.
 
 extension Value {
   /// The UTF-8 of `text`.
