@@ -77,7 +77,8 @@ enum GrantCommand {
       ]), pairs.map { "\($0.grantee) \(verb) the role \($0.role)" } + first + left)
   }
 
-  /// A grant to a mistyped name succeeds, because grants may precede certificates. So say which names are unknown.
+  /// Prints a note for each grantee that no node has seen, in case its name is mistyped. Such a grant is not refused,
+  /// because a role can be granted before the certificate is issued.
   private static func noteUnseen(_ grantees: [String], _ invocation: Invocation) async {
     guard !invocation.isJSON, let caller = try? invocation.credentials()?.name.principal else { return }
     let names: [Principal] = Set(grantees).sorted().compactMap { Principal($0) }.filter { $0 != caller }

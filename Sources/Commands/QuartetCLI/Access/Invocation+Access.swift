@@ -54,8 +54,8 @@ extension Invocation {
     }
   }
 
-  /// After `holder` has lost access, lists the commands that would also revoke principals whose names end in the same
-  /// component, since they may belong to the same person or service.
+  /// After `holder` has lost access, warns of other tokens and certificates with a similar name, and prints the
+  /// commands that revoke them. For example, `a/person/jones` and `a/token/jones` probably belong to the same person.
   func warnOfSimilarNames(of holder: Principal, _ access: AccessChange) {
     for command in access.revokeCommandsForSameName(of: holder) {
       console.say("Access remains under a similar name. If both belong to the same person or service, run '\(command)'")

@@ -8,7 +8,8 @@ struct CommandSearch {
   /// useful.
   private static let guessesMax: Int = 3
 
-  /// These commands destroy something different in each group, so one group's is never suggested for another group.
+  /// Names of destructive subcommands. If one is typed under the wrong parent command, the subcommand of that name
+  /// under another parent is not suggested, because it would destroy something different.
   private static let destructiveNames: Set<String> = ["cancel", "delete", "remove", "revoke"]
 
   /// Maps names that people try, including those of etcdctl, to Quartet's commands and options.
@@ -93,7 +94,8 @@ struct CommandSearch {
     return synonyms[typed]?.first(where: options.contains) ?? closest(to: typed, in: options)
   }
 
-  /// Prefers the only name that `typed` abbreviates: by spelling alone, 'del' is closer to 'get' than to 'delete'.
+  /// Returns the name that `typed` most likely means. If `typed` abbreviates exactly one name, that name wins over the
+  /// nearest spelling, which for 'del' would be 'get' and not 'delete'.
   private static func closest(to typed: String, in names: [String]) -> String? {
     let completions: [String] = names.filter { $0.hasPrefix(typed) }
     return completions.count == 1 ? completions[0] : Spelling.nearest(to: typed, in: names)
@@ -118,11 +120,12 @@ struct CommandSearch {
 
     let question = self.question(about: elsewhere)
     if group.isEmpty || siblings.isEmpty { return question }
-    // A command of the same name may do something else, so the group's own commands are shown too.
+    // The suggestion comes from another command group, and might not do what the user wants. So also list the commands
+    // of the group that the user typed.
     return "\(question) '\(line(group.joined(separator: " ")))' has \(siblings.joined(separator: ", "))"
   }
 
-  /// Returns the words of the commands in other groups that have this name.
+  /// Returns the full name, such as "kv get", of each command called `name` in another command group.
   private func commands(named name: String, soughtIn group: [String]) -> [String] {
     if root.child(name) != nil { return [name] }
 

@@ -98,7 +98,8 @@ enum TimeArgument {
     return (hour < 10 ? "0" : "") + "\(hour):\(parts[1]):\(parts.count == 3 ? parts[2] : "00")"
   }
 
-  /// Returns the British zone of a time. It refuses the hour that clocks skip in March, and the one they repeat in October.
+  /// Returns the UTC offset of a UK local time: "+01:00" in summer, and "Z" otherwise. Throws for the hour that clocks
+  /// skip in March and the hour that they repeat in October, because neither has a single offset.
   private static func offset(_ day: DateArgument, _ time: String) throws(ValueKind.Problem) -> String {
     guard !(1970..<1996).contains(day.year) else {
       throw Problem("is before 1996, when British Summer Time had different dates: write GMT or BST after it")

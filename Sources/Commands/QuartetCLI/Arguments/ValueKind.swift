@@ -35,7 +35,7 @@ public enum ValueKind: Hashable, Sendable {
   case priority
   /// A request id or correlation id, of 32 hexadecimal digits.
   case identifier
-  /// A medicine's code in dm+d.
+  /// A medicine's code in dm+d, the NHS dictionary of medicines and devices.
   case medicine
   /// An electronic prescription's number.
   case prescription
@@ -86,7 +86,7 @@ public enum ValueKind: Hashable, Sendable {
       for part in trimmed.split(separator: ",") { codes.append(try Self.organisation(String(part).trimmed)) }
       return codes.joined(separator: ",")
     case .callsign:
-      // People type 'A 1' for A1.
+      // Allow for spaces in a call sign, because people type 'A 1' for A1.
       let words = trimmed.split(whereSeparator: \.isWhitespace)
       guard zip(words, words.dropFirst()).allSatisfy({ $0.last?.isNumber != $1.first?.isNumber }),
         let service = Service(.england, "X26"), let unit = Unit(words.joined(), of: service)
@@ -149,7 +149,8 @@ public enum ValueKind: Hashable, Sendable {
 
   private static func service(_ text: String) throws(Problem) -> String {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false).map { String($0).trimmed }
-    // Quote only what looks like an ODS code. Letters alone may be a patient's name, and digits alone their number.
+    // Repeat the input in the error only if it mixes letters and digits, like the organisation code X26. Other input
+    // could be patient data typed in the wrong place: a name (only letters) or an NHS number (only digits).
     let isLettersAndDigits: Bool = text.contains(where: \.isLetter) && text.contains(where: \.isNumber)
     if isLettersAndDigits, text.count <= 6, let example = Service(.england, text.uppercased()) {
       throw Problem("needs its nation, as in \(example)", subject: "'\(example.code)'")

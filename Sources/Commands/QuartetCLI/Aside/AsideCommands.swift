@@ -80,8 +80,8 @@ enum AsideCommands {
     let histories = try engine.list(directory)
     let files = TruncatedFiles(directory, PosixFiles())
     let names = try files.list()
-    // List truncated commands only with `--all`, because scripts assume that every item in the default list holds
-    // acknowledged writes.
+    // Commands that were truncated from the Raft log were perhaps never acknowledged to a client. List them only with
+    // `--all`, because scripts treat every item in the default list as acknowledged writes.
     let showsAll = invocation.has("--all")
     let truncated = showsAll ? try names.compactMap { try TruncatedLogCommands($0, in: files) } : []
     if invocation.isJSON {

@@ -10,7 +10,8 @@ final class ExportValueEncoder {
 
   init(cipher: RowCipher?) { self.cipher = cipher }
 
-  /// A value that cannot be decrypted is exported as it is, because this may be its last copy.
+  /// Returns the JSON fields for one stored value. A value that cannot be decrypted is exported still encrypted and not
+  /// skipped, because this node could hold its last copy.
   func members(of stored: Value, at key: Key) -> [JSONMember] {
     let value = (try? cipher?.open(stored, at: key)) ?? stored
     let member = ByteForm.automatic.member("value", value.bytes)

@@ -132,8 +132,8 @@ enum BackupVerifyCommand {
     if let keyFile {
       let misfits = try RestoredStateReader(in: work.path).misfits(of: keyFile, readsAllRows: true)
       verdict.faults += misfits.map { ArchiveError(.wrongKey, $0) }
-      // Record no success if the key file does not match the restored data. That would allow older backup series to be
-      // pruned, and they may be the only ones that the key file can decrypt.
+      // If the key file does not match the restored data, do not record the test restore as successful. Such a record
+      // lets `backup prune` delete older backups, which could be the only ones that this key file decrypts.
       guard misfits.isEmpty else { return reports }
     }
 

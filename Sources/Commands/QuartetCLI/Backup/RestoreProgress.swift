@@ -25,7 +25,8 @@ struct RestoreProgress {
     let now = Clock.now()
     if keyspace != self.keyspace {
       self.keyspace = keyspace
-      // Time this keyspace from the previous keyspace's last progress report, which is when its work began.
+      // A new keyspace has begun. Its work started when the previous keyspace last reported progress, so use that time
+      // as its start.
       keyspaceBegun = lastUpdate
     }
     lastUpdate = now

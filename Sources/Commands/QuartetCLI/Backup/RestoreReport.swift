@@ -20,7 +20,8 @@ struct RestoreReport {
   private var restored: [RestoreJob.Report] { keyspaces.filter { points[$0.keyspace] != nil } }
   private var rows: Int { keyspaces.reduce(0) { $0 + $1.rows } }
 
-  /// The time given with `--time`, taken from the recovery point of `system`, which every restore includes.
+  /// The time given with `--time`, if any. It is read from the recovery point of the keyspace `system`, because every
+  /// restore includes that keyspace.
   private var requestedTime: WallTime? {
     guard case .time(let time)? = points["system"] else { return nil }
     return time
@@ -136,8 +137,8 @@ struct RestoreReport {
     return table
   }
 
-  /// Formats the best independent confirmation of a keyspace's data: the other source that confirms the highest
-  /// revision, and that revision.
+  /// Says how far a second source confirms the restored data, as "SOURCE through REVISION". If several sources do, it
+  /// names the one that reaches the highest revision. Returns "nobody" if there is none.
   private static func witness(of report: RestoreJob.Report) -> String {
     let others = report.confirmed.filter { $0.key != report.source }
     // The name breaks a tie, so that the text does not depend on the dictionary's order.

@@ -32,8 +32,9 @@ final class UndoneRequestCounter {
     value.isEncrypted ? RowCipher(keys, of: nation).opened(value, at: key) : value
   }
 
-  /// Records the rows of one undone revision. If they belong to an encounter operation, returns the marker row that
-  /// stops its request from running again in the restored cluster.
+  /// Records one revision that the restore undoes, given the rows that it wrote. If an encounter operation wrote them,
+  /// returns a row to store in the restored cluster. That row marks the request as undone, so that a client's retry
+  /// does not run it again.
   func add(_ keyspace: String, _ stored: [StateRow]) throws -> (key: Key, value: Value)? {
     guard let nation = Nation(keyspace) else {
       for row in stored { holds[row.key] = row.value == nil ? nil : LegalHolds.patient(heldBy: row.key) }

@@ -21,7 +21,8 @@ final class UndoneRequestsFile {
 
   private static let recentDetailsMax: Int = 4_096
 
-  /// The sections of the file, in order: requests to follow up, finished ones, and those with no real-world effect.
+  /// The sections of the file, in order: requests that staff must act on, requests whose work is finished, and requests
+  /// with no real-world effect.
   private enum FollowUpSection: UInt8 {
     case toFollowUp, over, withoutEffect
   }
@@ -45,8 +46,9 @@ final class UndoneRequestsFile {
   private let laterRows: ScratchTable
   private let waiting: ScratchTable
   private var count: UInt64 = 0
-  /// A cache of details, keyed by a request's subjects and nation. The requests of one call are close together in the
-  /// history, and have the same details.
+  /// Caches the looked-up details (priority, location, patient and so on), by the resources that a request concerns and
+  /// its nation. Caching pays off because one call's requests are close together in the history, and share those
+  /// details.
   private var recentDetails: [[String]: (last: UndoneOperationDetails, restored: UndoneOperationDetails)] = [:]
 
   /// - Parameter directory: where `undone.csv` and the temporary tables are written.
@@ -138,7 +140,8 @@ final class UndoneRequestsFile {
       cells += [hasEffect ? last.priority : "", last.service, last.place, last.medicine, last.patient, last.phone]
       cells += [last.lastStatus, shown.isEmpty ? "nothing" : shown]
 
-      // No follow-up is needed if the work was completed, or was both requested and cancelled after the recovery point.
+      // Staff need not act on this request if its work was completed, or if it was cancelled and the restored cluster
+      // has no trace of it (`shown` is empty).
       let isOver = last.isCompleted || (last.isCancelled && shown.isEmpty)
       if hasEffect, isOver { part = .over }
       if hasEffect, let urgency = last.rank { rank = UInt8(clamping: urgency) }

@@ -51,7 +51,8 @@ struct CertificateFolder {
     if let old = try present(), old.keyHash != chain[0].keyHash {
       let aside = TLSFiles(certificate: "\(directory)/\(stem).\(old.keyHash.short).pem")
       try LocalFiles.replace(aside.certificate, with: try LocalFiles.contents(of: files.certificate))
-      // Move the key file aside too, unless the administrator has already replaced it with the new certificate's key.
+      // Rename the old key file along with the old certificate. Skip that if the file already holds the new
+      // certificate's key, which an administrator has put there.
       if LocalFiles.exists(files.key), (try? PrivateKey(path: files.key))?.belongs(to: chain[0]) != true {
         try LocalFiles.moveWithoutOverwriting(files.key, to: aside.key)
       }

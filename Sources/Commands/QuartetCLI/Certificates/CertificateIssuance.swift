@@ -72,8 +72,8 @@ struct CertificateIssuance {
       throw CommandFailure.usage("NAME takes 1 to 63 \(allowed)")
     }
     let previous = try previous { $0.name == name }
-    // Generate a new key if the authority's key has changed. The reason may be an attack on the supplier, in which the
-    // holder's key may have been stolen too.
+    // If the authority has a new key, give the certificate's holder a new key too. The authority's key might have been
+    // replaced because of an attack on the supplier, which could also have exposed the holder's key.
     let hasNewAuthority = previous?.isSigned(by: issuer.certificate) == false
     let (subject, key) = try subject(after: previous, isNew: wantsNewKey || hasNewAuthority)
     let made = try issuer.certificate(
@@ -108,8 +108,8 @@ struct CertificateIssuance {
   private func subject(after previous: Certificate?, isNew: Bool) throws -> (Issuer.Subject, PrivateKey?) {
     let hasKey = LocalFiles.exists(folder.files.key)
     if hasKey, !isNew { return (.key(try PrivateKey(path: folder.files.key)), nil) }
-    // The private key has been handed to its holder, so certify the previous certificate's public key again. A
-    // certificate for a new key would lock the holder out.
+    // This is a renewal, but the private key is not in this folder: only its holder has it. Reuse the previous
+    // certificate's public key, because the holder could not use a certificate for a different key.
     if let previous, !isNew { return (.holder(previous), nil) }
     guard !hasKey || previous != nil else {
       throw CommandFailure(.notApplied, "exists", "'\(folder.files.key)' exists without a certificate: move it away")

@@ -32,8 +32,8 @@ struct RenewalPlan {
   /// A certificate is due for renewal this many days before it expires. A weekly job then renews it before the expiry
   /// warning starts, at 30 days.
   static let dueDays: Int64 = 40
-  /// The lifetimes of renewed certificates, in days. Expiry warnings start only in the last third of a lifetime, so a
-  /// 30-day warning needs at least 90.
+  /// The range of lifetimes for renewed certificates, in days. The minimum is 90 so that operators get the full 30 days
+  /// of expiry warnings, which are given only in the last third of a certificate's lifetime.
   static let lifetimes: ClosedRange<Int> = 90...110
   private static let dayMilliseconds: Int64 = 86_400_000
 

@@ -24,8 +24,8 @@ enum RevokeByNameCommand {
       let old = editor.rows.revokedNames[name]
       var (row, out) = (invocation.has("--undo") ? nil : old, [String]())
       if !invocation.has("--undo") {
-        // Create the revocation if there is none. Repeating the command without `--accept` replaces it, which also
-        // revokes any keys accepted since.
+        // Write a fresh revocation if the name is not yet revoked. Also do so if an earlier `--accept` exempted some
+        // keys and this run has no `--accept`: the fresh row has no exemptions, so those keys are revoked too.
         if old == nil || (successor == nil && old?.accepted.isEmpty == false) {
           row = RevokedRow(
             name: name.description, by: caller.name.uri, at: UTCText.time(Clock.wall()),

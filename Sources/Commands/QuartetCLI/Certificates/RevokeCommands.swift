@@ -78,8 +78,8 @@ enum RevokeCommands {
       }
       let out = try await check.excludedNodes(of: cluster, revoked: before.revocations, client)
       let row = RevokedRow(name: name, by: check.caller.name.uri, at: UTCText.time(Clock.wall()), reason: reason)
-      // Make the write conditional on the caller's own chain not being revoked meanwhile, so that two administrators
-      // cannot revoke each other concurrently.
+      // Commit the revocation only if the caller's own certificate chain has not been revoked in the meantime.
+      // Otherwise two administrators could revoke each other at the same time, and both be locked out.
       let own = check.caller.context.chain.map { ControlRows.Change.unchanged(.revoked($0.keyHash)) }
       _ = try await editor.write([.revoked(hash, row)] + own, as: check.caller.name.principal)
       if let holder = certificate?.name?.principal, holder.kind != .node, before.revokedNames[holder] == nil {
@@ -93,8 +93,8 @@ enum RevokeCommands {
 
   private static func target(_ word: String) throws -> (Digest, Certificate?) {
     if let hash = Digest(hexadecimal: word.lowercased()) { return (hash, nil) }
-    // `chain(in:)` refuses a file in the wrong order. Its first certificate would be the authority's, and revoking that
-    // would lock out a whole supplier.
+    // Revoke the file's first certificate. Load it with `chain(in:)`, which throws if the file lists the authority
+    // before the holder, because revoking the authority by mistake would lock out a whole supplier.
     let certificate = try Certificate.chain(in: try SmallFile(word))[0]
     return (certificate.keyHash, certificate)
   }

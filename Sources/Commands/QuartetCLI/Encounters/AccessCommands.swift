@@ -28,8 +28,8 @@ extension EncounterDesk {
 }
 
 extension Invocation {
-  /// True if reads are written to the access log, which needs `--purpose` or an index key file. A cluster without a key
-  /// file has no real patients, and scripts that use one rely on reads adding no rows.
+  /// True if this command records its reads in the access log, which it does if `--purpose` or a key file is given.
+  /// Without a key file the cluster holds only test data, and scripts for such clusters expect a read to write nothing.
   var recordsReads: Bool { has("--purpose") || IndexKeyFile.path(in: self) != nil }
 
   func access(to subject: Access.Subject) throws(CommandFailure) -> Access {

@@ -166,8 +166,8 @@ private struct AccessLogTally {
   var groups: [String: Counts] = [:]
 
   mutating func add(_ access: RecordedAccess) {
-    // A read of a list, such as a queue, is not logged under one patient. Group it by the list's name, which shows
-    // which calls were exposed.
+    // A read of a list, such as a dispatch queue, is logged under the placeholder patient `everybody`. Group such an
+    // entry by the list's name instead, so that an auditor can tell which calls the reader saw.
     let subject = access.patient.text == Access.everybody ? access.subjects.first : nil
     let name =
       switch grouping {
@@ -206,8 +206,9 @@ private struct AccessLogTally {
 }
 
 extension RecordedAccess {
-  /// The token or certificate that made the access. A FHIR server records its authenticated caller in `agent.software`,
-  /// so that field takes precedence if it parses as a principal.
+  /// The name of the token or certificate that the reader used. For an access through a FHIR server, `certificate` is
+  /// the server's own, and the server puts its caller's name in `agent.software`. So prefer `agent.software` if it is a
+  /// principal's name.
   fileprivate var credential: String {
     Principal(agent.software) == nil ? certificate ?? agent.software : agent.software
   }

@@ -50,8 +50,8 @@ extension PatientCommands {
         let before = try await desk.store.read(R4.Patient.self, id, version: done.result.version - 1, timeout: timeout)
         for (old, isVerified) in before.resource.numbers
         where isVerified && old.scheme == number.scheme && old != number {
-          // Release the wrong number only if this patient still holds it. If the command is a retry, the number's real
-          // owner may have claimed it since the first run.
+          // Release this patient's reservation of the wrong NHS, CHI or H&C number, but only if they still hold it. If
+          // the command is a retry, the number could have been registered to its real owner since the first run.
           guard try await desk.store.holder(of: old, timeout: timeout) == id else { continue }
           _ = try await desk.store.releaseClaim(on: old, timeout: timeout)
         }

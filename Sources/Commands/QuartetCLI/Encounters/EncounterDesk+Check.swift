@@ -51,8 +51,9 @@ extension EncounterDesk {
       throw file?.failure(error) ?? CommandFailure(error)
     }
     console.clearProgress()
-    // Rule 19 reports handed-over tasks that lack a change to their call. Repair them here: if no FHIR server is
-    // running, nothing else updates a task that already has a unit.
+    // The checker's rule 19 finds ambulance tasks that were handed over to another nation and then missed an update to
+    // their call, such as a new address. Repair them here, because if no FHIR server is running, nothing else updates a
+    // task that already has a unit.
     var synchronised: Int = 0
     for nation in Nation.allCases where report.faults.contains(where: { $0.rule == 19 }) {
       var reconciler = TaskReconciler(store, in: nation, as: agent)

@@ -73,7 +73,8 @@ extension [Nation] {
 }
 
 extension CommandFailure {
-  /// If the cluster was unavailable, appends a fallback to the message: paper for a write, or `--max-age` for a read.
+  /// If the cluster was unavailable, adds advice to the error message: after a write, to keep paper records for now;
+  /// after a read, to allow stale data with `--max-age`.
   func advising(on command: CommandSpec, _ invocation: Invocation) -> CommandFailure {
     guard [.unavailable, .unknown, .unreachable].contains(exit), code != "noCluster" else { return self }
     var failure = self
@@ -89,7 +90,8 @@ extension CommandFailure {
 }
 
 extension Performed {
-  /// `.partly` if the request ended up in another service's queue, or if some resources were not withdrawn. A script
-  /// must not mistake either for success.
+  /// The operation's exit code. It is `.partly` if the task is in a different service's queue than the one requested,
+  /// or if marking a call as entered in error left some of its resources unmarked. A script must not mistake either for
+  /// success.
   var exit: ExitCode { warnings.contains { [.inAnotherQueue, .notWithdrawn].contains($0.code) } ? .partly : .ok }
 }

@@ -29,8 +29,9 @@ extension EncounterDesk {
       let placesBefore = places
       if let service, !update.isBehind {
         for item in update.changed + update.left { places[item.task] = nil }
-        // Read the locations that are not cached, and those of calls in another nation. The latter can change while the
-        // task does not, if a network partition stops the change from reaching the task.
+        // Read the patient's location for each task that has none cached. If the task's call is stored in another
+        // nation, reread the location even if it is cached: a network partition can keep an address correction from
+        // reaching the task, and the queue then reports no change.
         let wanted = items.filter {
           ($0.encounter?.home ?? service.nation) != service.nation || (isDue && places[$0.task] == nil)
         }.map(\.task)

@@ -12,7 +12,8 @@ extension EncounterDesk {
     R4.AllergyIntolerance.type,
   ]
 
-  /// Adds what the id belongs to, if a resource of another type has it. Lookups that fail are ignored.
+  /// Extends a not-found failure with a hint such as "That id belongs to Encounter/ID", if a resource of another type
+  /// has the missing id. Lookups that fail are ignored.
   func namingActualType(in failure: CommandFailure) async -> CommandFailure {
     guard let parts = failure.missingResource?.split(separator: "/"), parts.count == 2,
       let id = ResourceID(String(parts[1])), id.home != nil

@@ -47,7 +47,8 @@ extension EncounterDesk {
     if items.isEmpty { hintAtMistypedService() }
   }
 
-  /// Services are not registered anywhere, so a mistyped code looks just like a service with nothing to list.
+  /// Suggests checking the service's code after an empty result. There is no register of services to validate the code
+  /// against, so a mistyped one just gives an empty list.
   func hintAtMistypedService() {
     console.say("nothing to list. If you expected something, check the service's code with 'quartet dispatch queues'")
   }

@@ -40,8 +40,9 @@ extension ListedOrder {
     ]
   }
 
-  /// This item's row in a pharmacy's table. The allergies are never truncated. An allergy that appears to match the
-  /// item is labelled like any other, because the match is only a hint and must not make the others seem less serious.
+  /// This prescription item's row in a pharmacy's table, with all of the patient's allergies in full. An allergy that
+  /// appears to match the medicine gets no special label, because the match is only a guess, and highlighting it would
+  /// make the other allergies seem less serious.
   var itemCells: [String] {
     var plain: ListedOrder = self
     for place in warnings.indices where warnings[place].code == .allergyToItem { plain.warnings[place].code = .allergy }

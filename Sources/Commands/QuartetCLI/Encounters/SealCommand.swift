@@ -31,8 +31,9 @@ enum SealCommand {
     if ["--replace", "--nation", "--force"].contains(where: desk.invocation.has) { return try await replace(desk) }
 
     let data = desk.indexKeys.keys.data
-    // Skip the check if the feature level cannot be read: a role that may store the fingerprint may lack permission to
-    // read the level. A leader of this version enforces the level itself.
+    // If the key file demands encryption, check that the cluster's feature level supports it. Skip the check if the
+    // level cannot be read, because the caller might lack permission to read it. A leader that runs this version
+    // enforces the level anyway.
     if !data.acceptsClear { try EncryptCommand.requireLevel(try? await desk.featureLevel?()) }
     let sealed = try await desk.store.sealIndexKeys(timeout: try desk.invocation.timeout())
     if desk.invocation.isJSON {

@@ -4,9 +4,10 @@ import QuartetModel
 import QuartetOperating
 import Synchronization
 
-/// Warns, once, before a command binds a real cluster to the public development keys.
+/// Warns, once, before a command binds a real cluster to the publicly known development keys.
 ///
-/// The warning is triggered by the write that stores the key fingerprint, so no command can bypass it.
+/// The first operation in a keyspace stores a fingerprint of its index keys (the seal), and other keys are refused from
+/// then on. That write itself triggers the warning, so no command can bypass it.
 final class SealWarning: Sendable {
   private let invocation: Invocation
   private let isGiven = Atomic(false)

@@ -96,8 +96,8 @@ struct FHIRExport {
     var (selection, gaps) = try await selection(in: EncounterStore(secrets: keys) { keyspace($0) })
     gaps.isRecorded = try await record(gaps.subjects, of: nations, client, keys)
     for (nation, state) in zip(nations, states) {
-      // Keep reading from the node that passed the age check, but without the age limit. Otherwise a long export would
-      // exceed the limit halfway.
+      // Keep reading from the node that passed the `--max-age` check, but do not apply that limit again. The node's
+      // data can grow older during a long export, which would then fail halfway.
       let pinned = LastKnownKeyspace(client.keyspace("\(nation)"), maxAge: Bounds.intervalMax, node: state.node)
       let asOf = revision == .zero ? state.revision : revision
       var part = try await write(
@@ -201,7 +201,8 @@ struct FHIRExport {
     do throws(EncounterError) {
       return try await called.find(type, in: store, timeout: timeout)
     } catch {
-      // Accept an id that was not found, because other resources may refer to a record that was never stored.
+      // If no resource has this id, filter by the id anyway, because other resources can refer to a record that was
+      // never stored. This does not apply to another system's id (`SOURCE/ID`), which must be found to be translated.
       guard error.code == .notFound, called.source == nil, let id = ResourceID("\(called.id)") else {
         throw CommandFailure(error)
       }

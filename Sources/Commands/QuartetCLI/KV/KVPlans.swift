@@ -37,7 +37,8 @@ struct KVPlans {
     return .ok
   }
 
-  /// Plain keys share their keyspace with patients' records, whose prefixes are as short as `r/`.
+  /// Warns if `range` overlaps the keys under which patients' records are stored. That is easy to do by accident,
+  /// because the records share the keyspace with users' own keys, under prefixes as short as `r/`.
   func warnIfRecords(in range: KeyRange) {
     guard Nation(invocation.keyspaceName) != nil, RowCipher.overlaps(range) else { return }
     console.say("warning: patients' records or their indexes are stored in this range, if the keyspace has any")
@@ -67,7 +68,8 @@ struct KVPlans {
     var deleted: Int = 0
   }
 
-  /// Reads the changes since the last compaction. Each change that did not create its key superseded one value.
+  /// Counts the old values that a compaction through `revision` would discard. It reads the changes since the last
+  /// compaction, and counts one old value for each overwrite and each deletion.
   private func countSuperseded(in keyspace: Keyspace, through revision: Revision) async throws
     -> Reply<SupersededValues>
   {

@@ -39,8 +39,8 @@ enum WatchCommand {
     let after = try invocation.integer("--after", in: 0...UInt64.max).map { Revision($0) }
     var left = try invocation.integer("--limit", in: 1...Int.max) ?? Int.max
     return try await invocation.withKeyspace { store in
-      // Read the newest revision. Unlike the watch, which retries for ever, this read fails if the cluster is
-      // unreachable.
+      // Read the newest revision before watching. This also makes the command fail if the cluster is unreachable,
+      // whereas the watch itself would retry for ever.
       let newest = try await store.get(start.bytes.isEmpty ? Key([0]) : start).revision
       if let after, after > newest {
         throw CommandFailure.usage("--after is beyond the newest revision of \(store.name), which is \(newest)")

@@ -23,8 +23,9 @@ enum RetentionOptions {
 }
 
 extension EncounterDesk {
-  /// Returns the agent for audit records, with the caller's certificate name in it. The writer that the cluster stores
-  /// with each row is not enough, because a key rotation rewrites the rows and replaces it.
+  /// Returns the identity (`Agent`) to write into audit records, including the name in the caller's certificate. The
+  /// cluster also stores who wrote each row, but that name does not last: rotating the data key rewrites every row
+  /// under the name of whoever ran the rotation.
   func retentionAgent() throws -> Agent {
     var agent: Agent = try agent()
     guard let principal = (try? invocation.credentials())?.name.principal.description else { return agent }

@@ -86,10 +86,11 @@ extension EncounterDesk {
 
 /// Estimates the dates until which erased data remains in the cluster's history and in backups.
 private struct ErasedDataExpiry {
-  /// A series of backups runs for 30 days, and is kept for 35 more.
+  /// How long backups keep data after it has left the cluster's history: a series (a full backup and the changes after
+  /// it) is written for 30 days, and then kept for 35 more.
   private static let backupSeconds: Int64 = 65 * 86_400
-  /// The minimum history length that the estimate assumes. Just after a manual compaction, the measured history is
-  /// shorter than it will grow to be.
+  /// The estimate assumes that the cluster keeps at least 35 days of history. The measured length alone would give too
+  /// early a date just after a manual compaction, when the history is unusually short.
   private static let standardHistorySeconds: Int64 = 35 * 86_400
 
   let historySeconds: Int64?

@@ -10,7 +10,7 @@ struct OperationsToRevert {
   private static let all = "all"
 
   private let names: Set<String>
-  /// The names that no transaction has matched so far.
+  /// The request ids and revisions from `--operations` that no transaction has matched so far.
   private(set) var unseen: Set<String>
 
   init(_ invocation: Invocation) throws(CommandFailure) {
@@ -36,8 +36,9 @@ struct OperationsToRevert {
     let name = if case .request(let id)? = trace { id } else { rows[0].revision.description }
     unseen.remove(name)
 
-    // `--operations all` skips the separate transactions in which an operation stores claims, fences or markers
-    // (`.beside`). That operation may have to stay, and an unused claim is harmless.
+    // An operation can write auxiliary transactions (`.beside`) as well as its main one, for example to reserve an NHS
+    // number. `--operations all` does not revert those: the main transaction might stay in place and still need the
+    // reservation, whereas an unused reservation is harmless.
     let isCoveredByAll = names.contains(Self.all) && trace != .beside
     guard names.contains(name) || isCoveredByAll else { return .listed(name) }
     return trace == nil ? .plain : .whole

@@ -165,7 +165,8 @@ enum RevertCommand {
       throw .usage("specify the start of the changes to revert: --since TIME, or --keyspace NAME --after REVISION")
     }
 
-    // Require an end or a writer. Otherwise, repeating the command would also revert the repairs made since.
+    // The selection must be limited by an end (`--through`, `--until`) or by a writer (`--by`). Otherwise it would
+    // cover every write up to the present, and a second run would also revert the repairs made since the first.
     let hasEnd = invocation.has("--through") || invocation.has("--until")
     guard hasEnd || invocation.has("--by") else {
       throw .usage(

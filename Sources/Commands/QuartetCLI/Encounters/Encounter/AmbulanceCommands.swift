@@ -128,12 +128,13 @@ extension EncounterDesk {
         return (lease, try await perform(AllocateUnit(unit, to: task, lease: lease)))
       } catch {
         guard error.exit == .notApplied else { throw error }
-        // The allocation was refused, so release the claim. Nobody else knows its number, and it would lock all
-        // dispatchers out of the task for two minutes.
+        // The allocation was refused, so release the claim that this command has just taken. Nobody else has the claim
+        // number needed to release it, so it would lock all dispatchers out of the task for two minutes.
         let release = try? await perform(ReleaseTask(task, lease: lease), step: "release" + attempt)
         guard release?.isRepeat == true else { throw error }
-        // The release was a replay: an earlier run with this request id was refused and released the same claim. Claim
-        // again under a new step name.
+        // This command is a retry: an earlier run with the same request id already took and released this claim, so the
+        // calls above only returned that run's stored results. Change the step name, so that the next iteration counts
+        // as a new request and takes a fresh claim.
         attempt = " after \(lease)"
       }
     }

@@ -36,7 +36,8 @@ extension EncounterDesk {
       let service = try neededService("--open", "the service whose encounters to list")
       async let absent = try? store.silentNations(within: min(timeout, .seconds(1)))
       let open = try await store.openEncounters(at: service, limit: limit, timeout: timeout)
-      // `silentNations` fails if no nation answers in time. In that case, treat all other nations as unreachable.
+      // `absent` holds the unreachable nations, or nil if no nation answered in time. In that case, treat every nation
+      // but the service's own as unreachable.
       let silent = (await absent ?? Nation.allCases).filter { $0 != service.nation }
       listEncounters(try limited(open), silent: silent)
       for nation in silent {

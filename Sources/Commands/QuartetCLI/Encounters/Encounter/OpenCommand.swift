@@ -99,8 +99,9 @@ extension EncounterDesk {
 
   /// Returns the patient for the new encounter: an existing record, or one to create.
   ///
-  /// Only the options decide whether a record is created, never the result of a search. A retry therefore sends the
-  /// same operation, even if the first attempt has created the record.
+  /// Whether a record is created depends only on the options (such as `--new`), because a retry must send the same
+  /// operation as the first attempt. If a search decided it, the retry would find the record that the first attempt
+  /// created, and send a different operation.
   private func subject(at nation: Nation) async throws -> OpenEncounter.Subject {
     let ways = ["--patient", "--number", "--patient-file"].filter { invocation.text($0) != nil }
     guard ways.count <= 1 else { throw CommandFailure.usage("give only one of \(ways.joined(separator: " and "))") }
