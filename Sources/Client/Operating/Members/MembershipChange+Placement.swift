@@ -18,8 +18,7 @@ extension MembershipChange {
   }
 
   /// Throws if the change would leave a nation unable to have its configured local quorum, unless that was already so.
-  /// The operator must then disable the local quorum explicitly. Only the isolation of a supplier is exempt from this
-  /// check.
+  /// To go ahead, the operator must disable the local quorum explicitly. Isolating a supplier skips this check.
   func refuseUnmetRules() throws(OperatingError) {
     guard newRules.isEmpty || record.level >= 3 else {
       throw .refused(
