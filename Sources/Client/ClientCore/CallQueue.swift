@@ -20,7 +20,7 @@ struct CallQueue: Sendable {
 
   /// A call that waits here has ended.
   mutating func noteEnded() {
-    precondition(waiting > 0, "nothing waits")
+    precondition(waiting > 0, "no call is waiting in the queue")
     waiting -= 1
     if waiting == 0 { removeAll() }
   }

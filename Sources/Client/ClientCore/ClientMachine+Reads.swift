@@ -69,7 +69,7 @@ extension ClientMachine {
       node =
         nodes.indices.first { nodes[$0].isUsable && !nodes[$0].isSuspect && !call.hasTried($0) }
         ?? nodes.indices.first { nodes[$0].isUsable }
-    case .leader: preconditionFailure("leaders are found elsewhere")
+    case .leader: preconditionFailure("a call for the leader must not be routed here")
     }
     if let node { dialIfDeferred(node, at: now, into: &effects) }
     guard let node, nodes[node].state == .ready else { return park(id, at: now, into: &effects) }
@@ -142,7 +142,7 @@ extension ClientMachine {
     {
       let age = staleness.age + (now - request.sentAt)
       guard age <= maxAge else {
-        let message = "the answer was \(age) old when it arrived: allow a greater age, or ask a nearer node"
+        let message = "the answer was \(age) old when it arrived: increase the read's maximum age, or ask a nearer node"
         let failure = Failure(code: .tooStale, outcome: .notApplied, message: message)
         return readTooOld(id, read, isPinned: isPinned, request, failure, reply, at: now, into: &effects)
       }

@@ -52,7 +52,7 @@ extension ClientMachine {
         finish(id, overloaded("writes are queued, and each takes \(routes[slot].writeTook)"), at: now, into: &effects)
         continue
       }
-      guard case .write(_, let write) = calls[id]!.body else { preconditionFailure("\(id) is no write") }
+      guard case .write(_, let write) = calls[id]!.body else { preconditionFailure("\(id) is not a write") }
       // Not kept longer: a session that is held while it changes is copied, with its whole window.
       let (name, lowest) = (session.id, session.lowest)
       let sequence = routes[slot].session!.take()

@@ -153,7 +153,7 @@ public struct ClientMachine: Sendable {
   // MARK: Calls
 
   private mutating func begin(_ id: CallID, _ call: Call, at now: Moment, into effects: inout [ClientEffect]) {
-    precondition(id.rawValue < Self.ownCalls, "\(id) is kept for the machine's own calls")
+    precondition(id.rawValue < Self.ownCalls, "\(id) is reserved for the client's internal calls")
     precondition(calls[id] == nil, "\(id) was used before")
     let timeout = call.timeout ?? configuration.timeout
     var naming = PendingCall.Naming.named
@@ -168,7 +168,7 @@ public struct ClientMachine: Sendable {
     // Whatever names callers think up, so many are remembered.
     if let keyspace, slots[keyspace] == nil, routes.count >= Self.routesMax {
       add(id, call.body, timeout, nil, naming, at: now)
-      let message = "a client can use at most \(Self.routesMax) keyspace names: check where the names come from"
+      let message = "a client can use at most \(Self.routesMax) keyspace names: check that your program passes only real ones"
       return end(id, .unknownKeyspace, message, at: now, into: &effects)
     }
     add(id, call.body, timeout, keyspace.map { route($0) }, naming, at: now)
@@ -206,7 +206,7 @@ public struct ClientMachine: Sendable {
   /// Sends the call, or puts it where it waits for what it needs.
   mutating func dispatch(_ id: CallID, at now: Moment, into effects: inout [ClientEffect]) {
     guard let call = calls[id] else { return }
-    precondition(call.place == .out, "\(id) waits already")
+    precondition(call.place == .out, "\(id) is already waiting")
     switch call.body {
     case .write(_, let write):
       if call.naming == .session, call.sequence == 0 {

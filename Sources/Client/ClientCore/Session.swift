@@ -24,7 +24,7 @@ struct Session: Sendable {
 
   /// Gives out the next sequence.
   mutating func take() -> UInt64 {
-    precondition(hasRoom, "a window of \(next - lowest)")
+    precondition(hasRoom, "the session's window of \(next - lowest) writes is full")
     settled[position(next)] = false
     next += 1
     return next - 1

@@ -48,7 +48,7 @@ final class ClientLoop: ReactorHandler {
   }
 
   func accepted(_ connection: ConnectionID, on listener: ListenerID, from peer: Address) {
-    preconditionFailure("a client listens nowhere")
+    preconditionFailure("a client cannot accept incoming connections")
   }
 
   func connected(_ connection: ConnectionID) {

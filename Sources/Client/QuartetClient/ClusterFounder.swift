@@ -78,7 +78,7 @@ public struct ClusterFounder: Sendable {
       do {
         genesis = try Genesis(decoding: identity.genesis)
       } catch {
-        throw .refused("the record of node '\(identity.node)' cannot be read: \(error)")
+        throw .refused("the genesis record on node '\(identity.node)' cannot be read: \(error)")
       }
       if let found, found.genesis != genesis {
         throw .refused(

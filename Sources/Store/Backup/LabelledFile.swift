@@ -137,7 +137,7 @@ package struct LabelledFile {
         let summary = try summary(of: file)
         var reader = try labelReader(summary)
         if let expected, expected != Self.checksum(summary.description) {
-          throw ArchiveError(.damaged, "'\(path)' is not the file that its index describes")
+          throw ArchiveError(.damaged, "'\(path)' does not match its entry in the backup's '.index' file")
         }
 
         let body = try file.bytes(at: 0, count: summary.fileBytes - Self.tailBytes - summary.description.count)

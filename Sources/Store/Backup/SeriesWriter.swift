@@ -9,7 +9,7 @@ struct SeriesWriter {
   /// The reason why a series cannot be continued.
   enum EndReason: String, Error {
     case compacted = "compaction has deleted rows that were not backed up"
-    case otherHistory = "the node's history has diverged from its backup. A restore will require you to choose one"
+    case otherHistory = "the node's history has diverged from its backup. To restore, you must choose between them"
   }
 
   struct WrittenFile {

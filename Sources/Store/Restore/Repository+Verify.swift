@@ -74,7 +74,7 @@ extension Repository {
       } else if hasGaps {
         verdict.faults.append(error)
       } else {
-        verdict.notes.append("\(error); its writer has not recorded it as backed up yet")
+        verdict.notes.append("\(error); it is not recorded as backed up yet, so it may still be being written")
       }
     }
 
@@ -82,7 +82,7 @@ extension Repository {
     // write attempt leaves one behind while the storage is full.
     guard let first = repeated.first else { return }
     let more = repeated.count > 1 ? ". The same applies to \(repeated.count - 1) more in this series" : ""
-    verdict.notes.append("\(first); other files have its revisions\(more)")
+    verdict.notes.append("\(first); no data is lost, because other files have its revisions\(more)")
   }
 
   private func reportGaps(of series: Series, _ verdict: inout Verdict) {

@@ -45,7 +45,7 @@ struct RestoredMetadata {
 
     let grantsBeganLater = wasOpenAtPoint && !isOpenAtEnd
     if grantsBeganLater {
-      notes.append("there were no grants at the recovery point, so the newest ones apply")
+      notes.append("there were no grants at the recovery point, so the grants that were made later are restored")
     }
     for supplier in Self.parsed(rows).suppliers.values where supplier.state == .isolated {
       notes.append(
@@ -144,7 +144,7 @@ struct RestoredMetadata {
 
     if history.activities[name.description] == nil {
       notes.append(
-        "\(name) has changed no permissions after the recovery point: "
+        "\(name) is distrusted, but has changed no permissions after the recovery point: "
           + "check the name given to --distrust, and the recovery point")
     }
   }
@@ -156,8 +156,8 @@ struct RestoredMetadata {
     let later = kept.revoked.filter { parsedAtPoint.revoked[$0.key] == nil }.values
     for name in Set(later.map { RestoredAccessReport.shortName($0.name) }) where kept.administrators.contains(name) {
       notes.append(
-        "a key of the administrator \(name) was revoked after the recovery point, and stays revoked. If it is in use, "
-          + "make another with 'quartet cert person' and --new-key before you bootstrap the cluster")
+        "a key of the administrator \(name) was revoked after the recovery point, and stays revoked. If they still "
+          + "use that key, make another with 'quartet cert person' and --new-key before you bootstrap the cluster")
     }
   }
 

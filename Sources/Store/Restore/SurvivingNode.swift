@@ -72,7 +72,7 @@ final class SurvivingNode {
 
     guard let genesis = record.genesis else {
       lock?.release()
-      throw ArchiveError(.notThere, "the node of '\(path)' belongs to no cluster: leave it out")
+      throw ArchiveError(.notThere, "the data directory '\(path)' belongs to no cluster: leave it out")
     }
     self.genesis = genesis
   }

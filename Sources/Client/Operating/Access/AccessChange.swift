@@ -140,8 +140,8 @@ package struct AccessChange {
     // cannot revoke a token that has two secrets.
     guard level >= Self.overlapLevel || overlapEnd == now else {
       throw .refused(
-        "an overlap needs feature level \(Self.overlapLevel): give --overlap 0s, or upgrade every node and run "
-          + "'quartet cluster upgrade --finish'")
+        "keeping the old secret valid needs feature level \(Self.overlapLevel): give --overlap 0s to end it now, "
+          + "or upgrade every node and run 'quartet cluster upgrade --finish'")
     }
     let earlier = try secrets(ofToken: name)
     var token = earlier[0].token

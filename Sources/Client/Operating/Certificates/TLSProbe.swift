@@ -53,7 +53,7 @@ package final class TLSProbe: ReactorHandler {
   }
 
   package func accepted(_ connection: ConnectionID, on listener: ListenerID, from peer: Address) {
-    preconditionFailure("a probe listens nowhere")
+    preconditionFailure("a probe cannot accept incoming connections")
   }
 
   package func connected(_ connection: ConnectionID) {

@@ -65,7 +65,7 @@ extension ClusterView {
     }
     let isAlike = keyspaces.allSatisfy { $0.marginText == narrowest.marginText }
     let text = narrowest.problem == nil ? narrowest.marginText : "nothing, while writes are refused"
-    return text + (isAlike ? "" : " (in \(narrowest.name); see the keyspaces)")
+    return text + (isAlike ? "" : " (in \(narrowest.name), the keyspace most at risk)")
   }
 
   /// Status lines that say whether the cluster tolerates one more node failure after losing a supplier or nation, and

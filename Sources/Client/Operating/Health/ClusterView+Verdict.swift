@@ -38,9 +38,9 @@ extension ClusterView {
       case .otherCluster: "stop \(names): see 'A disk of another cluster' in RECOVERY.md"
       case .down: "restart or reconnect \(names): see 'A node is down' in RECOVERY.md"
       case .lowOnSpace: "free disk space on \(names): see 'Full disks' in RECOVERY.md"
-      case .notServing: "look up the reason below in MESSAGES.md"
+      case .notServing: "find the warning about \(names) below, and look it up in MESSAGES.md"
       case .partitioned: "check the peer ports of \(names): see 'A node is down' in RECOVERY.md"
-      case .unreachableFromHere: "check \(names) for the cause that is given below"
+      case .unreachableFromHere: "check \(names): the warnings below say why this command got no answer"
       case .slowDisk: "check the storage of \(names): see 'A disk is slow' in RECOVERY.md"
       case .behind: "wait for \(names) to catch up"
       }

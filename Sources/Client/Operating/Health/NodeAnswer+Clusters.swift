@@ -18,7 +18,7 @@ extension NodeAnswer {
     guard clusters.count > 1, let inUse = clusters.keys.max(by: { rank($0) < rank($1) }) else { return answers }
     return answers.map { answer in
       guard let cluster = answer.status?.cluster, !cluster.isZero, cluster != inUse else { return answer }
-      let failure = "its data directory is from cluster \(cluster), but this status shows cluster \(inUse)"
+      let failure = "its data directory is from cluster \(cluster), but other nodes belong to cluster \(inUse)"
       return NodeAnswer(file: answer.file, status: nil, failure: failure, isOfOtherCluster: true)
     }
   }

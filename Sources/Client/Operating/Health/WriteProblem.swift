@@ -42,8 +42,9 @@ package enum WriteProblem: Hashable {
           ". \(idle) more \(idle == 1 ? "is" : "are") running but not participating; see the status warnings"
       }
       guard waitsWithoutEnd else { return text }
-      return text + ". An older copy or an empty disk cannot replace a lost disk, so writes wait indefinitely for "
-        + "a node that may never return"
+      return text
+        + ". Voters that run from an empty disk or an older copy have lost data and cannot make up the quorum, "
+        + "so writes wait indefinitely for a node that may never return"
     }
   }
 

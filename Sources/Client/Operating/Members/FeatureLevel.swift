@@ -37,7 +37,7 @@ package enum FeatureLevel {
     if isDone { return }
     throw OperatingError(
       .partly, "unfinished",
-      "the feature level is raised, but nodes started from old disk copies may not be rejected yet "
+      "the feature level is raised, but the protection against nodes started from old disk copies is not confirmed "
         + "(\(waits.joined(separator: "; "))). Fix that, and repeat this command", outcome: .applied)
   }
 }

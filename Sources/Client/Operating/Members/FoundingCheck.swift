@@ -20,7 +20,7 @@ package enum FoundingCheck {
     }
     let peers = await ClusterView.answers(client, listed.sorted { $0.name < $1.name }.map { ClusterFile.Node($0) })
     if let member = peers.first(where: { $0.status?.node == $0.name && $0.status?.cluster.isZero == false }) {
-      throw refusal("the nodes' settings list \(member.name), which belongs to a cluster already")
+      throw refusal("the nodes' settings name the peer \(member.name), which belongs to a cluster already")
     }
   }
 

@@ -59,8 +59,8 @@ extension MembershipChange {
       [
         "If \(nation) permanently loses a majority of its voters (for example, all its nodes), the whole cluster must "
           + "be restored. Writes not yet copied outside the nation are then lost, so enable backups on a node there.",
-        "While \(nation) is partitioned, nobody outside can write to its keyspace, so there is no mutual aid. "
-          + "Revocations do not reach its nodes until the partition ends.",
+        "While \(nation) is partitioned, nobody outside can write to its keyspace, so there is no mutual aid: "
+          + "other nations cannot hand calls over to it. Revocations do not reach its nodes until the partition ends.",
       ]
     }
     if nations.contains(.england) {

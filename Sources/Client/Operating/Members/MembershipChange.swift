@@ -147,7 +147,7 @@ package struct MembershipChange {
     if let row = roster.nodes[node.id], row.state == .member, new.store == row.store || isHeard(row) {
       guard record.view.revoked[node.id.name] == nil else {
         throw OperatingError.refused(
-          "the node at \(node.clientAddress) is still the revoked \(node.id): "
+          "the node at \(node.clientAddress) is still the revoked \(node.id), not its replacement: "
             + "start an empty replacement on another machine, and give its address")
       }
       throw OperatingError.refused(
@@ -184,7 +184,7 @@ package struct MembershipChange {
         let verb = old?.state == .member ? "replace the data directory of" : "add"
         lines.append("\(verb) \(Self.text(row.node)) at \(row.node.clientAddress)")
         if row.node.labels.isEmpty, before.members.contains(where: { !$0.node.labels.isEmpty }) {
-          lines.append("leave \(id) without labels; 'quartet cluster apply' records them")
+          lines.append("leave \(id) without labels; to set them, run 'quartet cluster apply' afterwards")
         }
       }
     }

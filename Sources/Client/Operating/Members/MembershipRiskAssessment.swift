@@ -88,7 +88,7 @@ package struct MembershipRiskAssessment {
     let tolerated: Int = (members.count - 1) / 2
     let failures: String = tolerated == 1 ? "1 failure" : "\(tolerated) failures"
     let even =
-      "\(members.count) voters tolerate \(failures), no more than \(members.count - 1) would; "
+      "\(members.count) voters tolerate \(failures), the same as \(members.count - 1) voters would; "
       + "consider adding a voter."
     return ["Afterwards, writes survive the loss of: \(margin)"]
       + (lost.isEmpty ? [] : ["This does not count \(WriteProblem.list(lost)), which will still be out of service."])

@@ -256,7 +256,7 @@ package struct SupplierIsolation {
     }
     throw OperatingError(
       .partly, "notRecorded",
-      "supplier \(supplier) is cut off for a minute, but the isolation may not be recorded: repeat the command "
+      "supplier \(supplier) is cut off, but only for a minute if the isolation was not recorded: repeat the command "
         + "(\(lastFailure))", outcome: .unknown)
   }
 }

@@ -15,9 +15,10 @@ struct ChangeFeed {
     func check(after: Revision, through: Revision, of keyspace: String) throws(OperatingError) {
       guard max(after, through) <= newest else {
         throw OperatingError(
-          .notApplied, "futureRevision", "the newest revision of \(keyspace) is \(newest)")
+          .notApplied, "futureRevision",
+          "that revision does not exist yet: the newest revision of \(keyspace) is \(newest)")
       }
-      guard after <= through else { throw .usage("the earlier revision must come first") }
+      guard after <= through else { throw .usage("the start revision must not be after the end revision") }
       guard after >= compacted else {
         throw OperatingError(
           .notApplied, "compacted",

@@ -191,7 +191,7 @@ package struct RevertLedger {
   }
 
   package func plan() -> Plan {
-    precondition(unread.isEmpty, "earlier values are unread")
+    precondition(unread.isEmpty, "the keys' earlier values must be read before planning")
     var plan = Plan()
     var rewind = SimulatedRevert(trails: trails)
 

@@ -77,7 +77,7 @@ private func redactedCause(of error: any Error) -> String {
     "it is not JSON, or holds a number or a name that the type does not allow"
   case DecodingError.dataCorrupted(let context): "\(field(at: context.codingPath)) has an invalid value"
   case EncodingError.invalidValue(_, let context): "\(field(at: context.codingPath)) has an invalid value"
-  default: "the type threw \(type(of: error))"
+  default: "its Codable implementation threw \(type(of: error))"
   }
 }
 
