@@ -91,7 +91,7 @@ extension CommandFailure {
 
 extension Performed {
   /// The operation's exit code. It is `.partly` if the task is in a different service's queue than the one requested,
-  /// or if marking a call as entered in error left some of its resources unmarked. A script must not mistake either for
-  /// success.
+  /// or if a call was marked as entered in error but one of its prescriptions or bookings was not cancelled. A script
+  /// must not mistake either for success.
   var exit: ExitCode { warnings.contains { [.inAnotherQueue, .notWithdrawn].contains($0.code) } ? .partly : .ok }
 }
