@@ -149,7 +149,7 @@ struct KeyspaceSources {
       if source.outline.hasSkipped(revision) {
         throw ArchiveError(
           .notThere,
-          "\(keyspace) never had revision \(revision): its numbering skipped it at an earlier restore")
+          "\(keyspace) never had revision \(revision): an earlier restore left a gap in the revision numbers")
       }
       return Choice(source: source, revision: revision)
     }

@@ -256,8 +256,8 @@ package struct SupplierIsolation {
     }
     throw OperatingError(
       .partly, "notRecorded",
-      "supplier \(supplier) is cut off, but only for a minute if the isolation was not recorded: repeat the command "
-        + "(\(lastFailure))", outcome: .unknown)
+      "supplier \(supplier) is cut off, but the isolation may not be recorded, and would then end after a minute: "
+        + "repeat the command (\(lastFailure))", outcome: .unknown)
   }
 }
 
