@@ -21,17 +21,19 @@ enum AuditCommand {
       Prints one line for each key that was put or deleted, and for each compaction: time, keyspace@revision, writer, \
       change. Cluster metadata is under c/ in 'system'. It shows no values; 'quartet kv history' does.
 
-      The writer is the name that the leader authenticated by certificate. 'NAME via NODE' came over HTTP, and matches \
-      both names. Writers are recorded from feature level 2, and kept as long as their rows. The command says where \
-      the list may be incomplete. It needs the role auditor. Exit code 1: nothing was found.
+      The writer is the name in the certificate that the leader authenticated. A write that reached a node over HTTP \
+      is shown as 'NAME via NODE', and --by finds it under either name. The cluster records writers from feature level \
+      2 on, and keeps each writer's name for as long as it keeps the row. The command says where the list may be \
+      incomplete. It needs the role auditor. Exit code 1: nothing was found.
       """,
     options: selectingOptions + [
       OptionSpec("--keyspace", "NAME", "Only this keyspace. Default: all.", .keyspace),
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
-      .init("quartet audit --by b/service/booking --since 2h", "One service."),
-      .init("quartet audit --by B --since '10/1/2026 02:00' --json", "All principals of a supplier."),
+      .init("quartet audit --by b/service/booking --since 2h", "List what one service changed in the last two hours."),
+      .init(
+        "quartet audit --by B --since '10/1/2026 02:00' --json", "List all of supplier B's changes since that time."),
     ],
     action: .asynchronous { try await run($0) })
 

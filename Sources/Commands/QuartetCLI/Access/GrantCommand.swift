@@ -13,8 +13,9 @@ enum GrantCommand {
       grants.
 
       Until the first grant, every certificate may read, change and erase all data. After it, whatever is not granted \
-      is refused. So the first command must make you an administrator, and on a live cluster it should name every \
-      service too: all pairs apply atomically. You cannot revoke your own administrator role.
+      is refused. So your first 'quartet grant' must make you an administrator. On a live cluster it should also give \
+      every service its role, so that none is locked out. All the grants in one command take effect together. You \
+      cannot revoke your own administrator role.
 
       A change applies within a second, even on open connections. It needs TLS and feature level 2.
       """,
@@ -25,9 +26,11 @@ enum GrantCommand {
       CommandTree.clusterOption,
     ],
     examples: [
-      .init("quartet grant health/person/on-call administrator a/service/dispatch dispatch", "The first grants."),
-      .init("quartet grant b/service/booking booking", "One more."),
-      .init("quartet grant b/service/booking booking --undo", "Revoke it."),
+      .init(
+        "quartet grant health/person/on-call administrator a/service/dispatch dispatch",
+        "Turn access control on, with one administrator and one service."),
+      .init("quartet grant b/service/booking booking", "Give a service the role booking."),
+      .init("quartet grant b/service/booking booking --undo", "Take that role away again."),
     ],
     action: .asynchronous { try await run($0) })
 

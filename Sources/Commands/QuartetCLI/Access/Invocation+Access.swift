@@ -71,7 +71,8 @@ extension Invocation {
 extension OptionSpec {
   static let serveOnlyRoles = OptionSpec(
     "--serve", nil,
-    "The roles apply only at 'quartet serve', so their holder cannot write plain keys. They are listed as serve.ROLE.")
+    "Limit the roles to requests through 'quartet serve', so that their holder cannot write keys directly. "
+      + "Such roles are listed as serve.ROLE.")
 }
 
 extension Invocation {

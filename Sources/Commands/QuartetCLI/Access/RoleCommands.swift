@@ -10,7 +10,7 @@ enum RoleCommands {
   static let spec = CommandSpec(
     "role", "List and define roles",
     discussion: "A role is a list of permissions on key prefixes. 'quartet grant' assigns it.",
-    examples: [.init("quartet role show booking", "What a booking service may do.")],
+    examples: [.init("quartet role show booking", "Show the permissions of the role booking.")],
     children: [list, show, set, delete])
 
   private static let options = [CommandTree.timeoutOption, CommandTree.clusterOption]
@@ -18,7 +18,7 @@ enum RoleCommands {
 
   private static let list = CommandSpec(
     "list", "List the roles, and who has them", options: options,
-    examples: [.init("quartet role list", "The built-in roles come first.")],
+    examples: [.init("quartet role list", "List all roles, the built-in ones first.")],
     action: .asynchronous { invocation in
       let access = AccessChange(try await invocation.controlRows())
       var table = TextTable(["ROLE", "BUILT IN", "HELD BY"])
@@ -44,11 +44,13 @@ enum RoleCommands {
   private static let set = CommandSpec(
     "set", "Create a role, or change its permissions or quota",
     discussion: """
-      ACCESS is read, write, delete or delete-ranges, and each includes those before it. With delete, a request \
-      deletes keys one by one. The keyspace * means all but 'system'. A prefix has no wildcards, and an empty one \
-      matches all keys. Give each permission as a separate argument.
+      A permission has the form ACCESS:KEYSPACE:PREFIX. ACCESS is read, write, delete or delete-ranges, and each \
+      includes those before it. The level delete allows deleting single keys, but not ranges. The keyspace * means all \
+      but 'system'. A prefix has no wildcards, and an empty one matches all keys. Give each permission as a separate \
+      argument.
 
-      The given permissions replace all earlier ones. If you give none, they stay unchanged, as do omitted quotas.
+      The given permissions replace all earlier ones. If you give no permissions, the role keeps those it has. It also \
+      keeps any quota that you do not give.
 
       A quota (share) applies per principal and keyspace. If several roles set one, the largest applies. To change the \
       quota of a principal with a built-in role, grant it a second role with a quota and no permissions.
@@ -56,8 +58,10 @@ enum RoleCommands {
     arguments: [name, ArgumentSpec("RIGHT", "A permission, as ACCESS:KEYSPACE:PREFIX.", .any)],
     options: QuotaOptions.options + options,
     examples: [
-      .init("quartet role set rota delete:wales:rota/ 'read:*:config/'", "For your own application."),
-      .init("quartet role set bulk --kib-per-second 20480", "A higher write quota."),
+      .init(
+        "quartet role set rota delete:wales:rota/ 'read:*:config/'",
+        "Define a role that can change keys under rota/ in Wales, and read config/ in every nation."),
+      .init("quartet role set bulk --kib-per-second 20480", "Give the role bulk a write quota of 20 MiB per second."),
     ],
     action: .asynchronous { invocation in
       let name = try roleName(invocation)
@@ -84,7 +88,7 @@ enum RoleCommands {
 
   private static let delete = CommandSpec(
     "delete", "Delete an unused role", arguments: [name], options: options,
-    examples: [.init("quartet role delete rota", "After revoking its grants.")],
+    examples: [.init("quartet role delete rota", "Delete the role rota, once its grants are revoked.")],
     action: .asynchronous { invocation in
       let name = try roleName(invocation)
       let isChanged = try await invocation.changeAccess { try $0.deleteRole(name) }

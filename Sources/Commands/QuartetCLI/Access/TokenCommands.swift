@@ -22,8 +22,9 @@ enum TokenCommands {
   private static let create = CommandSpec(
     "create", "Create a token and print it once",
     discussion: """
-      The cluster keeps only the token's hash. Its holder has only the given roles, even before the first grant. \
-      'quartet audit' shows it as SUPPLIER/token/NAME, and isolating that supplier revokes it.
+      The cluster keeps only the token's hash. A token is limited to the roles in --role, even if 'quartet grant' has \
+      not yet turned access control on. 'quartet audit' shows it as SUPPLIER/token/NAME, and isolating that supplier \
+      revokes it.
       """,
     arguments: [ArgumentSpec("NAME", "The token's name.")],
     options: [
@@ -32,12 +33,16 @@ enum TokenCommands {
       expires,
       OptionSpec("--supplier", "NAME", "The supplier that holds it. Default: that of your certificate."),
     ] + options,
-    examples: [.init("quartet token create booking-web --role booking --supplier B", "For 90 days.")],
+    examples: [
+      .init(
+        "quartet token create booking-web --role booking --supplier B",
+        "Create a token for supplier B, valid for 90 days.")
+    ],
     action: .asynchronous { try await make($0) })
 
   private static let list = CommandSpec(
     "list", "List the tokens, without their secrets", options: options,
-    examples: [.init("quartet token list", "With their roles, their expiry, and who created or renewed them.")],
+    examples: [.init("quartet token list", "List each token's roles and expiry, and who created or renewed it.")],
     action: .asynchronous { invocation in
       let (rows, issuers) = try await invocation.withClient { client, _ in
         let editor = try await ControlEditor(client)
@@ -71,14 +76,15 @@ enum TokenCommands {
     options: [expires, OptionSpec("--overlap", "TIME", "How long the old secret still works. Default 7d.", .duration)]
       + options,
     examples: [
-      .init("quartet token renew booking-web", "For another 90 days."),
-      .init("quartet token renew booking-web --overlap 0s", "The old secret was lost."),
+      .init("quartet token renew booking-web", "Issue a new secret, valid for 90 days."),
+      .init("quartet token renew booking-web --overlap 0s", "Replace a lost secret, and disable it at once."),
     ],
     action: .asynchronous { try await runRenewal($0) })
 
   private static let revoke = CommandSpec(
     "revoke", "Revoke a token, with all its secrets", arguments: [name],
-    options: options, examples: [.init("quartet token revoke booking-web", "Its name is free again.")],
+    options: options,
+    examples: [.init("quartet token revoke booking-web", "Revoke the token. Its name can then be reused.")],
     action: .asynchronous { invocation in
       var name = invocation.required(0).trimmed.lowercased()
       _ = try await invocation.changeAccess { access in

@@ -12,16 +12,19 @@ enum AsideCommands {
     "aside", "Recover divergent writes that only one node still has",
     discussion: """
       A node may hold acknowledged writes that its leader lacks, for example after another node was rolled back to an \
-      old copy of its disk. The node sets them aside, copies the leader's data and serves again. Run these commands on \
-      its machine, whether or not the node is running. Review the export before you discard the writes: an ambulance \
-      may have been sent for one.
+      old copy of its disk. The node saves those writes separately ("sets them aside"), copies the leader's data and \
+      serves again. Run these commands on its machine, whether or not the node is running. Review the export before \
+      you discard the writes: staff may have acted on one of them, for example by sending an ambulance.
 
       A node also keeps the uncommitted commands that it truncates from its log, marked "perhaps never acknowledged". \
-      Ordinary leader changes leave them too, so they raise no alert. Review them after nodes ran from old disk copies.
+      They raise no alert, because ordinary leader changes also truncate commands. Review them if any node has run \
+      from an old copy of its disk.
       """,
     examples: [
-      .init("quartet aside list --data /var/lib/quartet", "What this node has set aside."),
-      .init("quartet aside export england-330 --data /var/lib/quartet --out england-330.ndjson", "Read it."),
+      .init("quartet aside list --data /var/lib/quartet", "List the writes that this node has set aside."),
+      .init(
+        "quartet aside export england-330 --data /var/lib/quartet --out england-330.ndjson",
+        "Export one set of writes for review."),
     ],
     children: [list, export, discard])
 
@@ -32,7 +35,9 @@ enum AsideCommands {
   private static let list = CommandSpec(
     "list", "List the writes that a node has set aside",
     options: [dataOption, OptionSpec("--all", nil, "Also list truncated commands, perhaps never acknowledged.")],
-    examples: [.init("quartet aside list --data .quartet/england-2", "For a node of 'quartet dev'.")],
+    examples: [
+      .init("quartet aside list --data .quartet/england-2", "List what a node of 'quartet dev' has set aside.")
+    ],
     action: .blocking { try showList($0) })
 
   private static let export = CommandSpec(
@@ -48,10 +53,15 @@ enum AsideCommands {
     arguments: [idArgument],
     options: [
       dataOption, OptionSpec("--out", "FILE", "The file to write. It must not exist."),
-      OptionSpec("--index-keys", "FILE", "Decrypt values. DIR may hold just copies of aside-* and truncated-*."),
+      OptionSpec(
+        "--index-keys", "FILE",
+        "Decrypt values with this key file. To do that on another machine, copy the files aside-* and truncated-* "
+          + "to a directory there, and give it as --data."),
     ],
     examples: [
-      .init("quartet aside export england-330 --data .quartet/england-2 --out england-330.ndjson", "Before a discard.")
+      .init(
+        "quartet aside export england-330 --data .quartet/england-2 --out england-330.ndjson",
+        "Export the writes, to review them before you discard them.")
     ],
     action: .blocking { try writeExport($0) })
 
@@ -69,7 +79,7 @@ enum AsideCommands {
     examples: [
       .init(
         "quartet aside discard england-330 --data .quartet/england-2 --by 'A. Jones' --reason 'entered again by hand'",
-        "After reconciling every write.")
+        "Delete the writes, once each has been reviewed and dealt with.")
     ],
     action: .blocking { try remove($0) })
 

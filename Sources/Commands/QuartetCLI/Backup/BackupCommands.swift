@@ -5,7 +5,7 @@ enum BackupCommands {
     discussion:
       "Every node with a [backup] table in its settings writes backups continuously. 'quartet restore' uses them.",
     examples: [
-      .init("quartet backup list /mnt/backup/quartet", "What can be restored."),
+      .init("quartet backup list /mnt/backup/quartet", "Show the periods that can be restored."),
       .init("quartet backup verify /mnt/backup/quartet --key backup.key", "Test a restore."),
     ],
     children: [

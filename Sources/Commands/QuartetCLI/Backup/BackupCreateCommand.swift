@@ -7,15 +7,19 @@ enum BackupCreateCommand {
   static let spec = CommandSpec(
     "create", "Back up everything written so far",
     discussion: """
-      Waits until every reachable backup writer has the data, and prints the recovery point for 'quartet restore \
-      --at'. It needs the role administrator. Exit code 75: only some of those writers have it.
+      Nodes write backups to the repositories configured in their [backup] settings, so this command takes no file \
+      name. It waits until each such node that is reachable has backed up everything written so far. Then it prints \
+      the recovery point, for 'quartet restore --at'.
+
+      It needs the role administrator. Exit code 75: only some of those nodes completed the backup.
       """,
     options: [
       OptionSpec("--base", nil, "Also write new full backups, and wait for them."),
-      OptionSpec("--timeout", "TIME", "How long a writer may make no progress. Default 10s.", .duration),
+      OptionSpec(
+        "--timeout", "TIME", "Give up on a node whose backup makes no progress for this long. Default 10s.", .duration),
       CommandTree.clusterOption,
     ],
-    examples: [.init("quartet backup create", "Before an upgrade.")],
+    examples: [.init("quartet backup create", "Bring the backups up to date, for example before an upgrade.")],
     action: .asynchronous { try await run($0) })
 
   private static func run(_ invocation: Invocation) async throws -> ExitCode {

@@ -8,11 +8,11 @@ enum BackupListCommand {
   static let spec = CommandSpec(
     "list", "Show what a repository can restore",
     discussion: """
-      Prints a line for each series, which is one writer's full backup of a keyspace with the changes since. It \
-      reports missing files. It needs no key and opens few files, so only 'verify' finds all corruption.
+      Prints a line for each series, which is one node's full backup of a keyspace with the changes since. It reports \
+      missing files. It needs no key and opens few files, so only 'verify' finds all corruption.
       """,
     arguments: [BackupCommands.repository],
-    examples: [.init("quartet backup list /mnt/backup/quartet", "The restorable periods, by writer.")],
+    examples: [.init("quartet backup list /mnt/backup/quartet", "Show the periods that each node's backups cover.")],
     action: .blocking { try run($0) })
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {

@@ -12,9 +12,10 @@ enum BackupPruneCommand {
   static let spec = CommandSpec(
     "prune", "Remove backups that newer full backups have replaced",
     discussion: """
-      Removes whole series that ended before the retention period. It keeps the series that 'verify --key' verified \
-      last, and the one before. It requires such a verification within the last 7 days. Run it on a machine that is \
-      not a node.
+      A series is a full backup together with the changes after it. This command removes the series that ended longer \
+      ago than --keep. It keeps the series that last passed a test restore ('quartet backup verify --key'), and the \
+      series before it. It removes a keyspace's backups only if a test restore has passed within the last 7 days. Run \
+      it on a machine that is not a node.
       """,
     arguments: [BackupCommands.repository],
     options: [
@@ -23,7 +24,10 @@ enum BackupPruneCommand {
       OptionSpec("--plan", nil, "Only show what would be removed."),
       OptionSpec("--yes", nil, "Do not ask for confirmation."),
     ],
-    examples: [.init("quartet backup prune /mnt/backup/quartet --keep 90d --plan", "A dry run.")],
+    examples: [
+      .init(
+        "quartet backup prune /mnt/backup/quartet --keep 90d --plan", "Show what would be deleted, and change nothing.")
+    ],
     action: .blocking { try run($0) })
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {

@@ -11,23 +11,28 @@ enum BackupVerifyCommand {
   static let spec = CommandSpec(
     "verify", "Check every file of a repository; with a key, test a restore",
     discussion: """
-      Finds corrupt, truncated and missing files, and writers whose states differ. That needs no key. With --key it \
-      also restores every keyspace into a scratch directory, compares the rows with the writers' digests, and records \
-      the result in the repository for 'prune'. Only that shows that the backups can be used, and up to what time. With \
-      the key file, it checks that services could read the restored rows. Exit code 1: it found a fault.
+      Without a key, it finds corrupt, truncated and missing files, and nodes whose backups disagree.
+
+      With --key it also runs a test restore: it restores every keyspace into a scratch directory, compares the rows \
+      with the digests that the nodes recorded, and saves the result in the repository for 'quartet backup prune'. \
+      Only a test restore shows that the backups can be used, and up to what time.
+
+      With --index-keys as well, it checks that services could read the restored rows with that key file. Exit code 1: \
+      it found a fault.
       """,
     arguments: [BackupCommands.repository],
     options: [
       RestoreCommand.keyOption,
       OptionSpec("--index-keys", "FILE", "With --key: the key file to check. Default: $QUARTET_INDEX_KEYS."),
       OptionSpec(
-        "--max-age", "TIME", "With --key: fail if the newest recovery point is older than this at the start.", .duration
+        "--max-age", "TIME",
+        "With --key: fail if the newest recovery point was older than this when the command started.", .duration
       ),
       OptionSpec("--keyspace", "NAME", "Only this nation and 'system'.", .keyspace),
       OptionSpec("--scratch", "DIR", "Temporary directory for restored patient data. Default: $TMPDIR or /tmp."),
     ],
     examples: [
-      .init("quartet backup verify /mnt/backup/quartet", "Checksums and gaps."),
+      .init("quartet backup verify /mnt/backup/quartet", "Check for corrupt and missing files."),
       .init("quartet backup verify /mnt/backup/quartet --key backup.key --scratch /var/tmp", "A full test restore."),
     ],
     action: .blocking { try run($0) })

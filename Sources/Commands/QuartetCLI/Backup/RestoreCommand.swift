@@ -27,17 +27,18 @@ enum RestoreCommand {
   static let spec = CommandSpec(
     "restore", "Restore data for a new cluster from backups or stopped nodes",
     discussion: """
-      Needs no cluster, and changes no source. It writes a file restored-KEYSPACE.db for each keyspace, or nothing. \
-      Copy all of them into the empty data directories of a majority of the new nodes, start the nodes, and run \
-      'quartet cluster init --restored'. 'quartet dev --restored DIR' does that on this machine.
+      Works without a running cluster, and only reads its sources. It writes a file restored-KEYSPACE.db for each \
+      keyspace. If it fails, it writes none of them. Copy all of them into the empty data directories of a majority of \
+      the new nodes, start the nodes, and run 'quartet cluster init --restored'. 'quartet dev --restored DIR' does \
+      that on this machine.
 
-      Give every source you have. They are compared, and one fills in where another is corrupt. Their data after the \
-      recovery point is used too: later requests are refused as undone and listed in undone.csv, and later \
-      revocations, isolations and withdrawn grants still apply. The report says what may be lost, and is kept as \
-      report.txt.
+      Give every source you have. They are compared, and one fills in where another is corrupt. The restore also reads \
+      what happened after the recovery point. It lists the requests from that period in undone.csv, and the new \
+      cluster refuses retries of them. Access that was removed in that period (by a revocation, an isolation or a \
+      withdrawn grant) stays removed. The report says what may be lost, and is kept as report.txt.
 
-      --plan prints that report, and writes nothing. It makes temporary copies of data directories only. After the \
-      theft of an administrator's key, read the plan's "Who has access" first.
+      --plan prints that report, and writes nothing. If a source is a node's data directory, --plan makes a temporary \
+      copy of it. After the theft of an administrator's key, read the plan's "Who has access" first.
       """,
     arguments: [ArgumentSpec("SOURCE", "A backup repository, or the data directory of a stopped node.", .any)],
     options: [
@@ -53,16 +54,24 @@ enum RestoreCommand {
       OptionSpec("--writer", "NODE", "Use only the backups of this node."),
       OptionSpec("--without", "SERIES", "Leave out these series (KEYSPACE/SERIES) or writers, comma-separated."),
       OptionSpec("--administrator", "NAME", "The new cluster's only administrators, comma-separated."),
-      OptionSpec("--distrust", "NAME", "Revoke this name; ignore its permission changes after the recovery point."),
+      OptionSpec(
+        "--distrust", "NAME",
+        "A person whose key was stolen. Revokes the name, and ignores the permission changes that it made after "
+          + "the recovery point."),
       OptionSpec("--plan", nil, "Show what a restore would do, and write nothing."),
       OptionSpec("--scratch", "DIR", "Where --plan puts its temporary copies. Default: $TMPDIR or /tmp."),
     ],
     examples: [
       .init("quartet restore /mnt/backup/quartet --key backup.key --into restored", "Restore everything."),
       .init(
-        "quartet restore /mnt/a /mnt/b --key backup.key --into restored --time '10/1/2026 02:30'", "Before an attack."),
-      .init("quartet restore /mnt/a --key backup.key --time '2h ago' --plan", "What would be lost."),
-      .init("quartet restore --from-node england-1 wales-1 wales-2 --into restored", "After quorum loss."),
+        "quartet restore /mnt/a /mnt/b --key backup.key --into restored --time '10/1/2026 02:30'",
+        "Restore to a given time, such as just before an attack."),
+      .init(
+        "quartet restore /mnt/a --key backup.key --time '2h ago' --plan",
+        "Show what a restore to two hours ago would lose."),
+      .init(
+        "quartet restore --from-node england-1 wales-1 wales-2 --into restored",
+        "After quorum loss, restore from the surviving nodes' data directories."),
     ],
     action: .blocking { try run($0) })
 

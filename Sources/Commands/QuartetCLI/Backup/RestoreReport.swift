@@ -48,9 +48,10 @@ struct RestoreReport {
 
   private static func statementBeforeEnd(of report: RestoreJob.Report) -> String {
     let firstUndone = report.revision.rawValue + 1
-    let limit = text(report.completeUntil) ?? "these"
+    let limit = text(report.completeUntil) ?? "revision \(report.known)"
     return "\(report.keyspace): the revisions \(firstUndone) to \(report.known) are undone. "
-      + "Requests after \(limit) may be missing from the sources, and would run again if retried."
+      + "The sources may lack requests made after \(limit). The new cluster cannot recognise a missing request, "
+      + "so it would run again if retried."
   }
 
   private static func statementAtEnd(of report: RestoreJob.Report) -> String {

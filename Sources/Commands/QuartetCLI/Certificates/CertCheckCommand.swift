@@ -12,7 +12,9 @@ enum CertCheckCommand {
     arguments: [ArgumentSpec("ADDRESS", "The node's client address, host:port.")],
     options: [CommandTree.timeoutOption, CommandTree.clusterOption],
     examples: [
-      .init("quartet cert check 10.1.3.2:7400 --tls-certificate pki/a/booking/service.pem", "Test a service.")
+      .init(
+        "quartet cert check 10.1.3.2:7400 --tls-certificate pki/a/booking/service.pem",
+        "Check that a node accepts a service's certificate.")
     ],
     action: .asynchronous { try await run($0) })
 

@@ -8,9 +8,11 @@ enum CertCommands {
       their certificate.
       """,
     examples: [
-      .init("quartet cert root --cluster encounters.example --out pki", "Once for the cluster."),
-      .init("quartet cert authority a --root pki", "Once for each supplier."),
-      .init("quartet cert node england-1 --nation england --authority pki/a", "For each node; again to renew."),
+      .init("quartet cert root --cluster encounters.example --out pki", "Create the root CA, once for the cluster."),
+      .init("quartet cert authority a --root pki", "Create an authority, once for each supplier."),
+      .init(
+        "quartet cert node england-1 --nation england --authority pki/a",
+        "Issue a node's certificate. Run it again to renew."),
     ],
     children: CertIssueCommands.all + [
       RenewCommand.spec, CertShowCommand.spec, CertCheckCommand.spec, RevokeCommands.revoke, RevokeCommands.revoked,

@@ -30,7 +30,9 @@ enum CertIssueCommands {
       OptionSpec("--cluster", "NAME", "The cluster's name, in the form of a DNS name. It need not be in the DNS."),
       OptionSpec("--out", "DIR", "Output directory."), days(3_650), anyName,
     ],
-    examples: [.init("quartet cert root --cluster encounters.example --out pki", "Once for the cluster.")],
+    examples: [
+      .init("quartet cert root --cluster encounters.example --out pki", "Create the root CA, once for the cluster.")
+    ],
     action: .blocking { invocation in
       let cluster = try need("--cluster", invocation)
       return try issue(into: try need("--out", invocation), "root", invocation) { try $0.root(of: cluster) }
@@ -41,9 +43,10 @@ enum CertIssueCommands {
     discussion: """
       Writes authority.pem, authority.key and root.pem. The authority can issue only this supplier's names. Run the \
       command again to renew: the key is kept, and so are the name constraints unless --dns or --ip is given. Then \
-      renew the certificates below it, because their files hold a copy of it.
+      renew the certificates that the authority has issued, because each of their files includes a copy of the \
+      authority's certificate.
       """,
-    arguments: [ArgumentSpec("SUPPLIER", "As in the settings of its nodes; case-insensitive.")],
+    arguments: [ArgumentSpec("SUPPLIER", "The supplier's name, as in its nodes' settings; case-insensitive.")],
     options: [
       OptionSpec("--root", "DIR", "The directory of root.pem and root.key."),
       OptionSpec("--out", "DIR", "Output directory. Default: SUPPLIER in lower case, in the root's directory."),
@@ -52,13 +55,20 @@ enum CertIssueCommands {
       OptionSpec("--ip", "NETWORKS", "Limit the addresses that it may issue, as 10.1.0.0/16, comma-separated."),
       OptionSpec(
         "--administrators", nil,
-        "People it certifies may bootstrap, change membership and revoke. Never use for a supplier. Kept on renewal."),
+        "Let people with a certificate from this authority bootstrap the cluster, change its membership and "
+          + "revoke certificates. Never use it for a supplier's authority. A renewal keeps this setting."),
       days(730), newKey, anyName,
     ],
     examples: [
-      .init("quartet cert authority a --root pki --ip 10.1.0.0/16", "Writes to pki/a."),
-      .init("quartet cert authority b --root pki --request theirs.csr", "The supplier keeps its key."),
-      .init("quartet cert authority health --root pki --administrators", "For the health services' own staff."),
+      .init(
+        "quartet cert authority a --root pki --ip 10.1.0.0/16",
+        "Create supplier a's authority in pki/a, limited to one network."),
+      .init(
+        "quartet cert authority b --root pki --request theirs.csr",
+        "Sign a supplier's request, so that its private key stays with the supplier."),
+      .init(
+        "quartet cert authority health --root pki --administrators",
+        "Create the authority for the health services' administrators."),
     ],
     action: .blocking { invocation in
       let supplier = invocation.required(0)

@@ -12,7 +12,7 @@ enum CertShowCommand {
       """,
     arguments: [ArgumentSpec("FILE", "A certificate in PEM form, followed by its authority's.")],
     options: Array(OptionSpec.tls.dropFirst()),
-    examples: [.init("quartet cert show /etc/quartet/tls/node.pem", "Before starting a node with it.")],
+    examples: [.init("quartet cert show /etc/quartet/tls/node.pem", "Validate a certificate before a node uses it.")],
     action: .blocking { try run($0) })
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {

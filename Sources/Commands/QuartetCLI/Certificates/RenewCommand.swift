@@ -9,11 +9,12 @@ enum RenewCommand {
   static let spec = CommandSpec(
     "renew", "Renew all certificates of an authority that are due",
     discussion: """
-      Looks at the directories in the authority's directory. A certificate is due in its last \(RenewalPlan.dueDays) \
-      days. It keeps its key and addresses, and gets a lifetime of \(RenewalPlan.lifetimes.lowerBound) to \
-      \(RenewalPlan.lifetimes.upperBound) days, so that few expire together. Revoked, isolated and removed holders are \
-      skipped, and so are short-lived certificates and people whom you do not name. Afterwards, copy each renewed .pem file to its holder. Exit \
-      code 75: one that is due could not be renewed.
+      Examines the certificates in the subdirectories of each AUTHORITY. A certificate is due for renewal in its last \
+      \(RenewalPlan.dueDays) days. A renewed certificate keeps its key and addresses, and gets a lifetime of \
+      \(RenewalPlan.lifetimes.lowerBound) to \(RenewalPlan.lifetimes.upperBound) days, so that few expire together. \
+      Revoked, isolated and removed holders are skipped, and so are certificates that were issued with a short \
+      lifetime. A person's certificate is renewed only if --person names it. Afterwards, copy each renewed .pem file \
+      to its holder. Exit code 75: one that is due could not be renewed.
       """,
     arguments: [ArgumentSpec("AUTHORITY", "The directory of an authority.", .any)],
     options: [
@@ -24,8 +25,10 @@ enum RenewCommand {
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
-      .init("quartet cert renew pki/a --plan", "What is due at one supplier."),
-      .init("quartet cert renew pki/*/ --person on-call", "Every authority, and one person."),
+      .init("quartet cert renew pki/a --plan", "Show which of one supplier's certificates are due."),
+      .init(
+        "quartet cert renew pki/*/ --person on-call",
+        "Renew what is due under every authority, including the person on-call."),
     ],
     action: .asynchronous { try await run($0) })
 

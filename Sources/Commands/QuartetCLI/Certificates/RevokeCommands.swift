@@ -12,14 +12,15 @@ enum RevokeCommands {
   static let revoke = CommandSpec(
     "revoke", "Revoke a certificate or a supplier's whole authority",
     discussion: """
-      Nodes close its connections and accept no new ones. This applies to every certificate with the same key, so its \
-      holder needs one made with --new-key. You need a person's certificate.
+      Nodes close the connections that use the revoked certificate, and accept no new ones. Every certificate with the \
+      same key is refused too, so the holder needs a new one, issued with --new-key. To run this command, you must \
+      authenticate with a person's certificate.
 
-      Without the file, give the name that 'quartet audit' and the log print. Every certificate of that name is then \
-      refused, until --accept names one with a new key.
+      If you do not have the certificate's file, give the name that 'quartet audit' and the log print. Every \
+      certificate of that name is then refused, until --accept names one with a new key.
 
-      It refuses to revoke your own certificate or authority, and to leave a keyspace without a quorum of reachable \
-      nodes. Give those nodes new certificates first.
+      You cannot revoke your own certificate or authority. The command also refuses to lock out so many nodes that a \
+      keyspace loses its quorum: give those nodes new certificates first.
       """,
     arguments: [
       ArgumentSpec(
@@ -32,9 +33,14 @@ enum RevokeCommands {
       OptionSpec("--undo", nil, "Undo the revocation."), CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
-      .init("quartet cert revoke pki/a/booking/service.pem --reason 'a laptop was lost'", "One certificate."),
-      .init("quartet cert revoke b/service/booking --reason 'its key was stolen'", "By name."),
-      .init("quartet cert revoke pki/b/authority.pem --reason ransomware", "All nodes, services and people of b."),
+      .init(
+        "quartet cert revoke pki/a/booking/service.pem --reason 'a laptop was lost'", "Revoke one certificate's key."),
+      .init(
+        "quartet cert revoke b/service/booking --reason 'its key was stolen'",
+        "Revoke every certificate with this name."),
+      .init(
+        "quartet cert revoke pki/b/authority.pem --reason ransomware",
+        "Lock out all nodes, services and people of supplier b."),
     ],
     action: .asynchronous { try await change($0) })
 
@@ -42,7 +48,7 @@ enum RevokeCommands {
     "revoked", "List revoked keys",
     discussion: "The holder of a revoked key can connect again with a new key. Revoked names are listed too.",
     options: [CommandTree.timeoutOption, CommandTree.clusterOption],
-    examples: [.init("quartet cert revoked", "With who revoked it, when and why.")],
+    examples: [.init("quartet cert revoked", "List each revocation, with who made it, when and why.")],
     action: .asynchronous { try await list($0) })
 
   private static func change(_ invocation: Invocation) async throws -> ExitCode {

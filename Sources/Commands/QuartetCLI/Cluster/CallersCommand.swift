@@ -10,15 +10,14 @@ enum CallersCommand {
     "callers", "Show how much of its quota each caller uses",
     discussion: """
       Each keyspace's leader reports its callers, at most \(CallerUse.namesMax), closest to their quota first. Each \
-      cell shows the usage, and the quota after 'of'. WRITES is the mean of the last ten seconds. \
-      EXCEEDED names the quotas \
-      exceeded in the last five minutes.
+      cell reads 'USED of QUOTA'. WRITES is the mean of the last ten seconds. EXCEEDED names the quotas exceeded in \
+      the last five minutes.
 
       Exit code 0 if every keyspace reported, 4 if one did not, 69 if no node answers. 'quartet role set' changes a \
       quota.
       """,
     options: [CommandTree.clusterOption],
-    examples: [.init("quartet cluster callers", "When a caller exceeds its quota.")],
+    examples: [.init("quartet cluster callers", "Find out which caller is exceeding its quota.")],
     action: .asynchronous { try await show($0) })
 
   private static func show(_ invocation: Invocation) async throws -> ExitCode {

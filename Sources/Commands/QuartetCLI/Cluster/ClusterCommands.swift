@@ -29,15 +29,17 @@ enum ClusterCommands {
       ArgumentSpec("NODE", "The new leader. Default: the most up-to-date node.", .optional),
     ],
     options: [CommandTree.timeoutOption, CommandTree.clusterOption],
-    examples: [.init("quartet cluster transfer england england-2", "Before maintenance of the leader.")],
+    examples: [.init("quartet cluster transfer england england-2",
+      "Make england-2 the leader of the keyspace england.")],
     action: .asynchronous { try await transferLeadership($0) })
 
   private static let initialise = CommandSpec(
     "init", "Bootstrap a cluster from running, uninitialised nodes",
     discussion: """
       Records the nodes' names and data directory ids permanently on each node. Safe to repeat. With --nodes, peer and \
-      HTTP ports are assumed to be the two above the client port, as with base-port; otherwise use --topology. Nodes \
-      with TLS need a person's certificate; --write records its files for other commands.
+      HTTP ports are assumed to be the two above the client port, as with base-port; otherwise use --topology. If the \
+      nodes use TLS, run this with a person's certificate. --write then saves that certificate's paths in the cluster \
+      file, for other commands to use.
       """,
     options: [
       OptionSpec("--topology", "FILE", "A topology file that describes the nodes."),
@@ -47,8 +49,10 @@ enum ClusterCommands {
       OptionSpec("--timeout", "TIME", "How long it may take. Default 30s.", .duration),
     ] + OptionSpec.tls,
     examples: [
-      .init("quartet cluster init --topology cluster/five-nodes.topology --write .quartet/cluster.json", "Bootstrap."),
-      .init("quartet cluster init --nodes 127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420", "By addresses."),
+      .init("quartet cluster init --topology cluster/five-nodes.topology --write .quartet/cluster.json",
+        "Bootstrap from a topology file, and write a cluster file."),
+      .init("quartet cluster init --nodes 127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420",
+        "Bootstrap the three nodes at these addresses."),
     ],
     action: .asynchronous { try await found($0) })
 

@@ -21,7 +21,7 @@ enum CredentialsCommand {
       It needs the role administrator or auditor. Exit code 0 if every node reported, 4 if one did not.
       """,
     options: [CommandTree.timeoutOption, CommandTree.clusterOption],
-    examples: [.init("quartet cluster credentials", "When status warns of an expiry.")],
+    examples: [.init("quartet cluster credentials", "Find out which credentials expire next.")],
     action: .asynchronous { try await show($0) })
 
   private static func show(_ invocation: Invocation) async throws -> ExitCode {

@@ -23,9 +23,9 @@ enum DrainCommand {
       CommandTree.clusterOption,
     ],
     examples: [
-      .init("quartet cluster drain england-1", "Before maintenance."),
-      .init("quartet cluster drain --supplier A", "While its network is unreliable."),
-      .init("quartet cluster drain --supplier A --undo", "Its nodes may lead again."),
+      .init("quartet cluster drain england-1", "Move leadership off a node before maintenance."),
+      .init("quartet cluster drain --supplier A", "Move leadership off all of supplier A's nodes."),
+      .init("quartet cluster drain --supplier A --undo", "Allow supplier A's nodes to lead again."),
     ],
     action: .asynchronous { try await run($0) })
 

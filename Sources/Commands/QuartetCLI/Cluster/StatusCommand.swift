@@ -10,14 +10,15 @@ enum StatusCommand {
   static let spec = CommandSpec(
     "status", "Show write availability, nodes, replicas and fault tolerance",
     discussion: """
-      Begins with a verdict and the next step. A terminal gets one screen, and a pipe gets everything. Exit code 0 if \
-      every keyspace accepts writes, 4 if one does not, 69 if no node answers.
+      The output begins with the cluster's overall state and what to do next. On a terminal it is shortened to one \
+      screen; when piped, it is complete. Exit code 0 if every keyspace accepts writes, 4 if one does not, 69 if no \
+      node answers.
 
-      All nodes are queried in parallel, with a one-second timeout. A node that may only be slow \
-      gets four more seconds if its \
-      answer matters, and an election gets three. A node that does not answer is shown as unreachable, with the time \
-      since its last contact with a leader. The margin counts a replica only if its leader has heard from it recently, \
-      and it is in service, caught up and has disk space.
+      All nodes are queried in parallel, with a one-second timeout. The command waits up to four more seconds for a \
+      node that might just be slow, if its answer matters, and up to three seconds for an election to finish. A node \
+      that does not answer is shown as unreachable, with the time since its last contact with a leader. The fault \
+      tolerance ("Writes survive the loss of") counts a replica only if its leader has heard from it recently, and it \
+      is in service, caught up and has disk space.
       """,
     options: [
       OptionSpec("--watch", nil, "Refresh every second until Ctrl-C; with --json, one line each time."),

@@ -18,7 +18,7 @@ enum VerifyCommand {
       OptionSpec("--keyspace", "NAME", "Only this keyspace. Default: all.", .keyspace),
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
-    examples: [.init("quartet cluster verify --keyspace wales", "One keyspace.")],
+    examples: [.init("quartet cluster verify --keyspace wales", "Compare the replicas of one keyspace.")],
     action: .asynchronous { try await run($0) })
 
   private static func run(_ invocation: Invocation) async throws -> ExitCode {

@@ -17,9 +17,9 @@ enum DevCommands {
       the addresses and a tour to try; with --encounters or --json it first loads them all. It runs until Ctrl-C. A \
       node that dies is reported and the others keep running.
 
-      Data, settings and logs are kept in one directory, so the next 'quartet dev' reuses them. Node i, from 0, has \
-      its client port at base-port + 10 i, its peer port one above, its HTTP port two above. Three above it, a \
-      'quartet serve' serves FHIR and the dispatch board.
+      Data, settings and logs are kept in one directory, so the next 'quartet dev' reuses them. Each node uses four \
+      consecutive ports: for clients, for peers, for HTTP, and for a 'quartet serve' with FHIR and the dispatch board. \
+      The first node's ports start at --base-port, and each further node's are 10 higher.
       """,
     arguments: [
       ArgumentSpec(

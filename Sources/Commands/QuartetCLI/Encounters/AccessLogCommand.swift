@@ -8,19 +8,23 @@ extension PatientCommands {
   static let accesses: DeskCommand = DeskCommand(
     "accesses", "Search the access log of reads, writes and refusals",
     discussion: """
-      With a patient, it covers all four nations and all records that are certainly that person's, latest first. \
-      Without one, it needs the role auditor, and lists nation by nation in the order of storage. Give --since then, \
-      because it reads everything after that time.
+      With PATIENT, it lists the accesses to every record that is certainly that person's, in all four nations, latest \
+      first. Without PATIENT, it searches the whole log, which needs the role auditor, and lists each nation's entries \
+      in the order they were stored. Give --since to limit how much of the log that search must read.
 
-      Repeats of a read within ten minutes share one entry, so begin that much earlier. Queues, boards and full \
-      exports are logged under the patient 'everybody'. A program that holds the key file can read without a trace.
+      A read that is repeated within ten minutes is logged only once, so set --since ten minutes before the period \
+      that interests you. Queues, boards and full exports are logged under the patient 'everybody'. A program that \
+      holds the key file can read without a trace.
       """,
     arguments: [ArgumentSpec("PATIENT", "Its id, Patient/ID, or everybody.", .optional)],
     options: [
-      OptionSpec("--by", "NAME", "Only this user, token, certificate or supplier. A server includes its callers."),
+      OptionSpec(
+        "--by", "NAME",
+        "Only accesses by this user, token, certificate or supplier. A FHIR server's name also matches the "
+          + "accesses made through that server."),
       OptionSpec("--since", "TIME", "Start time, such as 10/1/2026 09:30, or how long ago, such as 7d."),
       OptionSpec("--until", "TIME", "End time, in the same forms."),
-      OptionSpec("--break-glass", nil, "Only where a restricted record was opened, or its restriction lifted."),
+      OptionSpec("--break-glass", nil, "Only accesses that opened a restricted record or lifted its restriction."),
       OptionSpec("--refused", nil, "Only refusals."),
       OptionSpec(
         "--group", "BY", "Count all entries by patient, reader (the token or certificate) or user.",
@@ -29,9 +33,13 @@ extension PatientCommands {
       OptionSpec("--after", "CURSOR", "Continue where a page has ended."), DeskWords.maxAge,
     ] + DeskWords.reading,
     examples: [
-      .init("quartet patient accesses ID --all --json", "Who saw this patient?"),
-      .init("quartet patient accesses --by b/token/web --since 7d --group patient", "Whom did this token see?"),
-      .init("quartet patient accesses --break-glass --since 7d", "The weekly review."),
+      .init("quartet patient accesses ID --all --json", "List every access to this patient's records."),
+      .init(
+        "quartet patient accesses --by b/token/web --since 7d --group patient",
+        "List the patients whose records this token accessed in the last seven days."),
+      .init(
+        "quartet patient accesses --break-glass --since 7d",
+        "List the last seven days' emergency accesses to restricted records."),
     ],
     work: { try await $0.searchAccessLog() })
 }

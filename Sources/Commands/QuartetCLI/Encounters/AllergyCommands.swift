@@ -12,7 +12,7 @@ enum AllergyCommands {
       """,
     examples: [
       .init("quartet allergy record PATIENT --substance 764146007 --display penicillin", "Prints the allergy's id."),
-      .init("quartet allergy list PATIENT", "From all four nations."),
+      .init("quartet allergy list PATIENT", "List the patient's allergies from all four nations."),
     ],
     commands: [record, list, end])
 
@@ -26,7 +26,9 @@ enum AllergyCommands {
       OptionSpec("--file", "FILE", "An AllergyIntolerance resource instead; '-' for standard input."),
       OptionSpec("--encounter", "ID", "The encounter in which it became known."),
     ] + DeskWords.making,
-    examples: [.init("quartet allergy record PATIENT --display 'bee stings'", "Without a code.")],
+    examples: [
+      .init("quartet allergy record PATIENT --display 'bee stings'", "Record an allergy in words, without a code.")
+    ],
     make: { desk in
       let allergy = try desk.allergy()
       return RecordAllergy(
@@ -39,7 +41,7 @@ enum AllergyCommands {
     "list", "List a patient's allergies",
     discussion: "The same as 'quartet patient list PATIENT allergies'.",
     arguments: [PatientCommands.patient], options: DeskWords.asking,
-    examples: [.init("quartet allergy list PATIENT --json", "With the full resources.")],
+    examples: [.init("quartet allergy list PATIENT --json", "Print the allergies as full FHIR resources.")],
     work: { try await $0.listOfPatient(R4.AllergyIntolerance.type) })
 
   private static let end: DeskCommand = .operation(
@@ -50,7 +52,11 @@ enum AllergyCommands {
         "--as", "STATUS", "resolved, refuted or entered-in-error.", .word(EndAllergy.Ending.allCases.map(\.rawValue))),
       DeskWords.reason,
     ] + DeskWords.writing,
-    examples: [.init("quartet allergy end ID --as refuted --reason 'negative challenge test'", "Its history stays.")],
+    examples: [
+      .init(
+        "quartet allergy end ID --as refuted --reason 'negative challenge test'",
+        "Mark an allergy as disproved. Its history is kept.")
+    ],
     make: { desk in
       guard let ending = try desk.member("--as", of: EndAllergy.Ending.self) else {
         throw CommandFailure.usage("--as is needed: resolved, refuted or entered-in-error")

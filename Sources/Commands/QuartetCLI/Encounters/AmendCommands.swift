@@ -10,13 +10,17 @@ extension PatientCommands {
       The file replaces the whole record, so begin with the Patient that 'quartet fhir export --patient ID' writes. \
       Earlier versions are kept. With --expect-version it is refused if somebody else has changed the record since.
 
-      A death or restriction is kept even if the file omits it. To remove one, the file must say "deceasedBoolean": \
-      false, or have the security label N.
+      A recorded death or access restriction is kept even if the file omits it. To remove a death, put \
+      "deceasedBoolean": false in the file. To lift a restriction, give the resource the security label N (normal).
       """,
     arguments: [patient],
     options: [OptionSpec("--patient-file", "FILE", "The new Patient resource; '-' for standard input.")]
       + DeskWords.writing,
-    examples: [.init("quartet patient amend ID --patient-file patient.json --expect-version 2", "A new address.")],
+    examples: [
+      .init(
+        "quartet patient amend ID --patient-file patient.json --expect-version 2",
+        "Replace the record, provided that it is still at version 2.")
+    ],
     make: { desk in
       guard let record = try desk.document("--patient-file", as: R4.Patient.self) else {
         throw CommandFailure.usage("--patient-file is needed: specify the complete new Patient resource")
@@ -33,13 +37,15 @@ extension PatientCommands {
   static let correctNumber = DeskCommand(
     "correct-number", "Correct a patient's NHS, CHI or H&C number",
     discussion: """
-      It replaces the record's number of the same scheme. The wrong number is released, so that its owner can be \
-      registered. A verified number that another active patient has is refused: merge the records if they are one \
-      person's.
+      NUMBER replaces the record's number of the same kind (NHS, CHI or H&C). The wrong number is released, so that \
+      its real owner can be registered with it. The command refuses a verified number that another active patient has. \
+      If both records are the same person's, merge them instead.
       """,
     arguments: [patient, ArgumentSpec("NUMBER", "The correct NHS, CHI or H&C number.")],
-    options: [OptionSpec("--verified", nil, "The number was verified by a trace.")] + DeskWords.writing,
-    examples: [.init("quartet patient correct-number ID 9434765919 --verified", "After a trace.")],
+    options: [OptionSpec("--verified", nil, "The number was verified (traced) as this person's.")] + DeskWords.writing,
+    examples: [
+      .init("quartet patient correct-number ID 9434765919 --verified", "Correct the number, and mark it as verified.")
+    ],
     work: { desk in
       let number = try desk.patientNumber(desk.invocation.required(1), called: "NUMBER")
       let (id, timeout) = (try await desk.subject(R4.Patient.type, "PATIENT"), try desk.invocation.timeout())

@@ -33,10 +33,10 @@ enum AppointmentCommands {
     examples: [
       .init(
         "quartet appointment publish --nation england --schedule ID --from 2026-01-10T09:00:00Z --slots 8",
-        "Two more hours of a schedule."),
+        "Add eight 15-minute slots to an existing schedule."),
       .init(
         "quartet appointment publish --nation wales --dos-service 2 --name 'Urgent care' --from 2026-01-10T09:00:00Z",
-        "The first slot of a new one.")
+        "Create a schedule with one slot.")
     ],
     make: { try await $0.publishing() },
     answer: { operation, written in
@@ -55,7 +55,8 @@ enum AppointmentCommands {
     "withdraw", "Withdraw a free slot",
     discussion: "A booked slot is refused: cancel or move its appointment first.",
     arguments: [ArgumentSpec("SLOT", "Its id, or Slot/ID.")], options: [DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet appointment withdraw SLOT --reason 'clinic closed'", "Nobody can book it.")],
+    examples: [.init("quartet appointment withdraw SLOT --reason 'clinic closed'",
+      "Withdraw a slot, so that nobody can book it.")],
     make: { desk in
       let reason = try desk.need("--reason", "why the slot is being withdrawn")
       return WithdrawSlot(try await desk.subject(R4.Slot.type, "SLOT"), reason: reason)
@@ -74,7 +75,8 @@ enum AppointmentCommands {
       OptionSpec("--status", "STATUS", "free (default), busy, or all.", .word(["free", "busy", "all"])), DeskWords.limit,
     ] + DeskWords.asking,
     examples: [
-      .init("quartet appointment search 2000001 --nation wales --at 2026-01-10T09:00:00Z --within 4h", "This morning's."),
+      .init("quartet appointment search 2000001 --nation wales --at 2026-01-10T09:00:00Z --within 4h",
+        "List the free slots in the four hours from 09:00."),
     ],
     work: { desk in
       let nation = try desk.neededNation("the service's nation")
@@ -91,7 +93,7 @@ enum AppointmentCommands {
       OptionSpec("--nation", "NATION", "The keyspace.", .nation), OptionSpec("--at", "TIME", "Begin at this time instead.", .moment),
       OptionSpec("--within", "TIME", "How far ahead. Default 24h.", .duration), DeskWords.limit,
     ] + DeskWords.asking,
-    examples: [.init("quartet appointment list 2000001 --nation england", "Tonight's patients, by time.")],
+    examples: [.init("quartet appointment list 2000001 --nation england", "List the booked patients, by time.")],
     work: { try await $0.listAppointments() })
 
   private static let rebook = DeskCommand(
@@ -103,25 +105,26 @@ enum AppointmentCommands {
       """,
     arguments: [appointment],
     options: [OptionSpec("--to-slot", "SLOT", "The slot's id."), DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet appointment rebook ID --to-slot SLOT --reason 'earlier'", "The old slot is free again.")],
+    examples: [.init("quartet appointment rebook ID --to-slot SLOT --reason 'earlier'",
+      "Move the booking, and free its old slot.")],
     work: { try await $0.rebook() })
 
   private static let cancel = DeskCommand(
     "cancel", "Cancel a booking and free its slot",
-    discussion: "Also for a patient who arrived and left unseen. The same as 'quartet encounter book APPOINTMENT --cancel'.",
+    discussion: "Use it also if the patient left without being seen. The same as 'quartet encounter book APPOINTMENT --cancel'.",
     arguments: [appointment], options: [DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet appointment cancel ID --reason 'cannot come'", "Somebody else may have the slot.")],
+    examples: [.init("quartet appointment cancel ID --reason 'cannot come'", "Cancel the booking, and free its slot.")],
     work: { try await $0.cancelAppointment() })
 
   private static let arrived = attendance(
     "arrived", "Record that the patient has arrived, even after a no-show", .arrived,
-    .init("quartet appointment arrived ID --organisation FH123", "In the waiting room."))
+    .init("quartet appointment arrived ID --organisation FH123", "Record the patient's arrival at FH123."))
   private static let seen = attendance(
     "seen", "Record that the patient has been seen", .fulfilled,
     .init("quartet appointment seen ID", "The appointment is fulfilled."))
   private static let noShow = attendance(
     "no-show", "Record that the patient did not attend", .noShow,
-    .init("quartet appointment no-show ID", "The slot stays used."))
+    .init("quartet appointment no-show ID", "Record a missed appointment. Its slot is not freed."))
 
   private static func attendance(
     _ name: String, _ summary: String, _ attendance: MarkAttendance.Attendance, _ example: CommandSpec.Example

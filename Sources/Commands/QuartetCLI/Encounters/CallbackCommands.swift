@@ -20,7 +20,7 @@ enum CallbackCommands {
   private static let list = DeskCommand(
     "list", "List waiting callbacks, most urgent first",
     arguments: [DeskWords.queue], options: [DeskWords.follow, DeskWords.limit, DeskWords.at] + DeskWords.asking,
-    examples: [.init("quartet callback list england/X26 --json", "For a screen.")],
+    examples: [.init("quartet callback list england/X26 --json", "Print the callback queue as JSON.")],
     work: { desk in
       try await desk.listCallbacks(try desk.service(desk.invocation.required(0), called: "NATION/ODS"))
       return .ok
@@ -29,8 +29,9 @@ enum CallbackCommands {
   private static let request = DeskCommand.operation(
     "request", "Add an encounter to a callback queue",
     discussion: """
-      A repeat caller gets at least priority callback-4h. A second request is merged into the open callback. Exit code \
-      75 if that is in another service's queue.
+      If the patient is a repeat caller, a priority less urgent than callback-4h is changed to callback-4h. If the \
+      encounter already has an open callback, the request is merged into it. Exit code 75: that open callback is in \
+      another service's queue.
       """,
     arguments: [DeskWords.encounter],
     options: [
@@ -38,7 +39,8 @@ enum CallbackCommands {
       OptionSpec("--due", "TIME", "When the call is due. Default: set by the priority.", .moment),
     ] + DeskWords.writing,
     examples: [
-      .init("quartet callback request ID --service england/X26 --priority callback-20m", "Within twenty minutes.")
+      .init("quartet callback request ID --service england/X26 --priority callback-20m",
+        "Request a callback within twenty minutes.")
     ],
     make: { desk in
       let service = try desk.neededService("--service", "the service that will call back")
@@ -61,8 +63,8 @@ enum CallbackCommands {
   private static let claim = DeskCommand.operation(
     "claim", "Claim a callback for a limited time",
     discussion: """
-      Prints the claim number, for --lease in later commands. The same --user may claim again while the claim lasts; \
-      without --user, only the same request may.
+      Prints the claim number, for --lease in later commands. While the claim lasts, only the same --user can claim \
+      the callback again (or, without --user, a retry with the same --request-id).
       """,
     arguments: [callback],
     options: [OptionSpec("--for", "TIME", "How long, in whole seconds. Default 20m.", .duration)] + DeskWords.writing,
@@ -78,7 +80,8 @@ enum CallbackCommands {
     "complete", "Record that the call was made",
     arguments: [callback],
     options: [DeskWords.lease, OptionSpec("--outcome", "TEXT", "How it ended.")] + DeskWords.writing,
-    examples: [.init("quartet callback complete ID --lease 1 --outcome 'advice given'", "Done.")],
+    examples: [.init("quartet callback complete ID --lease 1 --outcome 'advice given'",
+      "Complete the callback, using claim number 1.")],
     make: { desk in
       let lease = try desk.neededLease()
       let outcome = try desk.need("--outcome", "how the call ended")
@@ -94,7 +97,8 @@ enum CallbackCommands {
       + DeskWords.writing,
     examples: [
       .init(
-        "quartet callback put-back ID --lease 1 --due 2026-01-10T10:00:00Z --reason 'no answer'", "Retry at ten.")
+        "quartet callback put-back ID --lease 1 --due 2026-01-10T10:00:00Z --reason 'no answer'",
+          "Requeue it for another attempt at 10:00.")
     ],
     make: { desk in
       let lease = try desk.neededLease()
@@ -111,7 +115,8 @@ enum CallbackCommands {
     "move", "Move a waiting callback to another service of the same nation",
     arguments: [callback],
     options: [OptionSpec("--to-service", "NATION/ODS", "New service.", .service), DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet callback move ID --to-service england/X26 --reason mistyped", "The due time is unchanged.")],
+    examples: [.init("quartet callback move ID --to-service england/X26 --reason mistyped",
+      "Move the callback to X26's queue, keeping its due time.")],
     make: { desk in
       let (service, reason) = (try desk.neededService("--to-service", "the service that takes over"), try desk.need("--reason", "why the callback is being moved"))
       return MoveCallback(try await desk.subject(R4.Task.type, "CALLBACK"), to: service, reason: reason)
@@ -121,7 +126,8 @@ enum CallbackCommands {
   private static let cancel = DeskCommand.operation(
     "cancel", "Cancel a callback",
     arguments: [callback], options: [DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet callback cancel ID --reason 'patient came in'", "Nobody calls.")],
+    examples: [.init("quartet callback cancel ID --reason 'patient came in'",
+      "Cancel a callback that is no longer needed.")],
     make: { desk in
       let reason = try desk.need("--reason", "why the callback is no longer needed")
       return CancelCallback(try await desk.subject(R4.Task.type, "CALLBACK"), reason: reason)

@@ -9,26 +9,28 @@ enum DispatchCommands {
     discussion: """
       'quartet encounter dispatch' puts a task into a queue. A dispatcher claims it for a limited time, and passes the \
       claim number to later commands. That number is invalid once the claim has expired and another dispatcher has \
-      claimed the task. 'quartet encounter allocate' claims and sends in one command.
+      claimed the task. 'quartet encounter allocate' claims a task and sends a unit in one command.
       """,
     examples: [
       .init("quartet dispatch list england/RX6", "Waiting calls, most urgent first."),
-      .init("quartet dispatch unit TASK --unit A1 --status on-scene", "A1 has arrived."),
+      .init("quartet dispatch unit TASK --unit A1 --status on-scene", "Record that unit A1 has arrived."),
     ],
     commands: [list, queues, units, claim, release, upgrade, downgrade, unit, find, reject, standDown, move, mutualAid])
 
   private static let list = DeskCommand(
     "list", "List tasks waiting for a unit, most urgent first",
     discussion: """
-      During a cross-border handover, a task is marked and listed in one or both nations. This command completes or \
-      rolls back handovers that were interrupted more than a minute ago.
+      While a task is being handed over to another nation, it is marked 'being handed over', and can appear in both \
+      nations' lists. This command also completes or rolls back handovers that were interrupted more than a minute \
+      ago.
       """,
     arguments: [DeskWords.queue],
     options: [
       OptionSpec("--breaching-in", "TIME", "Tasks whose target falls within this time, soonest first.", .duration),
       DeskWords.follow, DeskWords.limit, DeskWords.at,
     ] + DeskWords.asking,
-    examples: [.init("quartet dispatch list wales/RT4 --breaching-in 5m", "Tasks about to breach.")],
+    examples: [.init("quartet dispatch list wales/RT4 --breaching-in 5m",
+      "List tasks due to miss their response target within five minutes.")],
     work: { desk in
       try await desk.listDispatch(try desk.service(desk.invocation.required(0), called: "NATION/ODS"))
       return .ok
@@ -37,14 +39,15 @@ enum DispatchCommands {
   private static let claim = DeskCommand.operation(
     "claim", "Claim a task for a limited time",
     discussion: """
-      Prints the claim number, for --lease in later commands. The same --user may claim again while the claim lasts; \
-      without --user, only the same request may. A task that is being handed over to another nation can be claimed \
-      there once it has arrived, and otherwise here: after a minute, or at once if that nation is known to be \
-      partitioned.
+      Prints the claim number, for --lease in later commands. While the claim lasts, only the same --user can claim \
+      the task again (or, without --user, a retry with the same --request-id). During a handover to another nation, \
+      claim the task in the receiving nation once it has arrived there. If it has not arrived, the sending nation can \
+      claim it after a minute, or at once if the receiving nation is known to be partitioned.
       """,
     arguments: [DeskWords.task],
     options: [OptionSpec("--for", "TIME", "How long, in whole seconds. Default 2m.", .duration)] + DeskWords.writing,
-    examples: [.init("quartet dispatch claim TASK --user 'desk 7'", "Nobody else sends a unit for two minutes.")],
+    examples: [.init("quartet dispatch claim TASK --user 'desk 7'",
+      "Reserve the task for this dispatcher for two minutes.")],
     make: { desk in
       let claim = ClaimTask(
         try await desk.subject(R4.Task.type, "TASK"), holder: try desk.holder(),
@@ -57,7 +60,8 @@ enum DispatchCommands {
   private static let release = DeskCommand.operation(
     "release", "Return a claimed task to the queue",
     arguments: [DeskWords.task], options: [DeskWords.lease] + DeskWords.writing,
-    examples: [.init("quartet dispatch release TASK --lease 1", "Another dispatcher can claim it.")],
+    examples: [.init("quartet dispatch release TASK --lease 1",
+      "Give up claim 1, so that another dispatcher can claim the task.")],
     make: { desk in
       let lease = try desk.neededLease()
       return ReleaseTask(try await desk.subject(R4.Task.type, "TASK"), lease: lease)
@@ -67,10 +71,12 @@ enum DispatchCommands {
   private static let upgrade = DeskCommand.operation(
     "upgrade", "Make a task more urgent",
     discussion: """
-      Its clock start is kept, so it never moves back in the queue. A less urgent code is refused: use downgrade.
+      The task's waiting time still counts from its original start, so it never moves back in the queue. A less urgent \
+      code is refused: use downgrade.
       """,
     arguments: [DeskWords.task], options: [DeskWords.priority, DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet dispatch upgrade TASK --priority C1 --reason 'not breathing'", "To the front.")],
+    examples: [.init("quartet dispatch upgrade TASK --priority C1 --reason 'not breathing'",
+      "Change the task's priority to C1, the most urgent.")],
     make: { desk in
       let (task, priority, reason) = try await desk.reprioritising()
       return UpgradePriority(of: task, to: priority, reason: reason)
@@ -79,9 +85,10 @@ enum DispatchCommands {
 
   private static let downgrade = DeskCommand.operation(
     "downgrade", "Make a task less urgent",
-    discussion: "A repeat caller gets at least a clinician's callback.",
+    discussion: "A repeat caller's priority is never set lower than that of a callback from a clinician.",
     arguments: [DeskWords.task], options: [DeskWords.priority, DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet dispatch downgrade TASK --priority C3 --reason 'validated by CAS'", "After a review.")],
+    examples: [.init("quartet dispatch downgrade TASK --priority C3 --reason 'validated by CAS'",
+      "Lower the task's priority to C3 after a clinical review.")],
     make: { desk in
       let (task, priority, reason) = try await desk.reprioritising()
       return DowngradePriority(of: task, to: priority, reason: reason)
@@ -91,9 +98,10 @@ enum DispatchCommands {
   private static let unit = DeskCommand.operation(
     "unit", "Update a unit's status",
     discussion: """
-      The leading unit's status is the task's. On-scene puts an encounter of the same nation in progress. \
-      Each unit is cleared separately: \
-      another unit then takes the lead, and clearing the last one ends the task. A status cannot go backwards.
+      A task can have several units, and takes its status from the leading one. The status on-scene also sets the \
+      encounter to in-progress, if it is stored in the same nation. The status clear frees only the named unit. If \
+      that was the leading unit, another takes the lead, and clearing the last unit ends the task. A status cannot go \
+      backwards.
       """,
     arguments: [DeskWords.task],
     options: [
@@ -103,8 +111,9 @@ enum DispatchCommands {
         .word(UnitStatus.allCases.map(\.rawValue))),
     ] + DeskWords.writing,
     examples: [
-      .init("quartet dispatch unit TASK --unit A1 --status conveying", "On the way to hospital."),
-      .init("quartet dispatch unit TASK --unit A1 --status clear", "Done: A1 is free."),
+      .init("quartet dispatch unit TASK --unit A1 --status conveying",
+        "Record that A1 is taking the patient to hospital."),
+      .init("quartet dispatch unit TASK --unit A1 --status clear", "Record that A1 has finished and is free."),
     ],
     make: { desk in
       guard let status = try desk.member("--status", of: UnitStatus.self) else {
@@ -129,16 +138,16 @@ enum DispatchCommands {
   private static let reject = DeskCommand(
     "reject", "Requeue a task that its unit cannot start or finish",
     discussion: """
-      The unit is freed, and the others stay. Without another unit, the task returns to its old position \
-      in the queue. With --unit or --lease it is refused if \
-      another unit or claim has followed, so a late crew cannot take the task from its successor. It is refused once \
-      the patient is on board.
+      Frees the unit. Any other units stay on the task; if there are none, the task returns to its old position in the \
+      queue. Give --unit or --lease so that a delayed command is refused if the task has since passed to another unit \
+      or claim. A unit cannot reject a task once the patient is on board.
       """,
     arguments: [DeskWords.task],
     options: [
       DeskWords.reason, OptionSpec("--unit", "CALLSIGN", "The unit that cannot go. Default the leading one.", .callsign), DeskWords.lease,
     ] + DeskWords.writing,
-    examples: [.init("quartet dispatch reject TASK --unit A1 --reason 'broken down'", "To be sent again.")],
+    examples: [.init("quartet dispatch reject TASK --unit A1 --reason 'broken down'",
+      "Take A1 off the task, so that another unit can be sent.")],
     work: { desk in
       let reason = try desk.need("--reason", "why the unit cannot go")
       let task = try await desk.subject(R4.Task.type, "TASK")
@@ -156,7 +165,8 @@ enum DispatchCommands {
     "stand-down", "Cancel a task that no longer needs an ambulance",
     discussion: "Frees its units. The same as 'quartet encounter allocate TASK --stand-down'.",
     arguments: [DeskWords.task], options: [DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet dispatch stand-down TASK --reason 'went by car'", "No ambulance is sent.")],
+    examples: [.init("quartet dispatch stand-down TASK --reason 'went by car'",
+      "Cancel the task, and free its units.")],
     make: { desk in
       let reason = try desk.need("--reason", "why no ambulance is needed any more")
       return StandDown(try await desk.subject(R4.Task.type, "TASK"), reason: reason)
@@ -169,24 +179,27 @@ enum DispatchCommands {
 
   private static let move = DeskCommand(
     "move", "Move a waiting task to the queue of another service",
-    discussion: "It keeps its rank, clock and deadline. The same as 'quartet dispatch mutual-aid'.",
+    discussion: "The task keeps its urgency, waiting time and deadline. The same as 'quartet dispatch mutual-aid'.",
     arguments: [DeskWords.task],
     options: [OptionSpec("--to-service", "NATION/ODS", "New service.", .service), DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet dispatch move TASK --to-service england/RX6 --reason mistyped", "Out of the wrong queue.")],
+    examples: [.init("quartet dispatch move TASK --to-service england/RX6 --reason mistyped",
+      "Move a task that was queued for the wrong service.")],
     work: { try await $0.mutualAid() })
 
   private static let mutualAid = DeskCommand(
     "mutual-aid", "Hand a task over to another service, of this nation or another",
     discussion: """
-      Within a nation the task changes queue. In another nation a new task replaces it, with the same rank, clock and \
-      deadline, and can be claimed once the old one has ended. After an interruption the task stays listed, and at \
-      most one nation can claim it. To finish, repeat the command with the same --request-id, or run 'dispatch list' \
-      or 'encounters check' after a minute. Prints the id of the active task.
+      Within a nation, the task moves to the other service's queue. Across nations, a new task in the receiving nation \
+      replaces it, with the same urgency, waiting time and deadline. The new task can be claimed once the old one has \
+      ended. If the handover is interrupted, the task stays listed, and at most one nation can claim it. To finish, \
+      repeat the command with the same --request-id, or run 'dispatch list' or 'encounters check' after a minute. \
+      Prints the id of the active task.
       """,
     arguments: [DeskWords.task],
     options: [OptionSpec("--to-service", "NATION/ODS", "New service.", .service), DeskWords.reason] + DeskWords.writing,
     examples: [
-      .init("quartet dispatch mutual-aid TASK --to-service wales/RT4 --reason 'nearer'", "Over the border.")
+      .init("quartet dispatch mutual-aid TASK --to-service wales/RT4 --reason 'nearer'",
+        "Hand the task over to a Welsh service.")
     ],
     work: { try await $0.mutualAid() })
 }

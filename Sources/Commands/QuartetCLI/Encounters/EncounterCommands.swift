@@ -37,11 +37,13 @@ enum EncounterCommands {
   private static let move = DeskCommand.operation(
     "move", "Advance an encounter's status",
     discussion: """
-      arrive: a planned patient is now waiting. attend: a clinician is with the patient. leave: the patient is under \
-      observation. come-back: that has ended. 'quartet encounter transfer' moves it to another service.
+      STEP says what has happened. Use 'arrive' when an expected patient has arrived and is waiting, and 'attend' when \
+      a clinician is with the patient. Use 'leave' when the patient goes under observation, and 'come-back' when the \
+      observation ends. To move an encounter to another service, use 'quartet encounter transfer'.
       """,
     arguments: [DeskWords.encounter, ArgumentSpec("STEP", "arrive, attend, leave or come-back.", .one, .word(steps.map(\.key)))],
-    options: DeskWords.writing, examples: [.init("quartet encounter move ID attend", "A clinician has begun.")],
+    options: DeskWords.writing, examples: [.init("quartet encounter move ID attend",
+      "Record that a clinician is with the patient.")],
     make: { desk in
       guard let step = steps.first(where: { $0.key == desk.invocation.required(1) })?.value else {
         throw CommandFailure.usage("STEP takes \(steps.map(\.key).joined(separator: ", "))")
@@ -59,7 +61,8 @@ enum EncounterCommands {
     arguments: [DeskWords.encounter],
     options: [OptionSpec("--to-service", "NATION/ODS", "New service.", .service), DeskWords.reason] + DeskWords.writing,
     examples: [
-      .init("quartet encounter transfer ID --to-service england/W97003 --reason 'own practice is open'", "To a practice.")
+      .init("quartet encounter transfer ID --to-service england/W97003 --reason 'own practice is open'",
+        "Hand the encounter over to a GP practice.")
     ],
     make: { desk in
       let service = try desk.neededService("--to-service", "the service that takes over")

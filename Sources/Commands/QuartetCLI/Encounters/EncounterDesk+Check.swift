@@ -7,10 +7,13 @@ extension EncounterCommands {
   static let check = DeskCommand(
     "check", "Check the invariants of all encounters",
     discussion: """
-      Services keep running. Violations are reported by rule, resource and row, without their contents, and give exit \
-      code 1. Anything that may be an operation in progress is only a note. Cross-border requests interrupted more \
-      than a minute ago are completed or rolled back, and handed-over tasks get their calls' changes. Nothing else is \
-      changed.
+      Services can keep running during the check. Each violation is reported with its rule, resource and row, but not \
+      their contents, and makes the exit code 1. A finding that an operation still in progress could explain is \
+      reported only as a note.
+
+      The check makes two kinds of repair, and changes nothing else. It completes or rolls back cross-border requests \
+      that were interrupted more than a minute ago. It also updates handed-over tasks that missed a change to their \
+      call, such as a new address.
       """,
     options: [
       OptionSpec(
@@ -26,11 +29,15 @@ extension EncounterCommands {
   static let rebuild = DeskCommand(
     "rebuild", "Rebuild the indexes from the resources",
     discussion: """
-      Services can keep running: a row is written only if it and its resources are unchanged since they were read. \
-      Exit code 75: some rows remain.
+      Services can keep running, because an index row is rewritten only if neither it nor its resources have changed \
+      since the command read them. Exit code 75: some index rows could not be repaired.
       """,
     options: DeskWords.reading,
-    examples: [.init("quartet encounters rebuild", "After 'quartet encounters check' reports violations of rule 15.")],
+    examples: [
+      .init(
+        "quartet encounters rebuild",
+        "Repair the indexes after 'quartet encounters check' reports wrong index rows (rule 15).")
+    ],
     work: { try await $0.rebuild() })
 }
 

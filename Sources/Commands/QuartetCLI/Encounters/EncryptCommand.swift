@@ -14,12 +14,17 @@ enum EncryptCommand {
       feature level 3.
 
       First add the new key to the key file of every service: one that lacks it stops working. 'quartet serve' logs \
-      that it has reloaded the file, and other services need a restart. \
-      Afterwards remove "clear" or the old key from the files. Earlier values stay in the history and on the disks. \
-      cluster/ENCRYPTION.md has all the steps. Exit code 75 if rows could not be decrypted and were skipped.
+      that it has reloaded the file, and other services need a restart. When this command has finished, remove the old \
+      key, or the entry "clear" that allows plaintext, from the key files. Earlier values stay in the history and on \
+      the disks. cluster/ENCRYPTION.md has all the steps. Exit code 75 if rows could not be decrypted and were \
+      skipped.
       """,
     options: DeskWords.reading + [OptionSpec("--yes", nil, "Do not ask for confirmation.")],
-    examples: [.init("quartet encounters encrypt --index-keys index-keys.json", "Once every service has this file.")],
+    examples: [
+      .init(
+        "quartet encounters encrypt --index-keys index-keys.json",
+        "Encrypt with the file's last data key, once every service has this file.")
+    ],
     work: { try await run($0) })
 
   /// Throws if the cluster's feature level is known and too low for encryption. A leader of an older version would

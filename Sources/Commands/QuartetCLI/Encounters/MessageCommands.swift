@@ -11,7 +11,7 @@ enum MessageCommands {
       one to the prescription service (eps). Quartet sends nothing itself: a sender claims a message, sends it, and \
       acknowledges it.
       """,
-    examples: [.init("quartet outbox list --nation england", "What is due now.")],
+    examples: [.init("quartet outbox list --nation england", "List England's messages that are due to be sent.")],
     commands: [list, claim, acknowledge, putBack, giveUp])
 
   private static let message = ArgumentSpec("MESSAGE", "Its id, or Communication/ID.")
@@ -58,7 +58,7 @@ enum MessageCommands {
     discussion: "Prints the claim number, for --lease. 'quartet kv get r/Communication/ID' has the message.",
     arguments: [message],
     options: [OptionSpec("--for", "TIME", "How long, in whole seconds. Default 1m.", .duration)] + DeskWords.writing,
-    examples: [.init("quartet outbox claim ID --user sender-1", "Nobody else sends it for a minute.")],
+    examples: [.init("quartet outbox claim ID --user sender-1", "Reserve the message for this sender for a minute.")],
     make: { desk in
       ClaimMessage(
         try await desk.subject(R4.Communication.type, "MESSAGE"), holder: try desk.holder(),
@@ -69,7 +69,9 @@ enum MessageCommands {
   private static let acknowledge = DeskCommand.operation(
     "acknowledge", "Record that a message was sent",
     arguments: [message], options: [DeskWords.lease] + DeskWords.writing,
-    examples: [.init("quartet outbox acknowledge ID --lease 1", "It leaves the outbox.")],
+    examples: [
+      .init("quartet outbox acknowledge ID --lease 1", "Mark the message as sent, which removes it from the outbox.")
+    ],
     make: { desk in
       let lease = try desk.neededLease()
       return AcknowledgeMessage(try await desk.subject(R4.Communication.type, "MESSAGE"), lease: lease)
@@ -80,7 +82,10 @@ enum MessageCommands {
     "put-back", "Requeue a message that could not be sent",
     arguments: [message],
     options: [DeskWords.lease, OptionSpec("--due", "TIME", "When to retry.", .moment)] + DeskWords.writing,
-    examples: [.init("quartet outbox put-back ID --lease 1 --due 2026-01-10T10:00:00Z", "Retry at ten.")],
+    examples: [
+      .init(
+        "quartet outbox put-back ID --lease 1 --due 2026-01-10T10:00:00Z", "Requeue it for another attempt at 10:00.")
+    ],
     make: { desk in
       let lease = try desk.neededLease()
       guard let due = try desk.moment("--due") else {
@@ -93,7 +98,9 @@ enum MessageCommands {
   private static let giveUp = DeskCommand.operation(
     "give-up", "Remove a message from the outbox for manual delivery",
     arguments: [message], options: [DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet outbox give-up ID --reason 'told by telephone'", "It is not sent.")],
+    examples: [
+      .init("quartet outbox give-up ID --reason 'told by telephone'", "Remove the message without sending it.")
+    ],
     make: { desk in
       let reason = try desk.need("--reason", "why the message will not be sent")
       return GiveUpMessage(try await desk.subject(R4.Communication.type, "MESSAGE"), reason: reason)

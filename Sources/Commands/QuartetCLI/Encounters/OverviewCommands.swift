@@ -7,8 +7,8 @@ extension DispatchCommands {
   static let queues = DeskCommand(
     "queues", "List all non-empty queues",
     discussion: """
-      Shows ambulance and callback queues, so that a task under a mistyped service is seen. Exit code 75 if a nation did \
-      not answer.
+      Shows the ambulance and callback queues of all services. Use it to find a task that was queued under a mistyped \
+      service code. Exit code 75 if a nation did not answer.
       """,
     options: [OptionSpec("--nation", "NATION", "Only this nation. Default all four.", .nation)] + DeskWords.asking,
     examples: [.init("quartet dispatch queues", "Check that every queue has a dispatcher.")],

@@ -8,12 +8,13 @@ enum PatientCommands {
   static let group = DeskGroup(
     "patient", "Find patients in all nations, link callers to them, merge records",
     discussion: """
-      Numbers and names are looked up by keyed hashes, never stored in keys. \
-      'quartet fhir export --patient ID' has the whole record.
+      Patients' numbers and names are indexed by keyed hashes, so they never appear in row keys. To get a patient's \
+      whole record, run 'quartet fhir export --patient ID'.
       """,
     examples: [
       .init("quartet patient find 9434765919", "Search all four nations."),
-      .init("quartet patient link ID --encounter ENCOUNTER", "The unknown caller is this patient."),
+      .init("quartet patient link ID --encounter ENCOUNTER",
+        "Assign an unidentified caller's encounter to this patient."),
     ],
     commands: [find, match, list, accesses, register, amend, correctNumber, link, merge, release, hold, holds, erase])
 
@@ -57,7 +58,7 @@ enum PatientCommands {
       OptionSpec("--nation", "NATION", "The record's home nation.", .nation),
       OptionSpec("--patient-file", "FILE", "A Patient resource without an id; '-' for standard input."),
       OptionSpec("--number", "NUMBER", "Instead of a file: NHS, CHI or H&C number."),
-      OptionSpec("--verified", nil, "With --number: it was traced to the person."),
+      OptionSpec("--verified", nil, "With --number: it was verified (traced) as this person's."),
     ] + DeskWords.making,
     examples: [.init("quartet patient register --nation wales --patient-file patient.json", "Prints the record's id.")],
     make: { try $0.registering() },
@@ -66,10 +67,10 @@ enum PatientCommands {
   private static let link = DeskCommand.operation(
     "link", "Link an encounter to a patient",
     discussion: """
-      A record that was made with the call is merged into the patient's, unless it describes somebody else. The call \
-      counts as the patient's. The answer includes a new repeat-caller check.
-      With --reason it corrects the patient of any call, even one that has ended. Its orders, findings and allergies \
-      follow, and warnings name what does not.
+      Makes PATIENT the patient of the call, and repeats the repeat-caller check. If a placeholder patient record was \
+      created with the call, it is merged into PATIENT's record, unless it describes somebody else. With --reason, the \
+      command corrects the patient of any call, even one that has ended. The call's orders, findings and allergies \
+      move to PATIENT too, and warnings name any that were not moved.
       """,
     arguments: [patient],
     options: [OptionSpec("--encounter", "ID", "Which encounter."), DeskWords.reason] + DeskWords.writing,
@@ -87,22 +88,23 @@ enum PatientCommands {
   private static let merge = DeskCommand(
     "merge", "Merge two records of the same person",
     discussion: """
-      The first becomes inactive and points to the second, which points back; its encounters are unchanged. Of two \
-      merges in opposite directions, one is refused.
+      DUPLICATE becomes inactive, and the two records are linked to each other. The encounters of DUPLICATE are not \
+      changed. If one command merges A into B and another merges B into A, one of them is refused.
       """,
     arguments: [ArgumentSpec("DUPLICATE", "The record to deactivate."), ArgumentSpec("SURVIVOR", "The record to keep.")],
     options: DeskWords.writing,
-    examples: [.init("quartet patient merge OTHER ID", "Keep ID.")],
+    examples: [.init("quartet patient merge OTHER ID", "Merge the record OTHER into the record ID.")],
     work: { try await $0.merge() })
 
   private static let release = DeskCommand(
     "release", "Release an NHS, CHI or H&C number whose record was never created",
     discussion: """
-      'quartet encounters check' reports such records. The command is refused while an active record has the number. \
-      Exit code 1 when nobody has it.
+      An interrupted registration can leave a number reserved without a patient record. 'quartet encounters check' \
+      reports such numbers. The command is refused while an active record has the number. Exit code 1: the number was \
+      not reserved.
       """,
     arguments: [ArgumentSpec("NUMBER", "NHS, CHI or H&C number.")], options: DeskWords.reading,
-    examples: [.init("quartet patient release 9434765919", "Another record can have it now.")],
+    examples: [.init("quartet patient release 9434765919", "Free the number for another record.")],
     work: { desk in
       let number = try desk.patientNumber(desk.invocation.required(0), called: "NUMBER")
       let timeout = try desk.invocation.timeout()

@@ -12,8 +12,9 @@ extension PatientCommands {
   static let list: DeskCommand = DeskCommand(
     "list", "List a patient's allergies, medicines, conditions, observations or appointments",
     discussion: """
-      It covers all four nations and all records that are certainly the patient's, and warns of possible ones. It leaves \
-      out what was entered in error. Medicines are prescription items. Exit code 75 when a nation did not answer.
+      It covers all four nations and all records that are certainly the patient's, and warns of other records that \
+      might be. It leaves out what was entered in error. Medicines are prescription items. Exit code 75 when a nation \
+      did not answer.
       """,
     arguments: [
       patient, ArgumentSpec("KIND", kinds.map(\.key).joined(separator: ", ") + ".", .one, .word(kinds.map(\.key))),

@@ -10,7 +10,7 @@ enum PrescriptionCommands {
     discussion: "'quartet encounter prescribe' issues each one once, under a number that is never reused.",
     examples: [
       .init("quartet prescription status 24F5DA-A83008-7EFE6Z", "Its items and their status."),
-      .init("quartet prescription list FH123 --nation england", "What a pharmacy has to do."),
+      .init("quartet prescription list FH123 --nation england", "List the items sent to a pharmacy."),
     ],
     commands: [status, list, SafetyCommands.ofItem, dispense, void, cancel, cancelItem])
 
@@ -27,25 +27,28 @@ enum PrescriptionCommands {
       OptionSpec(
         "--form", "FORM", "electronic (default) or paper.", .word(PrescriptionForm.allCases.map(\.rawValue)))
     ] + DeskWords.asking,
-    examples: [.init("quartet prescription status 24F5DA-A83008-7EFE6Z", "Whether it was dispensed.")],
+    examples: [.init("quartet prescription status 24F5DA-A83008-7EFE6Z",
+      "Check whether a prescription was dispensed.")],
     work: { try await $0.prescriptionStatus() })
 
   private static let list = DeskCommand(
     "list", "List a pharmacy's prescription items, latest first",
     arguments: [ArgumentSpec("ODS", "The pharmacy's code.", .one, .organisation)],
     options: [OptionSpec("--nation", "NATION", "Only those issued in this nation. Default all four.", .nation), DeskWords.limit] + DeskWords.asking,
-    examples: [.init("quartet prescription list FH123 --nation england", "What FH123 was sent.")],
+    examples: [.init("quartet prescription list FH123 --nation england", "List the items sent to the pharmacy FH123.")],
     work: { try await $0.listPrescriptions($0.invocation.required(0)) })
 
   private static let dispense = DeskCommand.operation(
     "dispense", "Record that an item was dispensed",
     discussion: """
-      Read 'quartet prescription safety' first, and record the dispense before you hand the medicine over: it warns of \
-      allergies, expiry and a corrected patient. With --partly, the rest can be dispensed later.
+      Read 'quartet prescription safety' first, and record the dispense before you hand the medicine over, because \
+      this command warns if the patient has allergies, the item has expired, or its call was reassigned to another \
+      patient. With --partly, the rest can be dispensed later.
       """,
     arguments: [item],
     options: [
-      OptionSpec("--pharmacy", "ODS", "Which pharmacy.", .organisation), OptionSpec("--partly", nil, "The rest is still to come."),
+      OptionSpec("--pharmacy", "ODS", "Which pharmacy.", .organisation), OptionSpec("--partly", nil,
+        "Only part of the item is dispensed now."),
       OptionSpec("--quantity", "AMOUNT", "How much is handed over now, as 14 or '50 ml'."),
     ] + DeskWords.writing,
     examples: [.init("quartet prescription dispense ITEM --pharmacy FH123", "Dispensed in full.")],
@@ -69,11 +72,13 @@ enum PrescriptionCommands {
   private static let void = DeskCommand.operation(
     "void", "Mark a dispense as entered in error",
     discussion: """
-      'quartet prescription status' lists the dispenses. An item that has ended stays so, and needs a new prescription. \
-      An open item without another dispense returns to the pharmacy that it was sent to.
+      'quartet prescription status' lists the dispenses. Voiding a dispense never reopens an item that has ended: \
+      issue a new prescription instead. If the item is still open and has no other dispense, it returns to the \
+      pharmacy that it was first sent to.
       """,
     arguments: [ArgumentSpec("DISPENSE", "Its id, or MedicationDispense/ID.")], options: [DeskWords.reason] + DeskWords.writing,
-    examples: [.init("quartet prescription void DISPENSE --reason 'not handed over'", "Its history stays.")],
+    examples: [.init("quartet prescription void DISPENSE --reason 'not handed over'",
+      "Void a dispense that was recorded by mistake.")],
     make: { desk in
       let reason = try desk.need("--reason", "why the dispense is voided")
       return RecordDispense.Voiding(try await desk.subject(R4.MedicationDispense.type, "DISPENSE"), reason: reason)

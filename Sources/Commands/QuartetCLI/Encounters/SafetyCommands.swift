@@ -14,7 +14,7 @@ enum SafetyCommands {
   static let ofEncounter: DeskCommand = DeskCommand(
     "safety", "Show the patient's allergies, alerts, medicines and recent calls", discussion: discussion,
     arguments: [DeskWords.encounter], options: DeskWords.asking,
-    examples: [.init("quartet encounter safety ID", "Before you prescribe or send a unit.")],
+    examples: [.init("quartet encounter safety ID", "Check allergies and alerts before you prescribe or send a unit.")],
     work: { desk in
       let call: ResourceID = try await desk.subject(R4.Encounter.type, "ENCOUNTER")
       return try desk.show(try await desk.store.safetySummary(of: call, timeout: desk.invocation.timeout()))
@@ -23,7 +23,7 @@ enum SafetyCommands {
   static let ofItem: DeskCommand = DeskCommand(
     "safety", "Show the allergies, alerts, medicines and recent calls of an item's patient", discussion: discussion,
     arguments: [ArgumentSpec("ITEM", "Its id, or MedicationRequest/ID.")], options: DeskWords.asking,
-    examples: [.init("quartet prescription safety ITEM", "Before you dispense.")],
+    examples: [.init("quartet prescription safety ITEM", "Check allergies and alerts before you dispense.")],
     work: { desk in
       let item: ResourceID = try await desk.subject(R4.MedicationRequest.type, "ITEM")
       return try desk.show(try await desk.store.safetySummary(ofItem: item, timeout: desk.invocation.timeout()))

@@ -7,11 +7,13 @@ enum SealCommand {
   static let command = DeskCommand(
     "seal", "Bind a new cluster to your index keys",
     discussion: """
-      Stores a key fingerprint (seal). Run it before the first patient is stored. From then on a command or service \
-      with other keys, or with none, is refused. Running it again changes nothing. See 'quartet help index-keys'.
+      Stores a fingerprint of your index keys (the seal) in each nation's keyspace. Run it before the first patient is \
+      stored. From then on a command or service with other keys, or with none, is refused. Running it again changes \
+      nothing. See 'quartet help index-keys'.
 
-      If the fingerprint does not match the services' keys, all operations in its nation stop until an administrator \
-      replaces it. That is refused if the nation's patients were indexed with other keys than those given.
+      If a nation's fingerprint does not match the services' keys, all operations in that nation fail until an \
+      administrator runs this command with --replace. The replacement is refused if the nation's patients were indexed \
+      with different keys from those in --index-keys.
       """,
     options: [
       OptionSpec("--replace", nil, "Replace a mismatched fingerprint."),
@@ -19,8 +21,12 @@ enum SealCommand {
       OptionSpec("--force", nil, "Replace it even if patients were stored under it."),
     ] + DeskWords.reading,
     examples: [
-      .init("quartet encounters seal --index-keys index-keys.json", "Once, after 'quartet cluster init'."),
-      .init("quartet encounters seal --replace --nation wales --index-keys index-keys.json", "After a mismatch."),
+      .init(
+        "quartet encounters seal --index-keys index-keys.json",
+        "Bind a new cluster to these keys, after 'quartet cluster init'."),
+      .init(
+        "quartet encounters seal --replace --nation wales --index-keys index-keys.json",
+        "Replace a wrong fingerprint in Wales."),
     ],
     work: { try await run($0) })
 

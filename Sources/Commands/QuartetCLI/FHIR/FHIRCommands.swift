@@ -23,21 +23,23 @@ enum FHIRCommands {
       A file holds one JSON text (a resource, or a Bundle of type transaction, batch, collection, document, message or \
       searchset), or one such text per line (NDJSON), in UTF-8 or UTF-16, optionally gzipped. Every resource is \
       validated against the structure of FHIR R4. Invalid ones are reported by file, line, path and reason, and \
-      skipped with everything that refers to them. Numbers keep their text, and extensions stay. Fields that R4 does \
-      not define are refused. Bundle entries are imported independently, whatever the bundle's type.
+      skipped with everything that refers to them. Numbers are stored exactly as written, and extensions are kept. \
+      Fields that R4 does not define are refused. Bundle entries are imported independently, whatever the bundle's \
+      type.
 
-      Ids are scoped to their source, because suppliers' ids overlap. --source names the source; a bundle with fullUrl \
-      addresses names its own. A record's source id is stored, so that the next import finds it, and commands take it \
-      as SOURCE/ID. Without a source a resource keeps its id, and one that may be another supplier's is refused. Ids \
-      of entries that are to be created (POST) are placeholders for their bundle. Quartet's own ids are kept, so that \
-      an export can be imported again.
+      Two suppliers can use the same id, so each id is qualified by its source: the system that assigned it. Name the \
+      source with --source; a bundle with fullUrl addresses names its own. The original id is stored with the record, \
+      so that the next import finds the record, and other commands accept it as SOURCE/ID. If no source is named, a \
+      resource keeps its id, but is refused if that id might belong to another supplier's resource. The id of a bundle \
+      entry with the method POST is only a placeholder within that bundle. Quartet's own ids are kept, so that an \
+      export can be imported again.
 
       A patient with a known NHS, CHI or H&C number is matched to that record, unless date of birth, given name, \
       gender or birth order contradict it. Then the patient is refused with the reasons, and so is what refers to the \
       patient. No record ever becomes another person's.
 
-      References are resolved by fullUrl, relative or absolute, with a version, or by a condition \
-      (Patient?identifier=…), across all the files, in any order.
+      References are resolved by fullUrl, relative or absolute, with a version, or by a search (Patient?identifier=…), \
+      across all the files, in any order.
 
       Each resource goes to its patient's home nation. For a new patient, a tag of system \
       https://quartet.example/CodeSystem/home decides, or else the number (CHI: Scotland; H&C: Northern Ireland; NHS: \
@@ -65,7 +67,7 @@ enum FHIRCommands {
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
-      .init("quartet fhir import day.ndjson", "What 'quartet generate' wrote."),
+      .init("quartet fhir import day.ndjson", "Import a file that 'quartet generate' wrote."),
       .init("quartet fhir import a/*.ndjson --source supplier-a", "All files of one supplier."),
       .init("quartet fhir import a.ndjson b.ndjson --source a,b", "Files of two suppliers."),
       .init("quartet fhir import - --json < bundle.json", "The report as JSON."),
@@ -94,9 +96,11 @@ enum FHIRCommands {
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
-      .init("quartet fhir export --out all.ndjson", "All four nations."),
-      .init("quartet fhir export --type Patient,Encounter --nation wales", "To standard output."),
-      .init("quartet fhir export --max-age 30d --node wales-1 --out all.ndjson", "What a surviving node has."),
+      .init("quartet fhir export --out all.ndjson", "Export all four nations to a file."),
+      .init("quartet fhir export --type Patient,Encounter --nation wales",
+        "Print the patients and encounters of Wales."),
+      .init("quartet fhir export --max-age 30d --node wales-1 --out all.ndjson",
+        "Export one node's copy of the data, without a quorum."),
     ],
     action: .asynchronous { try await FHIRExport($0).run() })
 

@@ -31,7 +31,8 @@ enum GenerateCommand {
     ],
     examples: [
       .init("quartet generate --encounters 10000 --out day.ndjson", "60,000 resources in a file."),
-      .init("quartet generate --encounters 100 --full | quartet fhir import -", "Straight into the cluster."),
+      .init("quartet generate --encounters 100 --full | quartet fhir import -",
+        "Generate 100 encounters, and import them."),
     ],
     action: .blocking { try run($0) })
 

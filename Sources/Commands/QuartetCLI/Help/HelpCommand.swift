@@ -5,7 +5,7 @@ import QuartetJSON
 enum HelpCommand {
   static let version = CommandSpec(
     "version", "Print the program's version and whether it is optimised",
-    examples: [.init("quartet version --json", "For programs.")],
+    examples: [.init("quartet version --json", "Print the version as JSON.")],
     action: .blocking { invocation in
       let range = Versions.protocolRange
       if invocation.isJSON {

@@ -54,7 +54,7 @@ enum KVCommands {
       """,
     arguments: [keyArgument], options: [revision] + forms + [hexKeys] + reading,
     examples: [
-      .init("quartet kv get r/Patient/1 --keyspace wales > patient.json", "The bytes that were put."),
+      .init("quartet kv get r/Patient/1 --keyspace wales > patient.json", "Save a value to a file, byte for byte."),
       .init("quartet kv get r/Patient/1 --revision 42 --json", "An earlier revision, with metadata."),
       .init(
         "quartet kv get r/Patient/1 --consistency stale --max-age 1s --node wales-1",
@@ -65,9 +65,9 @@ enum KVCommands {
   private static let range = CommandSpec(
     "range", "Print the rows of a range of keys",
     discussion: """
-      Without arguments: the whole keyspace. START alone: from it onward. START and END: up to, not including, END. \
-      START with --prefix: every key with that prefix. One line for each key: key, a tab, value; unprintable bytes \
-      appear as \\xNN. Long ranges are read in pages, all at one revision.
+      Without arguments it prints the whole keyspace. With START it prints the keys from START onward, and stops \
+      before END if that is given. With --prefix it prints every key that begins with START. Each line has a key, a \
+      tab and the value; unprintable bytes appear as \\xNN. Long ranges are read in pages, all at one revision.
       """,
     arguments: [
       ArgumentSpec("START", "The first key, or the prefix.", .optional),
@@ -83,7 +83,7 @@ enum KVCommands {
     ] + forms + [hexKeys] + reading,
     examples: [
       .init("quartet kv range r/Patient/ --prefix --keys-only --keyspace scotland", "List the patients' keys."),
-      .init("quartet kv range --count --keyspace england", "How many keys?"),
+      .init("quartet kv range --count --keyspace england", "Count the keys in a keyspace."),
     ],
     action: .asynchronous { try await KVReads(invocation: $0).range() })
 
@@ -102,11 +102,12 @@ enum KVCommands {
     "outcome", "Look up the outcome of a request",
     discussion: """
       Works for requests sent with --request-id (or X-Request-ID over HTTP), from any node, even if the sender is \
-      gone. Exit code 1: it was refused and changed nothing; or its idempotency key is unknown, so it has not been \
-      applied yet or the key has expired.
+      gone. Exit code 1 means that the request was refused and changed nothing, or that the cluster has no record of \
+      it. A request has no record if it has not been applied yet, or if its idempotency key has expired.
       """,
     arguments: [ArgumentSpec("REQUEST-ID", "The request's idempotency key.", .one, .identifier)], options: reading,
-    examples: [.init("quartet kv outcome 8f14e45f-ceea-467f-a0d6-6f1a2b3c4d5e", "Was it applied, and where?")],
+    examples: [.init("quartet kv outcome 8f14e45f-ceea-467f-a0d6-6f1a2b3c4d5e",
+      "Show whether the request was applied, and at which revision.")],
     action: .asynchronous { try await KVReads(invocation: $0).outcome() })
 
   private static let put = CommandSpec(
@@ -124,9 +125,9 @@ enum KVCommands {
       hexKeys,
     ] + writing,
     examples: [
-      .init("quartet kv put greeting hello", "A word."),
-      .init("quartet kv put r/Patient/1 --file patient.json --keyspace wales", "A file."),
-      .init("date | quartet kv put now -", "Standard input."),
+      .init("quartet kv put greeting hello", "Store a text value."),
+      .init("quartet kv put r/Patient/1 --file patient.json --keyspace wales", "Store a file's contents."),
+      .init("date | quartet kv put now -", "Store what is read from standard input."),
       .init(
         "quartet kv put r/Task/7 open --request-id 8f14e45f-ceea-467f-a0d6-6f1a2b3c4d5e --keep-for 1h",
         "Safe to repeat, from any machine, for an hour."),
@@ -136,9 +137,9 @@ enum KVCommands {
   private static let delete = CommandSpec(
     "delete", "Delete one key or a range",
     discussion: """
-      KEY alone: that key. KEY and END: from KEY up to, not including, END. KEY with --prefix: every key with that \
-      prefix; an empty prefix is refused without --all. A range deletes at most 10,000 keys, or none. Deleting nothing \
-      is not an error.
+      Deletes KEY. With END it deletes the keys from KEY up to, but not including, END. With --prefix it deletes every \
+      key that begins with KEY; an empty prefix also needs --all. If a range has more than 10,000 keys, the command is \
+      refused and deletes none. Deleting nothing is not an error.
       """,
     arguments: [
       ArgumentSpec("KEY", "The key, the first key, or the prefix."),
@@ -151,7 +152,8 @@ enum KVCommands {
       OptionSpec("--plan", nil, "List the keys that would be deleted, and change nothing."),
       hexKeys,
     ] + writing,
-    examples: [.init("quartet kv delete draft/ --prefix --keyspace wales", "All drafts.")],
+    examples: [.init("quartet kv delete draft/ --prefix --keyspace wales",
+      "Delete every key that begins with draft/.")],
     action: .asynchronous { try await KVWrites(invocation: $0).delete() })
 
   private static let txn = CommandSpec(
@@ -173,6 +175,6 @@ enum KVCommands {
       """,
     arguments: [ArgumentSpec("REVISION", "The revision to compact through, or 'newest'.")],
     options: [OptionSpec("--plan", nil, "Count the values that would be discarded, and change nothing.")] + writing,
-    examples: [.init("quartet kv compact 12000 --keyspace england", "Keep only later history.")],
+    examples: [.init("quartet kv compact 12000 --keyspace england", "Discard the history up to revision 12000.")],
     action: .asynchronous { try await KVWrites(invocation: $0).compact() })
 }

@@ -20,11 +20,15 @@ enum WatchCommand {
       OptionSpec("--prefix", nil, "KEY is a prefix."),
       OptionSpec("--after", "REVISION", "Begin with the changes after this revision. Default now.", .wholeNumber),
       OptionSpec("--previous", nil, "Also print the row that each change replaced."),
-      OptionSpec("--limit", "N", "End with the revision that has the Nth change. Default: never.", .wholeNumber),
+      OptionSpec(
+        "--limit", "N", "Stop after N changes, but finish printing the last revision. Default: never stop.",
+        .wholeNumber),
     ] + KVCommands.forms + [KVCommands.hexKeys] + KVCommands.base,
     examples: [
       .init("quartet kv watch rota/ --prefix --keyspace wales", "All changes of the rota from now on."),
-      .init("quartet kv watch rota/ --prefix --after 4200 --previous --json", "Resume, for a script."),
+      .init(
+        "quartet kv watch rota/ --prefix --after 4200 --previous --json",
+        "Resume after revision 4200, and print old and new values as JSON."),
     ],
     action: .asynchronous { try await run($0) })
 

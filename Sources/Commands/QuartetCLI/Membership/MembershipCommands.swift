@@ -9,7 +9,8 @@ enum MembershipCommands {
 
   static let lossOption = OptionSpec(
     "--accept-loss-of", "LIST",
-    "Failures that the cluster need no longer tolerate: 'supplier B, nation wales, node wales-1'.")
+    "Allow the change even if the cluster then cannot survive these failures, as in 'supplier B, nation "
+      + "wales, node wales-1'.")
 
   private static let options = [
     OptionSpec("--plan", nil, "Show what would change, and change nothing."),
@@ -37,8 +38,8 @@ enum MembershipCommands {
       OptionSpec("--by", "ADDRESS", "The new node's client address, if it is not NODE's. It may have another name.")
     ] + options,
     examples: [
-      .init("quartet cluster replace england-2", "The same machine with a new disk."),
-      .init("quartet cluster replace england-2 --by 10.1.3.7:7400", "Another machine."),
+      .init("quartet cluster replace england-2", "Replace a node that has a new disk in the same machine."),
+      .init("quartet cluster replace england-2 --by 10.1.3.7:7400", "Replace it with a node on another machine."),
     ],
     action: .asynchronous { invocation in
       let old = try name(invocation.required(0))
@@ -58,7 +59,11 @@ enum MembershipCommands {
     "remove", "Remove a node from the cluster",
     discussion: "The node first transfers any leadership. It can rejoin only with an empty disk.\n\n\(common)",
     arguments: [ArgumentSpec("NODE", "The node to remove. It may be up or down.")], options: options,
-    examples: [.init("quartet cluster remove wales-2 --accept-loss-of 'supplier A'", "Quorum then needs A.")],
+    examples: [
+      .init(
+        "quartet cluster remove wales-2 --accept-loss-of 'supplier A'",
+        "Remove a node, accepting that an outage of supplier A would then stop writes.")
+    ],
     action: .asynchronous { invocation in
       let node = try name(invocation.required(0))
       return try await MembershipChange.run(invocation) { try $0.remove(node) }
@@ -68,15 +73,15 @@ enum MembershipCommands {
     "apply", "Change the cluster to match a topology file",
     discussion: """
       Adds the nodes that are new in the file, replaces those that answer with an empty disk, and removes those that \
-      the file lacks, as one membership change. It also records addresses, labels and the goals under 'survives', and \
-      places the voters as 'ruled-at-home' says. On a terminal it asks before it removes a node, lowers a goal or \
-      changes which nations have a local quorum.
+      the file lacks, as one membership change. It also records addresses, labels and the survival goals ('survives'), \
+      and gives a local quorum to the nations listed under 'ruled-at-home'. On a terminal it asks before it removes a \
+      node, lowers a goal or changes which nations have a local quorum.
 
       \(common)
       """,
     arguments: [ArgumentSpec("FILE", "A topology file.")],
     options: [OptionSpec("--yes", nil, "Do not ask for confirmation.")] + options,
-    examples: [.init("quartet cluster apply nodes.topology --plan", "Show the difference.")],
+    examples: [.init("quartet cluster apply nodes.topology --plan", "Show how the file differs from the cluster.")],
     action: .asynchronous { invocation in
       let file = try TopologyFile(reading: invocation.required(0))
       return try await MembershipChange.run(invocation, asksFirst: !invocation.has("--yes")) {

@@ -8,7 +8,8 @@ import QuartetTopology
 enum SettingsCommand {
   static let spec = CommandSpec(
     "settings", "Print a node's settings file from a topology",
-    discussion: "For /etc/quartet/node.conf. It expects root.pem, node.pem and node.key in /etc/quartet/tls.",
+    discussion: "Save the output as /etc/quartet/node.conf. The settings expect root.pem, node.pem and node.key in "
+      + "/etc/quartet/tls.",
     arguments: [ArgumentSpec("NODE", "The node's name.")],
     options: [OptionSpec("--topology", "FILE", "A topology file that describes the nodes.")],
     examples: [.init("quartet cluster settings wales-1 --topology nodes.topology", "The settings of wales-1.")],

@@ -22,9 +22,10 @@ enum SupplierCommands {
   private static let isolate = CommandSpec(
     "isolate", "Block a supplier's nodes, services, people and tokens",
     discussion: """
-      Shows the plan, and asks on a terminal. Then the other nodes close all connections of the supplier, take over \
-      leadership, refuse its certificates permanently, and drop its votes in one membership change. The supplier's \
-      nodes need not answer. Survival goals do not block it.
+      Shows the plan and, on a terminal, asks for confirmation. Then the other nodes close all connections of the \
+      supplier, take over leadership, refuse its certificates permanently, and drop its votes in one membership \
+      change. The supplier's nodes need not answer. The isolation goes ahead even if the cluster then misses its \
+      survival goals.
 
       It refuses if the other reachable nodes are not a quorum. It exits with 75 if a nation with a local quorum is \
       partitioned and cannot apply it yet. It is safe to repeat. Only 'quartet cluster readmit' reverses it, with new \
@@ -32,18 +33,23 @@ enum SupplierCommands {
       """,
     arguments: arguments,
     options: [OptionSpec("--reason", "TEXT", "The reason, which status shows to everybody."), yes] + options,
-    examples: [.init("quartet cluster isolate supplier B --reason ransomware", "Writes continue.")],
+    examples: [
+      .init(
+        "quartet cluster isolate supplier B --reason ransomware",
+        "Lock out supplier B, while the other nodes keep taking writes.")
+    ],
     action: .asynchronous { try await runIsolation($0) })
 
   private static let readmit = CommandSpec(
     "readmit", "Readmit an isolated supplier with a new authority and empty nodes",
     discussion: """
       First issue the supplier a new authority and new keys, and start its nodes with empty data directories. They \
-      copy all data as learners, are compared with the other nodes, and only then vote. Everything that the supplier \
-      had before stays refused.
+      copy all data as learners, are compared with the other nodes, and only then vote. The supplier's old credentials \
+      and disks stay refused.
 
-      If the command is interrupted, the nodes stay learners: repeat it. From then on only the authorities that this \
-      command has named are accepted, so run it again when the supplier changes its authority's key.
+      If the command is interrupted, the nodes stay learners: repeat it. After a readmission, the cluster accepts the \
+      supplier's certificates only from authorities that were given with --authority. So run the command again \
+      whenever the supplier changes its authority's key.
       """,
     arguments: arguments,
     options: [
@@ -52,7 +58,10 @@ enum SupplierCommands {
         "--nodes", "ADDRESSES", "The empty nodes' client addresses, comma-separated. Default: the previous ones."),
       MembershipCommands.lossOption,
     ] + options,
-    examples: [.init("quartet cluster readmit supplier B --authority pki/b/authority.pem", "All its nodes.")],
+    examples: [
+      .init(
+        "quartet cluster readmit supplier B --authority pki/b/authority.pem", "Readmit supplier B with all its nodes.")
+    ],
     action: .asynchronous { try await runReadmission($0) })
 
   private static let drill = CommandSpec(
@@ -61,12 +70,13 @@ enum SupplierCommands {
       Asks for confirmation on a terminal. Then the other nodes stop talking to the supplier's nodes, while the \
       command writes to every keyspace. Its writes change no row. The supplier's services keep their connections.
 
-      A nation's drill partitions it in the same way. If the nation has a local quorum, its own nodes must keep \
-      writing to its keyspace. If they stop for 2 s, the command ends the drill.
+      With 'nation', the drill cuts that nation's nodes off from the others in the same way. If the nation has a local \
+      quorum, its own nodes must keep writing to its keyspace. If they stop for 2 s, the command ends the drill.
 
       Each node ends the drill by itself after 30 s, and at once if a keyspace loses its quorum. The command refuses \
-      unless status says that the supplier may be lost. Exit code 0: passed, and status shows that from now on; 75: \
-      not proven.
+      to start unless 'quartet cluster status' says that writes survive the loss of the supplier. Exit code 0: the \
+      drill passed, which 'quartet cluster status' shows from then on; 75: the drill did not prove that writes \
+      continue.
       """,
     arguments: [
       ArgumentSpec("WHAT", "The word 'supplier' or 'nation'.", .one, .word(["supplier", "nation"])),
@@ -78,8 +88,9 @@ enum SupplierCommands {
       yes,
     ] + options,
     examples: [
-      .init("quartet cluster drill supplier B", "Writes pause as in an election."),
-      .init("quartet cluster drill nation northern-ireland", "As if its sea cables were cut."),
+      .init("quartet cluster drill supplier B", "Simulate an outage of supplier B. Writes pause briefly."),
+      .init(
+        "quartet cluster drill nation northern-ireland", "Simulate a network partition that cuts off Northern Ireland."),
     ],
     action: .asynchronous { try await runDrill($0) })
 

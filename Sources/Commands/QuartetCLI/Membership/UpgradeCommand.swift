@@ -11,13 +11,13 @@ enum UpgradeCommand {
     discussion: """
       Until the cluster's feature level is raised, nodes write only what the previous version can read. --finish \
       raises it to the highest level that every node supports. After that no node can be downgraded. It is refused \
-      (exit code 2) while a node does not answer or still has to be upgraded. The column MAY STOP NOW says whether \
-      writes continue without a node.
+      (exit code 2) while a node does not answer or still has to be upgraded. The column MAY STOP NOW says, for each \
+      node, whether writes would continue if you stopped it.
       """,
     options: [
       OptionSpec("--finish", nil, "Raise the feature level."), CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
-    examples: [.init("quartet cluster upgrade --finish", "After the last node was upgraded.")],
+    examples: [.init("quartet cluster upgrade --finish", "Raise the feature level, once every node is upgraded.")],
     action: .asynchronous { invocation in
       try await invocation.withClient { client, file in
         let record = try await ClusterRecord(client, file)

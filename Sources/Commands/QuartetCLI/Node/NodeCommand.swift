@@ -36,12 +36,13 @@ enum NodeCommand {
         "--power-loss-vfs", nil, "Keep unsynced writes only in memory, so that kill -9 simulates a power loss."
       ),
       OptionSpec("--fault-file", "FILE", "Inject the disk faults that this file lists. For drills."),
-      OptionSpec("--with-parent", "PID", "Stop gracefully when this process is no longer the parent.", .wholeNumber),
+      OptionSpec("--with-parent", "PID", "Stop gracefully when the parent process with this id exits.", .wholeNumber),
     ],
     examples: [
       .init("quartet node --print-config > england-1.conf", "Create a file to edit."),
-      .init("quartet node --config england-1.conf", "Run it."),
-      .init("quartet node --config england-1.conf --check", "Before a restart, as the node's user."),
+      .init("quartet node --config england-1.conf", "Run a node with those settings."),
+      .init("quartet node --config england-1.conf --check",
+        "Validate the settings before a restart. Run it as the node's user."),
     ],
     action: .blocking { try run($0) })
 

@@ -20,8 +20,8 @@ enum ServeCommand {
       every second. SIGTERM or Ctrl-C stops it.
 
       If the cluster has TLS, this process needs a service's certificate with the role serve. Callers then present a \
-      certificate or a token, and their own roles apply. Off loopback it also needs --http-certificate and real index \
-      keys.
+      certificate or a token, and their own roles apply. To listen on an address other than loopback, it also needs \
+      --http-certificate and your own --index-keys.
       """,
     options: [
       OptionSpec("--listen", "HOST:PORT", "The listen address. Default 127.0.0.1:7403."),
@@ -43,14 +43,15 @@ enum ServeCommand {
       .init("quartet serve --listen 127.0.0.1:8080", "One more server for the cluster of 'quartet dev'."),
       .init(
         "quartet serve --listen 0.0.0.0:8443 --url https://fhir.example.org:8443 --http-certificate web.crt --http-key web.key",
-        "For other machines."),
+        "Serve other machines over HTTPS."),
     ],
     action: .blocking { try run($0) })
 
   private static var otherServer: OptionSpec {
     var option = OptionSpec(
       "--other-server", "[SUPPLIER=]URL",
-      "A failover server for the board, whose own board may call this server. Repeatable."
+      "Another 'quartet serve' that the dispatch board can fail over to. Boards loaded from that server are "
+        + "also allowed to call this one. Repeatable."
     )
     option.mayRepeat = true
     return option

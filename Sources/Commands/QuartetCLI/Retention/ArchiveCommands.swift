@@ -9,7 +9,9 @@ enum ArchiveCommands {
     "archive", "Move old calls into encrypted files, and bring them back",
     discussion: "The files are the only copies of these calls. cluster/ARCHIVE.md has the set-up.",
     examples: [
-      .init("quartet archive run /mnt/a /mnt/b --key archive.key --after 35d --plan", "What would be archived."),
+      .init(
+        "quartet archive run /mnt/a /mnt/b --key archive.key --after 35d --plan",
+        "Show what would be archived, and change nothing."),
       .init("quartet archive recall /mnt/a --key archive.key --patient ID", "Bring a patient's calls back."),
     ], commands: [run, verify, recall])
 
@@ -26,11 +28,15 @@ enum ArchiveCommands {
     arguments: RetentionOptions.directories(.one),
     options: [
       RetentionOptions.key,
-      OptionSpec("--after", "TIME", "How long a call stays after its last change; 7d at least.", .duration),
+      OptionSpec("--after", "TIME", "Archive calls that have not changed for this long. At least 7d.", .duration),
       OptionSpec("--rate", "N", "Maximum calls per second. Default 50.", .wholeNumber), RetentionOptions.plan,
       RetentionOptions.yes,
     ] + DeskWords.reading,
-    examples: [.init("quartet archive run /mnt/a /mnt/b --key archive.key --after 35d", "What the timer runs.")],
+    examples: [
+      .init(
+        "quartet archive run /mnt/a /mnt/b --key archive.key --after 35d",
+        "Archive the ended calls that have not changed for 35 days.")
+    ],
     work: { try await $0.runArchive() })
 
   private static let verify: DeskCommand = DeskCommand(
@@ -38,14 +44,17 @@ enum ArchiveCommands {
     discussion:
       "It decrypts every file, and checks that each archived call is in its file. Exit code 1: it found a problem.",
     arguments: [directory], options: [RetentionOptions.key] + DeskWords.reading,
-    examples: [.init("quartet archive verify /mnt/a --key archive.key", "Do the same for the other copy.")],
+    examples: [
+      .init("quartet archive verify /mnt/a --key archive.key", "Verify one copy. Repeat this for the other copy.")
+    ],
     work: { try await $0.verifyArchive() })
 
   private static let recall: DeskCommand = DeskCommand(
     "recall", "Put archived calls back into the cluster",
     discussion: """
-      The calls come back with all their versions and their access log. They stay until the history of the recall is \
-      compacted. It stops a run that is under way. Exit code 75: something could not be put back.
+      The calls come back with all their versions and their access log. They can be archived again only after \
+      compaction has passed the revision of the recall. A recall stops any 'quartet archive run' that is under way. \
+      Exit code 75: something could not be put back.
       """,
     arguments: [directory],
     options: [
@@ -54,7 +63,10 @@ enum ArchiveCommands {
       OptionSpec("--file", "NAME", "The call's file, if 'archive verify' says to give it."), DeskWords.purpose,
       DeskWords.reader,
     ] + DeskWords.reading,
-    examples: [.init("quartet archive recall /mnt/a --key archive.key --encounter ID", "To read or correct one call.")],
+    examples: [
+      .init(
+        "quartet archive recall /mnt/a --key archive.key --encounter ID", "Bring one call back, to read or correct it.")
+    ],
     work: { try await $0.recallFromArchive() })
 }
 

@@ -8,21 +8,26 @@ extension PatientCommands {
   static let erase: DeskCommand = DeskCommand(
     "erase", "Permanently erase one person from the cluster and the archive",
     discussion: """
-      It erases the record and those merged into it, with their calls, allergies and access log. It only lists similar \
-      records. It needs an administrator, and refuses under a legal hold, while work is open, or while a nation is \
-      unreachable. If the cluster has an archive, give both directories, with credentials that may delete files.
+      It erases the record and those merged into it, with their calls, allergies and access log. Other records that \
+      might be the same person's are listed, but not erased. It needs an administrator, and refuses under a legal \
+      hold, while work is open, or while a nation is unreachable. If the cluster has an archive, give both \
+      directories, with credentials that may delete files.
 
       The access log keeps the id, the reason and who erased it. If it is interrupted, run it again. Exit code 75: \
       something may remain. cluster/ERASURE.md says what history and backups still hold.
       """,
     arguments: [patient] + RetentionOptions.directories(.optional),
     options: [
-      RetentionOptions.key, OptionSpec("--reason", "TEXT", "The decision's reference. It is kept, so give no name."),
+      RetentionOptions.key,
+      OptionSpec(
+        "--reason", "TEXT",
+        "The reference of the decision to erase. It stays in the access log, so do not name the patient."),
       RetentionOptions.plan, RetentionOptions.yes, RetentionOptions.user,
     ] + DeskWords.reading,
     examples: [
       .init(
-        "quartet patient erase ID /mnt/a /mnt/b --key archive.key --reason 'review 2035/17' --plan", "A dry run.")
+        "quartet patient erase ID /mnt/a /mnt/b --key archive.key --reason 'review 2035/17' --plan",
+        "Show what would be deleted, and change nothing.")
     ], work: { try await $0.erasePatient() })
 }
 

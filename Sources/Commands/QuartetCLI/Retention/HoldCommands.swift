@@ -8,8 +8,9 @@ extension PatientCommands {
   static let hold: DeskCommand = DeskCommand(
     "hold", "Place or release a legal hold, which forbids erasing a patient",
     discussion: """
-      It needs an administrator. A hold covers all records that are merged with the patient's. A patient can be held for \
-      several cases, and each is released by itself. The reason is not encrypted, so give a reference and no name.
+      It needs an administrator. A hold covers all records that are merged with the patient's. A patient can have \
+      several holds, one for each legal case, and each is released separately. The reason is stored unencrypted, so \
+      give the case's reference and not a person's name.
       """,
     arguments: [patient],
     options: [
@@ -17,14 +18,18 @@ extension PatientCommands {
       OptionSpec("--release", nil, "Release the hold with this reason."),
       RetentionOptions.user,
     ] + DeskWords.reading,
-    examples: [.init("quartet patient hold ID --reason 'inquest 2027/114'", "Until it is released.")],
+    examples: [
+      .init(
+        "quartet patient hold ID --reason 'inquest 2027/114'",
+        "Prevent the patient's erasure until this hold is released.")
+    ],
     work: { try await $0.changeHold() })
 
   /// `quartet patient holds`
   static let holds: DeskCommand = DeskCommand(
     "holds", "List legal holds", discussion: "It needs an auditor or an administrator.",
     arguments: [ArgumentSpec("PATIENT", "Only those that cover this patient.", .optional)], options: DeskWords.reading,
-    examples: [.init("quartet patient holds", "For the yearly review.")], work: { try await $0.listHolds() })
+    examples: [.init("quartet patient holds", "List all legal holds.")], work: { try await $0.listHolds() })
 }
 
 extension EncounterDesk {

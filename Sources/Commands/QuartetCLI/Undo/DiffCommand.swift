@@ -23,8 +23,8 @@ enum DiffCommand {
       CommandTree.clusterOption,
     ],
     examples: [
-      .init("quartet diff england@412000 england@412388", "What 388 revisions have changed."),
-      .init("quartet diff wales@900 --prefix r/Slot/ --json", "The slots that have changed since."),
+      .init("quartet diff england@412000 england@412388", "List the keys that differ between two revisions."),
+      .init("quartet diff wales@900 --prefix r/Slot/ --json", "List the slots changed since revision 900."),
     ],
     action: .asynchronous { try await run($0) })
 

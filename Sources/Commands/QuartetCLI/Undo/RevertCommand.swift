@@ -9,17 +9,19 @@ enum RevertCommand {
   static let spec = CommandSpec(
     "revert", "Undo selected transactions",
     discussion: """
-      Shows the plan, and asks on a terminal. Then ordinary transactions restore the earlier values, newest first, \
-      while services keep running. The plan says how to repeat it. It never touches 'system', and it needs values that \
-      are not compacted.
+      Shows the plan and, on a terminal, asks for confirmation. Then it writes the earlier values back, undoing the \
+      newest transaction first, while services keep running. The plan includes the options that repeat the same \
+      revert. It cannot revert the keyspace 'system', or changes whose earlier values have been compacted away.
 
       A transaction is reverted entirely or not at all. If somebody else has changed one of its keys since, it is \
-      listed and skipped. The deletion of more than 128 keys is reverted key by key.
+      listed and skipped. As an exception, a deletion of more than 128 keys is reverted key by key.
 
-      Operations of the encounter library have a request record. They are only listed, because a stolen key is also \
-      used by a legitimate service. Writes that the chosen supplier's nodes forwarded for others are only listed too. \
-      An operation that you name is removed with its record, so its request could run again. Exit code 1: later \
-      changes conflict with some transactions.
+      Two kinds of transaction are listed but not reverted, unless you name them in --operations. The first is \
+      encounter operations, such as a booking: the legitimate service uses the same key as a thief, so they could be \
+      real work. The second is writes that the nodes of the supplier in --by only forwarded for other callers.
+
+      Reverting an operation also deletes its request record, so a retry of that request would run again. Exit code 1: \
+      later changes conflict with some transactions.
       """,
     arguments: [ArgumentSpec("PREFIX", "With --prefix: only transactions with a key under this prefix.", .optional)],
     options: [
@@ -30,15 +32,21 @@ enum RevertCommand {
       OptionSpec("--prefix", nil, "Filter by PREFIX."),
       OptionSpec("--operations", "NAMES", "Also revert these listed operations, comma-separated, or 'all'."),
       OptionSpec("--without-request-record", nil, "Revert only what has no request record. This is the default."),
-      OptionSpec("--key-by-key", nil, "Revert a transaction's other keys if some have changed since."),
+      OptionSpec(
+        "--key-by-key", nil,
+        "If some of a transaction's keys have changed since, revert the rest instead of skipping the transaction."),
       OptionSpec("--plan", nil, "Show what would change, and change nothing."),
       OptionSpec("--yes", nil, "Do not ask for confirmation."),
       OptionSpec("--index-keys", "FILE", "With these keys the plan says what encrypted operations did."),
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
-      .init("quartet kv revert --by b/service/booking --since 2h --plan", "What a stolen key has done."),
-      .init("quartet kv revert --keyspace england --after 412000 --through 412388", "A range of revisions."),
+      .init(
+        "quartet kv revert --by b/service/booking --since 2h --plan",
+        "Preview reverting what this service wrote in the last two hours."),
+      .init(
+        "quartet kv revert --keyspace england --after 412000 --through 412388", "Revert the revisions 412001 to 412388."
+      ),
     ],
     action: .asynchronous { try await run($0) })
 

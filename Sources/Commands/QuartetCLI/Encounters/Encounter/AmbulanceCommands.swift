@@ -5,9 +5,10 @@ extension EncounterCommands {
   static let dispatch = DeskCommand(
     "dispatch", "Request an ambulance",
     discussion: """
-      Puts a task in the queue of a service, and prints the task's id. A second request for the same need is merged \
-      into the open one, even after a handover: it updates the location, and raises the priority if the new one is \
-      higher. To queue a further unit, add --need backup.
+      Puts a task in the queue of a service, and prints the task's id. If the call already has an open task with the \
+      same --need, no second task is created, even if the first was handed over to another service. The open task gets \
+      the new location instead, and the new priority if that is more urgent. To queue a further unit, add --need \
+      backup.
 
       The service may be another nation's. If that nation does not answer, a warning says so, and the task waits in \
       the queue of the encounter's own service.
@@ -25,7 +26,8 @@ extension EncounterCommands {
     ] + DeskWords.writing,
     examples: [
       .init(
-        "quartet encounter dispatch ID --service england/RX6 --priority C2 --to 'by the bandstand'", "Prints the task.")
+        "quartet encounter dispatch ID --service england/RX6 --priority C2 --to 'by the bandstand'",
+        "Request a C2 ambulance, and print the task's id.")
     ],
     work: { try await $0.dispatch() })
 
@@ -48,8 +50,9 @@ extension EncounterCommands {
     ] + DeskWords.writing,
     examples: [
       .init("quartet encounter allocate TASK --unit A1", "Claim it and send A1."),
-      .init("quartet encounter allocate TASK --unit A1 --status on-scene", "A1 has arrived."),
-      .init("quartet encounter allocate TASK --stand-down --reason 'not needed'", "No ambulance is sent."),
+      .init("quartet encounter allocate TASK --unit A1 --status on-scene", "Record that unit A1 has arrived."),
+      .init(
+        "quartet encounter allocate TASK --stand-down --reason 'not needed'", "Cancel the task, and free its units."),
     ],
     work: { try await $0.allocate() })
 }

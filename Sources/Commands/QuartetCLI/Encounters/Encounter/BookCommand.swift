@@ -17,7 +17,8 @@ extension EncounterCommands {
     ] + DeskWords.writing,
     examples: [
       .init("quartet encounter book SLOT --encounter ID", "Prints the appointment's id."),
-      .init("quartet encounter book APPOINTMENT --cancel --reason 'cannot come'", "The slot is free again."),
+      .init(
+        "quartet encounter book APPOINTMENT --cancel --reason 'cannot come'", "Cancel a booking, and free its slot."),
     ],
     work: { try await $0.book() })
 }

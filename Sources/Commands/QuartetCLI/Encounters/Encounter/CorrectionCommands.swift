@@ -13,9 +13,9 @@ extension EncounterCommands {
   static let take: DeskCommand = .operation(
     "take", "Open an encounter from what the caller says",
     discussion: """
-      Patient details are optional, and invalid ones do not block the call. It uses the record that is certainly the \
-      patient's. Otherwise it makes a new one, and warnings name the records that may be the patient's: \
-      'quartet patient link' then corrects the call.
+      Patient details are optional, and invalid ones do not block the call. If the details match an existing patient \
+      record with certainty, the call uses that record. Otherwise the command creates a new record, and warns of \
+      possible matches. If one of those proves to be the patient, attach the call to it with 'quartet patient link'.
       """,
     options: [
       OptionSpec("--service", "NATION/ODS", "The service that takes the call.", .service),
@@ -38,8 +38,8 @@ extension EncounterCommands {
   static let amend: DeskCommand = .operation(
     "amend", "Correct a live call's complaint, address, telephone or scene, or add a note",
     discussion: """
-      Its tasks keep their places in their queues. What you leave out or blank stays as it is. \
-      'quartet encounter show --details' shows the result, and 'quartet patient link' corrects the patient.
+      The call's tasks keep their positions in their queues. A detail is unchanged if you omit its option or leave it \
+      blank. 'quartet encounter show --details' shows the result, and 'quartet patient link' corrects the patient.
       """,
     arguments: [DeskWords.encounter],
     options: [
@@ -50,20 +50,29 @@ extension EncounterCommands {
       OptionSpec("--safe", nil, "The scene is safe: this ends all dangers."),
     ] + DeskWords.writing,
     examples: [
-      .init("quartet encounter amend ID --to '71 Mill Lane' --danger 'loose dog'", "Updates all open tasks.")
+      .init(
+        "quartet encounter amend ID --to '71 Mill Lane' --danger 'loose dog'",
+        "Correct the address and record a danger, on the call and its open tasks.")
     ],
     make: { try await $0.amending() }, answer: { _, result in DeskAnswer("encounter", result.encounter, "amended") })
 
   static let finishLinks: DeskCommand = DeskCommand(
     "finish-links", "Move the remaining resources of linked calls to the correct patient",
     discussion: """
-      'quartet patient link' skips the resources that its caller's roles may not change, and earlier releases skipped \
-      all of them. 'quartet encounters check' reports such resources. The role 'records' may change all of them. Exit \
-      code 75: some remain, and warnings name them.
+      When 'quartet patient link' assigns a call to another patient, it skips any of the call's resources that the \
+      user lacks permission to change. Earlier releases skipped all of them. The skipped resources still name the \
+      former patient, and 'quartet encounters check' reports them.
+
+      This command corrects them. Run it with the role 'records', which has permission to change them all. Exit code \
+      75: some remain, and warnings name them.
       """,
-    options: [OptionSpec("--encounter", "ID", "Only this call. Default: search all requests for links.")]
+    options: [OptionSpec("--encounter", "ID", "Only this call. Default: search for all calls that were linked.")]
       + DeskWords.making,
-    examples: [.init("quartet encounters finish-links", "After an upgrade, or if 'check' reports rule 18.")],
+    examples: [
+      .init(
+        "quartet encounters finish-links",
+        "Correct all linked calls, after an upgrade or if 'encounters check' reports rule 18.")
+    ],
     work: { try await $0.finishLinks() })
 }
 

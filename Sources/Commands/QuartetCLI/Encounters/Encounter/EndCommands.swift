@@ -8,15 +8,20 @@ extension EncounterCommands {
   static let close = DeskCommand(
     "close", "End an encounter",
     discussion: """
-      Requires an outcome, no outstanding work, and either a practice to notify or a reason not to. --cancel is for a \
-      caller who hung up, --entered-in-error for what should never have been recorded: it is kept, and hidden.
+      To close an encounter, give its --outcome, and either a GP practice to notify (--tell) or a reason to notify \
+      nobody (--tell-nobody). The encounter must have no outstanding work.
+
+      Use --cancel instead if the caller hung up. Use --entered-in-error for an encounter that should never have been \
+      recorded; it is then kept, but hidden.
       """,
     arguments: [DeskWords.encounter],
     options: [
       OptionSpec("--outcome", "CODE", "How it ended."),
       OptionSpec("--outcome-system", "URI", "Its code system. Default SNOMED CT."),
       OptionSpec(
-        "--tell", "ODS[,ODS…]", "Recipients of the post event message. The first is asked to act.", .organisations),
+        "--tell", "ODS[,ODS…]",
+        "The organisations that get a summary of the encounter (post event message). The first is asked to act on "
+          + "it.", .organisations),
       OptionSpec("--tell-nobody", "REASON", "Why nobody is notified."),
       OptionSpec("--cancel", nil, "Cancel the encounter; with --reason."),
       OptionSpec("--duplicate-of", "ID", "With --cancel: the encounter that is kept."), standDown,
@@ -24,37 +29,43 @@ extension EncounterCommands {
     ] + DeskWords.writing,
     examples: [
       .init("quartet encounter close ID --outcome 19712007 --tell W97003", "Close it and notify the practice."),
-      .init("quartet encounter close ID --cancel --reason 'caller hung up'", "An abandoned call."),
+      .init(
+        "quartet encounter close ID --cancel --reason 'caller hung up'", "Cancel a call that the caller abandoned."),
     ],
     work: { try await $0.close() })
 
   static let cancel = DeskCommand(
     "cancel", "Cancel an abandoned or duplicate encounter",
     discussion: """
-      For a duplicate, --duplicate-of names the encounter to keep, which gets this one's priority, danger and \
-      details. Orders stay active, and a warning names them. It is refused while work is \
-      outstanding, unless --stand-down \
-      ends that. The same as 'quartet encounter close --cancel'.
+      For a duplicate, --duplicate-of names the encounter to keep, which gets this one's priority, danger and details. \
+      Prescriptions and bookings stay active, and a warning lists them. An encounter with outstanding work cannot be \
+      cancelled: add --stand-down to end its waiting tasks and callbacks too. The same as 'quartet encounter close \
+      --cancel'.
       """,
     arguments: [DeskWords.encounter],
     options: [DeskWords.reason, OptionSpec("--duplicate-of", "ID", "The encounter that is kept."), standDown]
       + DeskWords.writing,
     examples: [
-      .init("quartet encounter cancel ID --reason 'caller hung up'", "An abandoned call."),
-      .init("quartet encounter cancel ID --reason 'two callers' --duplicate-of OTHER", "OTHER is kept."),
+      .init("quartet encounter cancel ID --reason 'caller hung up'", "Cancel a call that the caller abandoned."),
+      .init(
+        "quartet encounter cancel ID --reason 'two callers' --duplicate-of OTHER",
+        "Cancel ID as a duplicate of the encounter OTHER."),
     ],
     work: { try await $0.cancel() })
 
   static let enterInError = DeskCommand(
     "entered-in-error", "Mark an encounter as entered in error",
     discussion: """
-      It is kept but hidden, does not count as a call, and allows no further steps. Its open orders are cancelled, and \
-      its findings, triage and advice are marked too. Run it again if a warning says that some remain. The same as \
-      'quartet encounter close --entered-in-error'.
+      The encounter is kept but hidden. It no longer counts as a call, and allows no further steps. Its open orders, \
+      such as prescriptions, are cancelled, and its findings, triage and advice are marked as entered in error too. If \
+      a warning says that some were left out, run the command again. The same as 'quartet encounter close \
+      --entered-in-error'.
       """,
     arguments: [DeskWords.encounter], options: [DeskWords.reason] + DeskWords.writing,
     examples: [
-      .init("quartet encounter entered-in-error ID --reason 'typed for another patient'", "Hidden from then on.")
+      .init(
+        "quartet encounter entered-in-error ID --reason 'typed for another patient'",
+        "Hide an encounter that was recorded by mistake.")
     ],
     work: { try await $0.enterInError() })
 }

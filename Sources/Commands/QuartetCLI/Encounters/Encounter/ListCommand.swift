@@ -4,7 +4,7 @@ import QuartetJSON
 extension EncounterCommands {
   static let list = DeskCommand(
     "list", "List encounters, queues, slots or prescriptions",
-    discussion: "One of the first six options says what is listed.",
+    discussion: "Choose what to list with one of --open, --patient, --dispatch, --callbacks, --slots and --pharmacy.",
     options: [
       OptionSpec("--open", "NATION/ODS", "Encounters that a service has open, oldest first.", .service),
       OptionSpec("--patient", "ID", "Encounters of a patient in all nations, latest first."),
@@ -18,8 +18,10 @@ extension EncounterCommands {
       OptionSpec("--limit", "N", "Maximum results. Default 100.", .wholeNumber), DeskWords.at,
     ] + DeskWords.asking,
     examples: [
-      .init("quartet encounter list --open england/X26", "What 111 has open."),
-      .init("quartet encounter list --dispatch wales/RT4 --breaching-in 5m", "Tasks about to breach."),
+      .init("quartet encounter list --open england/X26", "List the open encounters of the service X26."),
+      .init(
+        "quartet encounter list --dispatch wales/RT4 --breaching-in 5m",
+        "List tasks due to miss their response target within five minutes."),
     ],
     work: { try await $0.list() })
 }

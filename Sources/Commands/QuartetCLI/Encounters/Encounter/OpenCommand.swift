@@ -7,18 +7,20 @@ extension EncounterCommands {
     "open", "Open an encounter, and check for a repeat caller",
     discussion: """
       Identify the patient with --patient (an existing record), --number (looked up in all four nations, or registered \
-      with --new) or --patient-file (a new record). Give none for an unknown patient. To go by what a caller says, \
-      use 'quartet encounter take'.
+      with --new) or --patient-file (a new record). If the patient is unknown, omit all three. To find the patient \
+      from the name, date of birth and other details that a caller gives, use 'quartet encounter take' instead.
 
-      The same transaction checks for repeat calls within 96 hours: no, yes (two or more earlier calls) or partial \
-      (ask the caller). The output names unreachable nations.
+      The command also checks whether the patient is a repeat caller, with two or more earlier calls in the last 96 \
+      hours. The result is 'yes', 'no' or 'partial'. 'partial' means that the earlier calls match only some of the \
+      patient's details, so ask the caller to confirm them. The output names any nation whose calls could not be \
+      checked.
       """,
     options: [
       OptionSpec("--service", "NATION/ODS", "The service that takes the call.", .service),
       OptionSpec("--patient", "ID", "An existing patient."),
       OptionSpec("--number", "NUMBER", "NHS, CHI or H&C number."),
       OptionSpec("--new", nil, "With --number: create a record."),
-      OptionSpec("--verified", nil, "With --new: the number was traced to the person."),
+      OptionSpec("--verified", nil, "With --new: the number was verified (traced) as this person's."),
       OptionSpec("--patient-file", "FILE", "A Patient resource to register; '-' for standard input."),
       OptionSpec(
         "--class", "CLASS", "virtual (default), emergency, ambulatory, home or field.",
@@ -35,8 +37,8 @@ extension EncounterCommands {
   static let reopen = DeskCommand.operation(
     "reopen", "Continue an encounter that has ended",
     discussion: """
-      The old encounter stays ended. A new one is opened as part of it, for the same patient and in the same keyspace, \
-      and the two count as one call.
+      The old encounter stays ended. A new encounter is opened and linked to it (FHIR's partOf), for the same patient \
+      and in the same keyspace, and the two count as one call.
       """,
     arguments: [DeskWords.encounter],
     options: [

@@ -15,8 +15,8 @@ extension EncounterCommands {
       OptionSpec("--version", "N", "The resource as it was in this version.", .wholeNumber),
     ] + DeskWords.asking,
     examples: [
-      .init("quartet encounter show e-abcdefghijklmnopqrstuvwxyz", "The summary."),
-      .init("quartet encounter show ID --history", "Who changed it when, by request."),
+      .init("quartet encounter show e-abcdefghijklmnopqrstuvwxyz", "Print the encounter's summary."),
+      .init("quartet encounter show ID --history", "List its versions, and the request that made each."),
     ],
     work: { try await $0.show() })
 }

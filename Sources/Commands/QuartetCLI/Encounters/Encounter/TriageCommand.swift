@@ -5,9 +5,14 @@ extension EncounterCommands {
   static let triage = DeskCommand(
     "triage", "Save triage answers, a disposition, or both",
     discussion: """
-      The first saved triage puts the encounter in progress; the disposition makes it triaged. A repeat caller gets at \
-      least a clinician's callback: a lower priority is raised to it. An open task or callback that is less urgent \
-      than the disposition is raised too.
+      Saving the first answers sets the encounter's status to in-progress. Saving a disposition (the outcome of \
+      triage) sets it to triaged.
+
+      A repeat caller must get at least a callback from a clinician. If --priority is less urgent than that, the \
+      command stores the priority of such a callback instead, and says so.
+
+      If the encounter has an open ambulance task or callback that is less urgent than the disposition, it is upgraded \
+      too.
       """,
     arguments: [DeskWords.encounter],
     options: [
@@ -22,7 +27,9 @@ extension EncounterCommands {
     ] + DeskWords.writing,
     examples: [
       .init("quartet encounter triage ID --answers answers.json", "Save the questions and answers so far."),
-      .init("quartet encounter triage ID --disposition Dx06 --priority primary-care-6h", "A GP within six hours."),
+      .init(
+        "quartet encounter triage ID --disposition Dx06 --priority primary-care-6h",
+        "Record that the patient needs primary care within six hours."),
     ],
     work: { try await $0.triage() })
 }
