@@ -90,7 +90,7 @@ enum SupplierCommands {
     examples: [
       .init("quartet cluster drill supplier B", "Simulate an outage of supplier B. Writes pause briefly."),
       .init(
-        "quartet cluster drill nation northern-ireland", "Simulate a network partition that cuts off Northern Ireland."),
+        "quartet cluster drill nation northern-ireland", "Simulate a network partition of Northern Ireland."),
     ],
     action: .asynchronous { try await runDrill($0) })
 
