@@ -218,8 +218,8 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
         record.patient = bodies[id].flatMap { R4.Encounter(json: $0)?.patient } ?? record.patient
       case .everybody: return record
       }
-      // Deduplicate a read that was noted both for a call and for its patient. The call's entry comes first and is
-      // kept, because it follows the call if that is later linked to another patient.
+      // One read can be queued twice: first under the call, then under the call's patient. Keep only the first entry.
+      // It names the call, so it can still be found if the call is later linked to another patient.
       var name = waiting.access
       if let patient = record.patient { name.subject = .patient(patient, near: nation) }
       name.shown += " \(at.milliseconds / 1_000 / Access.repeatSeconds)"
@@ -256,8 +256,8 @@ extension EncounterStore {
       puts.append(.put(key: Keys.request(record.request), value: Value(record.bytes), wantsPrevious: false))
       puts.append(.put(key: Keys.audit(patient, record.at, record.request), value: Value([]), wantsPrevious: false))
     }
-    // Require every record to be absent. The `write` permission only allows putting a request record under that
-    // condition.
+    // Make the transaction conditional on none of the request records existing yet. Without that guard against
+    // overwriting, a node does not let a client with the `write` permission store a request record.
     let absent = records.map { Compare(key: Keys.request($0.request), relation: .equal, target: .modRevision(.zero)) }
     let transaction = Transaction(
       compares: absent + [Compare(key: Keys.indexKeys, relation: .equal, target: .value(Digest(of: secrets.seal)))],

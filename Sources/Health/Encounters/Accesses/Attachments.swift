@@ -51,7 +51,8 @@ extension EncounterStore {
     var reader = RecordReader(copies) { clock.rest }
     var ranges: [Nation: [KeyRange]] = [:]
     for nation in Nation.allCases {
-      // Skip a nation that has its own Binary with the same imported id, because its documents refer to that one.
+      // Imported ids are not unique across nations. Skip another nation that has its own Binary with this id, because
+      // the documents there refer to that nation's Binary.
       if nation != id.home, !id.isMadeHere, try await reader.rows([Keys.head("Binary", id)], of: nation)[0] != nil {
         continue
       }

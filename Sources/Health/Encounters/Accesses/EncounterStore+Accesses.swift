@@ -210,8 +210,8 @@ extension EncounterStore {
         let page = try await reading { () async throws(QuartetError) in
           try await source.changes(changes, options: options).page
         }
-        // Key rotation rewrites every row. To list each entry once, use a rewritten row only if compaction has removed
-        // the original.
+        // Key rotation rewrites every row, so one log entry can appear several times in the history of changes. To list
+        // it once, use the row's first version, and use a later version only if compaction has removed the first.
         let rows = page.rows.filter { $0.version == 1 || $0.value != nil && $0.revision <= page.compacted }
         let read = try await accesses(at: rows.map(\.key), in: nation, timeout)
         for row in rows {
@@ -248,8 +248,9 @@ extension EncounterStore {
         found[line] = access
       }
     }
-    // Verify each "recalled from the archive" flag against the request's first-writer row. A service could forge the
-    // flag in its own record, but has no permission to write that row.
+    // Do not trust a request record's own claim that it was recalled from the archive, because a service could forge
+    // it. A recalled record also has a row that names its original writer (`Keys.firstWriter`). Services have no
+    // permission to write that row, so check that it exists.
     let recalled = Array(found.values.filter { $0.isRecalled.value == true })
     let writers = try? await RecordReader(self) { timeout }.rows(
       recalled.map { Keys.firstWriter(of: $0.request) }, of: nation)

@@ -113,8 +113,8 @@ extension EncounterStore {
     }
     for person in people {
       let survivor = try await reader.person(of: person)
-      // A merged record cannot be amended, so ignore its label if the surviving record explicitly lifts the
-      // restriction.
+      // After a merge, a "restricted" label on either record counts, unless the surviving record explicitly lifts the
+      // restriction. That exception is needed because the replaced record cannot be amended to remove its label.
       let deciding = survivor.resource.deniedAlerts.contains(.restricted) ? [survivor] : [person, survivor]
       if deciding.contains(where: { $0.resource.alerts.contains(.restricted) }) { return [survivor.id] }
       let search = try await RecordSearch(self, survivor.id, withRelated: true, having: .restricted, scanning: []) {
@@ -137,7 +137,8 @@ extension R4.Patient {
       [\.given, \.family, \.birthDate, \.gender, \.postcode]
     return details.contains { old[keyPath: $0] != nil && old[keyPath: $0] != new[keyPath: $0] }
       || !Set(earlier.numbers.map(\.number)).isSubset(of: numbers.map(\.number))
-      // A new verified number counts too, because records with different verified numbers are treated as unrelated.
+      // Adding a verified number can lift a restriction too: this record then stops matching a restricted record that
+      // has a different verified number.
       || !Set(PersonIdentity(patient: json).verified).isSubset(of: PersonIdentity(patient: earlier.json).verified)
   }
 }

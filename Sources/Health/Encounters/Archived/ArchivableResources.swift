@@ -17,9 +17,12 @@ package enum ArchivableResources {
       let isLasting: Bool = !statuses.isDisjoint(with: ["active", "recurrence", "relapse"])
       return !categories.contains("problem-list-item") && (!isLasting || categories.contains("encounter-diagnosis"))
     case "CarePlan", "MedicationRequest", "ServiceRequest":
-      // Resources that a call created keep the status `active` for ever, so archive them regardless. Keep an imported
-      // one if it is still in force. Also keep it if it refers to a patient's Locations: those stay in the cluster, and
-      // the restricted-record check needs this resource to find their patient.
+      // If the resource was created during a call, archive it whatever its status, because such resources can stay
+      // `active` for ever.
+      //
+      // If it was imported, keep it in the cluster while it is in force. Also keep it if it refers to a patient's
+      // Location: the Location is not archived, and this resource is needed to find out whether it belongs to a
+      // restricted patient.
       let isInForce: Bool = ["active", "on-hold"].contains(resource["status"]?.string)
       return !isImported || !isInForce && resource.patientPlaces.isEmpty
     case let type: return types.contains(type ?? "")
@@ -36,8 +39,9 @@ package enum OpenWork: String, Sendable {
   case item = "active-prescription"
   case move = "unfinished-handover"
 
-  /// An open prescription item stops blocking this long after its last change, unless it is still valid. A limit is
-  /// needed because a paper prescription may never be reported as dispensed.
+  /// How long after its last change an open prescription item prevents archiving and erasure. An item that is still
+  /// valid prevents them for longer. The limit is needed because a paper prescription might never be reported as
+  /// dispensed.
   private static let itemSeconds: Int64 = 365 * 86_400
 
   /// Classifies a resource. Returns nil if it does not represent open work.

@@ -60,8 +60,10 @@ extension EncounterStore {
     ]
   }
 
-  /// Returns each nation's archive horizon: the time before which data may have been archived. A service can overwrite
-  /// the horizon row but cannot delete it, so an unparsable value is treated as the current time.
+  /// Returns each nation's archive horizon: the time before which data may have been archived.
+  ///
+  /// An unparsable value is treated as the current time, meaning that anything may be archived. A service has
+  /// permission to overwrite the row, though not to delete it, and corrupting the row must not suppress the warnings.
   private func archiveHorizons(of nations: Set<Nation>, _ timeout: Interval) async throws(EncounterError) -> [Nation:
     Instant]
   {
@@ -121,8 +123,8 @@ extension EncounterStore {
 extension StoreResources: CheckedFirst {
   /// Rejects resources that belong to an archived call or reuse the id of an archived resource.
   ///
-  /// This is checked before the transaction, because an import's transactions are too full for conditions on the calls.
-  /// A resource that arrives just as its call is being archived therefore stays in the cluster.
+  /// The check runs before the import's transaction, which has no room for a comparison on each call. So it can race
+  /// with archiving: a resource that arrives just as its call is being archived is accepted, and stays in the cluster.
   func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
   {
     let ids: [Key] = resources.compactMap { json in

@@ -7,15 +7,16 @@ package enum RetentionOperation {
   package static let archive: String = "archive"
   /// The operation that erases a patient. Its result holds `patient`, `reason` and counts of what was erased.
   package static let erase: String = "erasePatient"
-  /// Marks a tombstone, which replaces a request record if nothing else would stop a retry from running again. Earlier
-  /// releases show this text in their `request-reused` error.
+  /// The operation name in a tombstone: a placeholder that replaces an archived or erased request record where a retry
+  /// would otherwise run the request again. Earlier releases quote the name in their `request-reused` error.
   package static let tombstone: String = "archived or erased"
 }
 
 /// Records an unfinished move of a call to or from the archive. It is stored under ``Keys/archiving(_:)``.
 package struct ArchiveMove: Sendable {
   package let file: String
-  /// The resources and requests that may be partly moved, in the checker's notation: `Type/id` and `request/ID`.
+  /// The resources and requests that are being moved to or from the archive, so that some of their rows may be missing.
+  /// Each is written as `Type/id` or `request/ID`, as in the consistency check's findings.
   package let names: [String]
 
   package init(file: String, names: [String]) {

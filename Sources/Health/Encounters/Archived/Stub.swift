@@ -4,8 +4,8 @@ import QuartetJSON
 extension R4.Encounter {
   package static let archiveTagSystem: String = "https://quartet.example/CodeSystem/archive-file"
   private static let subsettedTagSystem: String = "http://terminology.hl7.org/CodeSystem/v3-ObservationValue"
-  /// The fields that an archived call's stub keeps. Without `identifier`, a FHIR conditional create would store the
-  /// call again.
+  /// The fields of an encounter that stay in the cluster, as a stub, when its call is archived. `identifier` is kept so
+  /// that a FHIR conditional create still finds the call, and does not store it a second time.
   private static let stubMembers: Set<String> = [
     "resourceType", "id", "identifier", "status", "class", "subject", "period", "priority", "serviceProvider", "partOf",
   ]

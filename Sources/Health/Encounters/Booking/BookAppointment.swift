@@ -103,7 +103,8 @@ extension BookAppointment: Advised {
 }
 
 extension R4.Appointment {
-  /// The name of the field that says this appointment must not take place, or nil if there is none.
+  /// The name of the field that rules out booking this appointment: `status` if it is cancelled, entered in error or a
+  /// no-show. Otherwise nil.
   fileprivate var forbiddingMember: String? {
     status == .cancelled || status == .enteredInError || status == .noshow ? "status" : nil
   }

@@ -81,9 +81,9 @@ struct BorderCrossing: Sendable {
   enum Beginning: Sendable {
     /// The original caller starts the request, with the mark step.
     case new
-    /// A client has found the stored intent, and resumes with the prepare step.
+    /// A client has found an unfinished request (its stored ``BorderIntent``), and resumes it at the prepare step.
     case marked
-    /// A client has found the stored intent, and rolls the request back.
+    /// A client has found an unfinished request (its stored ``BorderIntent``), and rolls it back.
     case takingBack
   }
 
@@ -94,7 +94,8 @@ struct BorderCrossing: Sendable {
     /// Retrying the end step, because the abort found the request id already used. Either the request has committed in
     /// the meantime, or the id belongs to a different request.
     case endingAgain(EncounterError)
-    /// Using up the prepare step's id, so that a delayed prepare cannot create anything in the destination nation.
+    /// During a rollback: running a no-op under the prepare step's request id. If a delayed prepare step arrives later,
+    /// it finds its id already used, and creates nothing in the destination nation.
     case forgoing(EncounterError)
     case undoing(EncounterError)
   }
@@ -109,8 +110,9 @@ struct BorderCrossing: Sendable {
   /// The nation to which the task, booking or record is moving.
   var destination: Nation { plan.nation }
 
-  /// True if the next step should not be attempted while the destination nation is unreachable. That includes the mark
-  /// step, which would lock the original resource for a request that completes much later.
+  /// True if the next step should not be attempted while the destination nation is unreachable. The first step
+  /// (`marking`) is included although it runs in the origin nation, because it would lock the original resource for a
+  /// request that cannot proceed.
   var needsDestination: Bool {
     switch phase {
     case .marking, .preparing, .freeing, .forgoing, .undoing: true
@@ -139,8 +141,8 @@ struct BorderCrossing: Sendable {
     }
   }
 
-  /// Returns the request for the end or give-up step, which run under the caller's own request id. It drops the
-  /// expected version, which referred to the resource before the mark step changed it.
+  /// Returns the caller's request without its expected version, for use in the step that commits or aborts it. The
+  /// version check would fail there, because the first step has already written a new version of the resource.
   private static func whole(_ request: Request) -> Request {
     var whole = request
     whole.expectedVersion = nil
@@ -179,7 +181,8 @@ struct BorderCrossing: Sendable {
     case (.givingUp(let refusal), .failure(let error)):
       guard error.code == .requestReused else { return stop(error) }
       go(.endingAgain(refusal), plan.end(inFavourOf: successor), as: Self.whole(request))
-    // The request id may have committed with different arguments, so do not undo the prepare step.
+    // Report the error, but do not undo the prepare step. A request with this id but different arguments may have
+    // committed, and would then rely on the resource that the prepare step created.
     case (.endingAgain, .failure(let error)): stop(error)
 
     case (.forgoing(let reason), .success): demand = .done(.failure(reason))
@@ -187,7 +190,8 @@ struct BorderCrossing: Sendable {
       if error.code == .requestReused { undo(reason) } else { stop(error) }
     case (.undoing(let reason), .success): demand = .done(.failure(reason))
     case (.undoing(let reason), .failure(let error)):
-      // If the undo is refused, the new resource has already ended or progressed. Report the original error instead.
+      // A definite refusal of the undo step means that the new resource has already ended or progressed. In that case
+      // report the error that caused the rollback (`reason`), and not the refusal.
       if error.isFinal { demand = .done(.failure(reason)) } else { stop(error) }
     }
   }
@@ -200,8 +204,9 @@ struct BorderCrossing: Sendable {
     phase = next
     var request = request
     switch next {
-    // Run these steps even if a restore from backup has marked them as undone. The restore may have kept only half of
-    // the request, and without these steps its resources would stay locked for ever.
+    // A request that a restore from backup has undone is normally refused. Allow the rollback and unlock steps to run
+    // again anyway: the restore may have kept only half of the request, whose resources would otherwise stay locked for
+    // ever.
     case .givingUp, .forgoing, .undoing, .freeing: request.replacesUndone = true
     case .marking, .preparing, .ending, .endingAgain: break
     }

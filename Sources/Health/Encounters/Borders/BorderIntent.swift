@@ -14,7 +14,7 @@ struct BorderIntent: Hashable, Sendable {
   var origin: ResourceID
   /// The destination nation, which stores the replacement.
   var nation: Nation
-  /// The code of a service, or the id of a slot or a record.
+  /// The destination: a service's code for a task handover, a slot's id for a rebooking, or a Patient id for a merge.
   var target: String
   var reason: String
 

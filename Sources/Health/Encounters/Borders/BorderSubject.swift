@@ -6,8 +6,10 @@ import QuartetJSON
 protocol BorderSubject: R4Resource {
   /// The name of the operation that ends this resource in favour of its replacement.
   static var ending: String { get }
-  /// True if the replacement in the other nation stores a copy of the intent. Only then may a second request overwrite
-  /// an expired intent, because otherwise the first request's replacement could never be found and cleaned up.
+  /// True if the replacement resource in the other nation stores a copy of the ``BorderIntent``.
+  ///
+  /// If false, a new request must not overwrite the intent of an abandoned one, even after it has expired. That intent
+  /// is then the only way to find and clean up the replacement that the abandoned request created.
   static var isIntentKeptElsewhere: Bool { get }
   /// Loads the resource, and throws if its state does not allow it to be replaced.
   static func leaving(_ id: ResourceID, _ view: inout DecisionView) throws(DecisionStop) -> Loaded<Self>
@@ -52,8 +54,9 @@ struct RecordCrossingIntent<Subject: BorderSubject>: EncounterOperation {
     return try view.update(loaded, marked)
   }
 
-  /// Returns true if the request has already committed or aborted, perhaps in a library version that had no mark step.
-  /// No intent is needed then, because the following steps will find their request records.
+  /// Returns true if the overall request (`whole`) has already committed or aborted, perhaps in an older client that
+  /// stored no intents. This run is then a retry, and need not store an intent: the later steps will find their
+  /// recorded results.
   private func isDecided(_ view: inout DecisionView, _ whole: Identifier) throws(DecisionStop) -> Bool {
     guard let bytes = try view.fresh(Keys.request(whole)) else { return false }
     guard let record = RequestRecord(bytes, request: whole, home: view.home) else {

@@ -60,10 +60,11 @@ extension EncounterStore {
     return wasDue
   }
 
-  /// Settles a task's unfinished handover in favour of the nation that wants to claim it. Call this before claiming.
+  /// Resolves an unfinished handover of `task` to or from another nation, so that the task can be claimed. Call this
+  /// before claiming it.
   ///
-  /// The handover is rolled back if `task` is the original, and completed if it is the replacement. This may take a
-  /// third of the timeout. Failures are ignored, because the claim itself reports whether the task is available.
+  /// The handover is rolled back if `task` is the original, and completed if it is the replacement. This can take up to
+  /// a third of the timeout. Failures are ignored, because the claim itself reports whether the task is available.
   public func settleHandOver(
     of task: ResourceID, by agent: Agent, at: Instant, timeout: Interval = .seconds(5)
   ) async {

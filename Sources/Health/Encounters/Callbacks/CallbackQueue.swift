@@ -30,8 +30,9 @@ extension DecisionView {
 extension R4.Task {
   private static let originalDeadlineURL: String = Vocabulary.extensionBase + "original-deadline"
 
-  /// The deadline that a requeued callback had at first, or its start if it had none. Requeuing overwrites ``deadline``
-  /// with the time of the next attempt. Nil if the callback was never requeued.
+  /// The deadline that this callback had before it was first requeued, or the start of its waiting time if it had no
+  /// deadline. It is saved here because requeuing overwrites ``deadline`` with the time of the next attempt. Nil if the
+  /// callback was never requeued.
   public var originalDeadline: Instant? { json.extension(Self.originalDeadlineURL)?["valueInstant"]?.instant }
 
   mutating func setOriginalDeadline(_ time: Instant) {
@@ -40,9 +41,11 @@ extension R4.Task {
 }
 
 extension [QueueItem] {
-  /// Takes a callback queue in key order, and moves each requeued callback whose next attempt is due back to its
-  /// original position. This is done on read because released clients expect the key to hold the time of the next
-  /// attempt.
+  /// Reorders a callback queue, so that a patient who missed a callback does not lose their turn.
+  ///
+  /// The queue is stored by priority and then by due time, so an unanswered callback moves down when it is requeued for
+  /// later. Once its next attempt is due, this moves it back to its original position. The stored order cannot do that,
+  /// because clients of earlier releases expect a row's key to hold the time of the next attempt.
   package func withRetriesInPlace(at now: Instant) -> [QueueItem] {
     var queue: [QueueItem] = []
     for var item in self {
@@ -76,8 +79,11 @@ extension EncounterStore {
     return Array(items.withRetriesInPlace(at: time).prefix(limit))
   }
 
-  /// Returns the callback queue in key order, with the time of the read. Reading continues past `limit` to the end of
-  /// that priority rank, because a requeued callback at the end of the rank may have to move to its front.
+  /// Returns the callback queue in its stored order (by priority, then by due time), and the time of the read.
+  ///
+  /// The result can be longer than `limit`: reading continues until it has every callback with the same priority as
+  /// item number `limit`. The extra items are needed because `withRetriesInPlace` can then move a retried callback
+  /// ahead of others of its priority, and so into the first `limit` items.
   package func callbacksInKeyOrder(of provider: Service, atLeast limit: Int, timeout: Interval)
     async throws(EncounterError) -> (items: [QueueItem], time: Instant)
   {

@@ -9,7 +9,7 @@ struct CallChange {
   var place: (id: ResourceID, location: R4.Location)?
   /// True for an amendment of the call. Every open task then gets a new version, so that feeds report it.
   var isAmendment: Bool = false
-  /// The call's scene after an amendment.
+  /// Whether the scene is safe for a crew, according to the amended call.
   var scene: SceneSafety?
   var concernsCallbacks: Bool = true
   /// The task that the operation updates directly, with its need (the kind of help requested). Propagation skips it.
@@ -21,20 +21,20 @@ struct CallChange {
 extension DecisionView {
   /// Applies a change to the call's open tasks in this nation.
   ///
-  /// Each task in another nation gets the warning `not-updated`. The follow-up step after the transaction removes the
-  /// warning once it has updated that task.
+  /// A transaction cannot write to another nation, so each task there gets the warning `not-updated` instead. After the
+  /// commit, the operation's `followUp` updates that task and removes the warning.
   ///
-  /// A ``RequestedChange`` is stored for each task that this nation has handed over. If the call itself is in another
-  /// nation, one is also stored for each ambulance task listed there, provided that `change.own` names a task to store
-  /// it on.
+  /// The pending change is also saved in this nation, as a ``RequestedChange``. For a task that was handed over from
+  /// here, it is saved on the original task. If the call belongs to another nation, the changes for the ambulance tasks
+  /// listed there are saved on the task `change.own`, if that is set.
   @discardableResult
   mutating func spread(_ change: CallChange, in encounter: ResourceID) throws(DecisionStop) -> [VersionedID] {
     var ids: [ResourceID] = []
     for entry in try work(of: encounter, in: home) where change.concerns(entry) {
       guard let id = ResourceID(entry.id, at: home) else { continue }
       let successor = HandedOver(entry.value)?.successor
-      // A minimal request (a retry without optional writes) skips callbacks, because dispatchers have no permission to
-      // write the callback queue.
+      // Dispatchers lack permission to write the callback queue, so their request is refused if it changes a callback.
+      // It is then retried with `isMinimal` set, and that retry warns about each callback instead of changing it.
       let isForbidden = request.isMinimal && entry.value.string == R4.Task.Kind.callback.rawValue
       if successor != nil || isForbidden { warnOnce(.notUpdated(successor ?? id)) }
       if !isForbidden { ids.append(id) }
@@ -43,8 +43,8 @@ extension DecisionView {
       for entry in try work(of: encounter, in: origin) where change.concerns(entry) {
         guard let id = HandedOver(entry.value)?.successor ?? ResourceID(entry.id) else { continue }
         warnOnce(.notUpdated(id))
-        // Do not request changes to callbacks. A server applies requested changes with its own permissions, so a
-        // dispatcher could otherwise change a callback indirectly.
+        // Save a pending change (`RequestedChange`) for ambulance tasks, but not for callbacks. A server later applies
+        // pending changes with its own permissions, which would let a dispatcher change a callback without permission.
         guard let own = change.own, entry.value.string != R4.Task.Kind.callback.rawValue else { continue }
         try requestChange(of: id, to: change.priority, reason: CallChange.reason, on: own.task)
       }
@@ -131,8 +131,8 @@ extension DecisionView {
   /// Returns true if `location` matches the task's current address. Returns false if the stored Location is corrupt or
   /// in another nation.
   mutating func isAt(_ location: R4.Location, _ task: R4.Task) throws(DecisionStop) -> Bool {
-    // Ignore `movedTo` once the task has been handed over, because later addresses are recorded only in its
-    // ServiceRequest.
+    // Find the task's current address: the one it was redirected to (`movedTo`), or else the latest in its
+    // ServiceRequest. Ignore `movedTo` after a handover, because from then on only the ServiceRequest is updated.
     let moved = task.successor == nil ? task.movedTo : nil
     guard let latest = try moved == nil ? serviceRequest(of: task)?.resource.places.first : moved else { return false }
     return try loadUnlessDamaged(R4.Location.self, latest)?.resource.isSamePlace(as: location) == true

@@ -127,7 +127,8 @@ extension R4.Encounter {
     }
   }
 
-  /// Copies what is known of the incident from the encounter that this one continues.
+  /// Copies the incident's details, such as the complaint, telephone number, notes and danger, from the ended encounter
+  /// `earlier`, which is being reopened as this one.
   mutating func copyIncidentDetails(from earlier: R4.Encounter, place: ResourceID?) {
     json.setMember("reasonCode", to: earlier.json["reasonCode"])
     let facts = earlier.json.elements("extension").filter {

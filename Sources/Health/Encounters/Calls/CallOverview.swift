@@ -9,14 +9,15 @@ package struct CallOverview: Sendable {
   /// The resource types of the call that could not be read.
   package var unreadTypes: Set<String>
   package var silent: [Nation]
-  /// The warnings from earlier requests about the call, oldest first. Of the requests that changed the encounter, only
-  /// those since its latest patient link count. Nil if the request records could not be read.
+  /// The warnings from earlier requests about the call, oldest first, or nil if the request records could not be read.
+  /// If the call was linked to another patient, warnings from changes to the encounter before the latest link are
+  /// omitted.
   package var warnings: [(at: Instant, warning: EncounterWarning)]?
   /// The Patient record that was created with the call.
   package var caller: ResourceID?
 
-  /// Warning codes that the overview omits. A request's follow-up step may have resolved them, but its stored record
-  /// would still list them.
+  /// Warning codes that the overview omits, because they may be outdated. They are stored in the request record when
+  /// the transaction commits, and stay there even if the operation's `followUp` resolves them straight afterwards.
   fileprivate static let provisional: [EncounterWarning.Code] = [
     .unfinished, .notUpdated, .notPassedOn, .noAmbulance, .noCallback, .noClinician,
   ]

@@ -5,11 +5,12 @@ package import QuartetJSON
 // lists its Locations, and an amended Encounter refers to the latest one.
 
 extension R4.Encounter {
-  /// Returns the patient's current Location. That is normally the one on the encounter. The latest ServiceRequest's is
-  /// used instead if the encounter has none, or if a request lists it as a former address. The latter happens because
-  /// earlier releases change a request's address without updating the encounter.
+  /// Returns the patient's current Location.
   ///
-  /// - Parameter parts: the call's resources, with all its requests.
+  /// The encounter's own Location is used unless it is missing or outdated, in which case the latest ServiceRequest's
+  /// is used. It is outdated if a ServiceRequest lists it as a former address, which happens because earlier releases
+  /// change a ServiceRequest's address without updating the encounter.
+  /// - Parameter parts: the call's resources, including all its ServiceRequests.
   package func latestPlace(among parts: [JSONValue]) -> ResourceID? {
     let requests = parts.compactMap { R4.ServiceRequest(json: $0) }.filter { !$0.places.isEmpty }
       .sorted { $0.json["authoredOn"]?.instant ?? SharedRow.epoch < $1.json["authoredOn"]?.instant ?? SharedRow.epoch }

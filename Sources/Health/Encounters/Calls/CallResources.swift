@@ -41,7 +41,8 @@ extension EncounterStore {
   func callParts(of encounter: ResourceID, types: [String]? = nil, _ clock: Deadline) async -> CallResources {
     let options = ReadOptions(timeout: clock.rest / 4)
     let answers = try? await everywhereInReach { (store) async throws(QuartetError) -> [Key] in
-      // Skip a nation that has a different encounter with the same imported id.
+      // Imported ids are not unique across nations. Skip another nation that has its own encounter with this id,
+      // because the resources there belong to that encounter.
       if !encounter.isMadeHere, store.nation != encounter.home,
         try await store.get(Keys.head(R4.Encounter.type, encounter), options: options).value != nil
       {
@@ -70,8 +71,8 @@ extension EncounterStore {
     return parts
   }
 
-  /// Warns of the open bookings of a call that has become more urgent. The operation requests this by leaving an
-  /// `unfinished` warning about that call, which is consumed here.
+  /// Warns that a call which has become more urgent still has open bookings. Does nothing unless the operation flagged
+  /// the call by adding an `unfinished` warning. That warning is an internal flag, so it is removed here.
   func warnOfBookings<Result>(_ clock: Deadline, _ performed: inout Performed<Result>) async {
     let name = performed.warnings.first { $0.code == .unfinished }?.about.first.flatMap { LocalReference($0) }
     guard performed.takeUnfinished(), let name else { return }

@@ -57,7 +57,8 @@ struct CallerDetails {
       let word = value.string.map { codeText($0).lowercased() }
       return .text(["male", "female", "other", "unknown"].first { $0 == word || String($0.prefix(1)) == word })
     case "identifier" where value["system"]?.string.flatMap { PatientNumber.Scheme(system: $0) } != nil:
-      // Derive the scheme (NHS, CHI or H&C) from the number's range, because a caller may not know which it is.
+      // Derive the number's scheme (NHS, CHI or H&C) from its numeric range, because the person who rings may not know
+      // which kind of number they have.
       guard let number = try? PatientNumber(value["value"]?.string ?? "") else {
         warn("the patient's number is not valid, and is kept as text only: ask the caller again")
         return value["value"].map { ["type": ["text": "invalid number, as it was given"], "value": $0] }

@@ -1,21 +1,23 @@
 import QuartetBase
 import QuartetJSON
 
-/// Merges a duplicate call's priority, danger, details and patient into the call that is kept.
+/// Merges a duplicate call's priority, scene danger, details and patient into the call that is kept.
 ///
-/// ``CancelEncounter`` applies this in its own transaction if both calls are in one nation, and otherwise runs it as a
-/// second operation. Nobody knows which of two addresses or patients is right, so the details become a note, the
-/// patient becomes a possible record, and warnings ask a person to decide.
+/// If both calls are in one nation, this is normally part of the transaction of ``CancelEncounter``. Otherwise it runs
+/// as a second operation.
+///
+/// Quartet cannot tell which of two addresses or patients is right, so it overwrites neither. It copies the duplicate's
+/// details into a note, lists its Patient record as possibly the same person's, and warns the user to decide.
 struct MergeDuplicateCall: EncounterOperation {
   static let name: String = "joinDuplicate"
-  /// The label from which this step's request id is derived. It matches the last step of release 0.5.0, so that merges
-  /// completed by that release are not repeated.
+  /// The label from which this operation's request id is derived. Release 0.5.0 used the same label for the last step
+  /// of its merge, so a merge that it completed is recognised as done and is not repeated.
   static let stepLabel: String = "note duplicate"
 
   var duplicate: ResourceID
   var kept: ResourceID
 
-  // `prepared(in:_:)` fetches the following in advance, because `decide` cannot look them up itself.
+  // `prepared(in:_:)` fills in the properties below before the transaction, because `decide` cannot look them up.
   private var tasks: [R4.Task] = []
   private var own: ComparedCallDetails?
   private var other: ComparedCallDetails?
@@ -120,7 +122,8 @@ struct MergeDuplicateCall: EncounterOperation {
       isDangerLeft = !isOpen || changed.scene?.text?.utf8.count ?? 0 > AmendEncounter.textBytesMax
       if isDangerLeft { changed = loaded.resource }
     }
-    // The details were read before this transaction. Check that no amendment or patient link has made them stale.
+    // The details of the duplicate (`own`) and of the kept call (`other`) were read before this transaction. Use them
+    // only if both calls still have the same patient as then, and the duplicate the same address.
     let isComparable: Bool =
       own != nil && other != nil && own?.call.patient == call.patient && own?.call.place == call.place
       && other?.call.patient == loaded.resource.patient
@@ -230,8 +233,9 @@ extension MergeDuplicateCall: Prepared, Reducible, FollowedUp {
 }
 
 extension DecisionView {
-  /// Updates the kept call when its duplicate is reopened: removes the duplicate's patients from its possible records,
-  /// and adds a note. Its priority and dangers stay, because only a person may lower or remove those.
+  /// Partly reverses the merge of a duplicate call into the call `kept`, because the duplicate is being reopened.
+  /// Removes the kept call's links to the duplicate's Patient records, and adds a note that explains this. The copied
+  /// priority and dangers stay, because lowering or removing them needs a human decision.
   mutating func separate(_ duplicate: R4.Encounter, of records: [ResourceID], from kept: ResourceID)
     throws(DecisionStop)
   {

@@ -20,13 +20,13 @@ public enum EncounterStatus: String, Hashable, Sendable, CaseIterable, Encodable
 public enum EncounterEvent: String, Hashable, Sendable, CaseIterable, Encodable {
   /// The caller waits in the queue.
   case arrive
-  /// A triage was saved, so the waiting caller has been answered.
+  /// Triage answers were saved, which shows that the caller is no longer waiting in the queue.
   case triage
   /// A disposition was set.
   case dispose
   /// A clinician or a crew is with the patient.
   case attend
-  /// The patient is put under observation.
+  /// The patient is put under observation, which is stored as the FHIR status `onleave`.
   case leave
   case comeBack
   case close

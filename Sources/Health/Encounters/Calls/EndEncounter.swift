@@ -72,8 +72,9 @@ public struct CancelEncounter: EncounterOperation {
   public var reason: String
   /// If this call is a duplicate, the encounter that is kept instead.
   public var duplicateOf: ResourceID?
-  /// Set to true to also cancel the call's waiting tasks and callbacks, which must be in the call's nation. With
-  /// ``duplicateOf``, the kept call must be in that nation too, and have an open task that replaces them.
+  /// Set to true to also cancel the call's waiting tasks and callbacks, which must be in the call's nation. If the call
+  /// is cancelled as a duplicate, the call named by ``duplicateOf`` must be in the same nation and have an open task of
+  /// its own, so that the patient still gets help.
   public var standsDown: Bool?
 
   private var join: MergeDuplicateCall?
@@ -91,8 +92,9 @@ public struct CancelEncounter: EncounterOperation {
 
   public var home: Nation? { encounter.home }
 
-  /// A fallback for a role that may cancel a call but not change the kept call's tasks: the same operation, with the
-  /// merge deferred to a second transaction. Nil if there is no such fallback.
+  /// A variant of this operation for a user who has permission to cancel a duplicate call, but not to change the tasks
+  /// of the call that is kept. It cancels the duplicate first, and copies its details to the kept call in a second
+  /// transaction. Nil if the operation cannot be split, or is already that variant.
   var joiningLater: CancelEncounter? {
     guard duplicateOf != nil, standsDown != true, !joinsLater else { return nil }
     var plain: CancelEncounter = self

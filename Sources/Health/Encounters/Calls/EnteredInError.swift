@@ -232,7 +232,7 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
             .notWithdrawn, "the item was already dispensed: tell the patient",
             about: ["\(R4.MedicationRequest.type)/\(id)"]))
       }
-      // The pharmacy gets one message if the whole prescription can be cancelled.
+      // If possible, cancel the prescription as a whole, so that the pharmacy gets one message instead of one per item.
       if givenOut.isEmpty, let first = open.first, first.item.form != nil {
         failures += await cancel(CancelPrescription(first.id, reason: Self.reason), R4.MedicationRequest.type, first.id)
         continue

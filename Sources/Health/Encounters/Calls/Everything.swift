@@ -37,8 +37,8 @@ extension EncounterStore {
     try await contents(of: encounter, without: types, timeout: timeout) { _ in true }.resources
   }
 
-  /// Returns the types and ids of the resources that `everything` returns. It skips reading those that cannot refer to
-  /// a Location.
+  /// Returns the types and ids of the resources that `everything` returns. Most come from the index without being read.
+  /// Encounters and ServiceRequests are still read, to find the Locations that they refer to.
   package func namesOfEverything(
     of encounter: ResourceID, without types: [String], timeout: Interval
   ) async throws(EncounterError) -> [(type: String, id: ResourceID)] {
@@ -61,8 +61,8 @@ extension EncounterStore {
           found.append(StoredJSON(type: R4.Patient.type, id: read.id, nation: read.nation, json: read.resource.json))
         }
       } catch  where error.code == .notFound || error.code == .conflict {
-        // Omit the patient. An imported encounter may refer to one who is not stored, or to an id that several nations
-        // have.
+        // Leave the patient out of the result instead of failing. An imported encounter can refer to a patient who is
+        // not stored (`notFound`), or to an id that exists in several nations (`conflict`).
       }
     }
     var names: [(type: String, id: ResourceID)] = found.map { ($0.type, $0.id) }

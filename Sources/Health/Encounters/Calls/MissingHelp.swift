@@ -47,7 +47,8 @@ extension DecisionView {
 }
 
 extension EncounterStore {
-  /// Removes each provisional warning of missing help if one of the calls that it refers to did get that help.
+  /// Verifies the warnings that a call ended without an ambulance, callback or clinician. The operation added them
+  /// without seeing ended tasks, so this reads the tasks, and removes each warning that turns out to be false.
   func confirmMissingHelp<Result>(_ performed: inout Performed<Result>, _ clock: Deadline) async {
     for warning in performed.warnings where [.noAmbulance, .noCallback, .noClinician].contains(warning.code) {
       for call in warning.about.compactMap({ LocalReference($0)?.id }) {
@@ -66,8 +67,8 @@ extension EncounterStore {
     }
     if code == .noAmbulance { return tasks.contains { $0.kind == .dispatch } }
     guard code == .noCallback else { return await hasReachedClinician(call, in: home, tasks, clock) }
-    // Count a callback only if it is at least as urgent as the latest triage. Triage raises open callbacks, so a less
-    // urgent one was not a response to it.
+    // Count a callback only if it is at least as urgent as the latest triage. A triage upgrades the callbacks that are
+    // open at the time, so a callback that is still less urgent was not made in response to that triage.
     let stored = try? await read(R4.Encounter.self, call, includingHidden: true, timeout: clock.rest)
     let rank: Int = stored?.resource.triage?.rank ?? .max
     if tasks.contains(where: { $0.kind == .dispatch || $0.kind == .callback && $0.rank ?? .max <= rank }) {

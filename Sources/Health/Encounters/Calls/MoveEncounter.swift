@@ -74,8 +74,9 @@ extension TransferCare: FollowedUp, Reducible {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
-    // Warn if the receiving nation is partitioned. Cap the timeout passed to `isAway`, which ignores partitions for
-    // long timeouts: a transfer never waits for that nation, so every caller needs the warning.
+    // Warn if the receiving nation is partitioned. `isAway` returns false for a timeout above `timeoutMax`, assuming
+    // that the client prefers to wait. A transfer never waits for the receiving nation, so cap the timeout to get a
+    // real answer.
     let patience = min(clock.rest, AbsenceWatch.timeoutMax)
     guard service.nation != home, await store.isAway(service.nation, before: patience) else { return }
     performed.warnings.append(

@@ -143,8 +143,9 @@ extension DecisionView {
     _ draft: R4.Encounter, id given: ResourceID? = nil, of patientID: ResourceID, _ patient: R4.Patient,
     at service: String?, status: EncounterStatus
   ) throws(DecisionStop) -> Opened {
-    // If a Patient record is created in the same request, omit the time prefix from the encounter's id. Linking the
-    // call later has to recompute that id from the request id.
+    // An encounter's id normally starts with a time prefix. Omit the prefix if this request also creates a Patient
+    // record (`staged` is not empty). `LinkPatient` recomputes the id in that form, to find out whether a record was
+    // created together with the call.
     let usual =
       staged.isEmpty
       ? ResourceID(home: home, inMinuteOf: request.id, role: "encounter")
@@ -172,9 +173,11 @@ extension DecisionView {
     return Opened(encounter: version, patient: patientID, repeatCaller: verdict)
   }
 
-  /// Sets a new encounter's `subject`. A conflicting subject in the draft is replaced and does not fail the call.
-  /// - Returns: the subject that the draft had. A reference to a record that was merged into the patient's is rewritten
-  ///   to point to the patient.
+  /// Sets a new encounter's `subject` to the patient `id`. If the submitted encounter names someone else, that is
+  /// overwritten without an error.
+  ///
+  /// Returns the submitted subject, so that the user can be warned if it was overwritten. If it refers to a record that
+  /// was merged into the patient's, it is the same person, so the returned reference points to the patient.
   private mutating func subject(
     stated encounter: inout R4.Encounter, of id: ResourceID, _ patient: R4.Patient
   ) throws(DecisionStop) -> JSONValue? {

@@ -1,9 +1,11 @@
 import QuartetJSON
 
 extension DecisionView {
-  /// Raises an encounter's open tasks that are less urgent than its new triage, and warns of any that cannot be raised.
-  /// - Parameter rank: the priority's queue rank, or a more urgent rank for a repeat caller.
-  /// - Parameter kinds: the kinds of task that the caller has permission to change.
+  /// Increases the priority of each open task of the encounter that is less urgent than the new triage, and warns of
+  /// any task that cannot be changed.
+  ///
+  /// `rank` is the new queue rank: that of `priority`, or a more urgent one for a repeat caller. `kinds` lists the
+  /// kinds of task that the user has permission to change.
   mutating func raiseTasks(of encounter: ResourceID, to priority: Priority, rank: Int, kinds: [R4.Task.Kind])
     throws(DecisionStop)
     -> [VersionedID]

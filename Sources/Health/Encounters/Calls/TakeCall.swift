@@ -49,8 +49,9 @@ public struct TakeCall: EncounterOperation {
     if let certain {
       view.warnings += details.warnings(beside: try view.activePatient(certain), certain)
     } else {
-      // Detect a retry of a request that has since been archived. If that attempt matched an existing patient, its
-      // encounter has a different id from the one created here, so the ids would not collide.
+      // Refuse a retry of a request whose record has been archived. Normally such a retry fails because its encounter's
+      // id already exists. But if the first attempt matched an existing patient, it used a different form of id from
+      // the one that this branch creates, so look for that id explicitly.
       let earlier = ResourceID(home: view.home, inMinuteOf: view.request.id, role: "encounter")
       guard try view.fresh(Keys.head(R4.Encounter.type, earlier)) == nil else { throw .refused(.archivedRequest) }
       if view.request.isMinimal || found.isNumberTaken || !found.isWhole { details.dropVerification() }
@@ -80,8 +81,9 @@ public struct TakeCall: EncounterOperation {
 }
 
 extension TakeCall: Prepared, Reducible {
-  /// Falls back to creating a new record after most errors. Since the search, the matched record may have been merged,
-  /// or the patient's number may have been registered.
+  /// Returns true if the call should be retried with a new Patient record, as it is after most errors. The result of
+  /// the patient search may be outdated: the matched record may have been merged since, or the patient's number
+  /// registered.
   func isReduced(after error: EncounterError) -> Bool { error.code != .deadline && error.code != .requestReused }
 
   func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> TakeCall {

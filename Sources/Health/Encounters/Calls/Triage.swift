@@ -40,8 +40,9 @@ public struct RecordTriage: EncounterOperation {
   }
 }
 
-/// Records the outcome of triage, and raises the encounter's open tasks that are less urgent. For a repeat caller, a
-/// priority below a clinician's callback is raised to that level, which the result reports.
+/// Records the outcome of triage, and upgrades the encounter's less urgent open tasks to the new priority. A repeat
+/// caller is ranked at least as urgent as a callback from a clinician, whatever the priority given. The result says
+/// whether that minimum was applied.
 public struct SetDisposition: EncounterOperation {
   public static let name = "setDisposition"
   public var encounter: ResourceID
@@ -50,8 +51,8 @@ public struct SetDisposition: EncounterOperation {
   public var priority: Priority
   /// Advice given, if any.
   public var plan: R4.CarePlan?
-  /// The kinds of task to raise. Excluded from `CodingKeys`, so that a retry with different permissions counts as the
-  /// same request.
+  /// The kinds of task whose priority is upgraded. Excluded from `CodingKeys`, and so from the digest by which a retry
+  /// is recognised, because a retry with different permissions must count as the same request.
   private var kinds: [R4.Task.Kind] = [.dispatch, .callback]
 
   private enum CodingKeys: CodingKey { case encounter, disposition, priority, plan }
@@ -96,8 +97,8 @@ public struct SetDisposition: EncounterOperation {
     return disposed
   }
 
-  /// A fallback for a caller who lacks permission to raise tasks. The first fallback skips callbacks and the second
-  /// skips all tasks. After that it is nil.
+  /// The operation to try next if this one is refused because the user lacks permission to upgrade tasks. Each fallback
+  /// drops one kind of task: first callbacks, then ambulance tasks too. Nil if no kind is left to drop.
   var raisingLess: SetDisposition? {
     guard !kinds.isEmpty else { return nil }
     var plain = self

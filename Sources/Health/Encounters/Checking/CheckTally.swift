@@ -25,8 +25,8 @@ struct CheckTally {
     if let at = found.at { latest = max(latest, at) }
     for fault in found.faults { add(fault) }
     for row in found.rows { add(row) }
-    // Report a busy slot without an appointment only if no appointment was found for it earlier. If one was, the real
-    // fault is the slot's holder row, which is already recorded.
+    // `idle` lists the slots that seem to be busy without an appointment. Skip a slot if the check has already found an
+    // appointment for it: the slot's index row is then what is wrong, and that fault is already recorded.
     for (key, fault) in found.idle where rows[key]?.holders.isEmpty ?? true { add(fault) }
     for left in found.unfinished where report.unfinished.count < CheckReport.limit && !report.unfinished.contains(left)
     {

@@ -54,8 +54,8 @@ struct CheckedFields {
   var isOpenOrder = false
   /// The patient of an encounter.
   var subject: JSONValue = .null
-  /// The resource's encounter, for checking that the two are marked as entered in error together. Nil if the resource
-  /// is already marked, or is of a kind that is not marked with its encounter.
+  /// The resource's encounter. If that encounter is marked as entered in error, the checker reports that this resource
+  /// should be too. Nil if the resource is already marked, or is of a kind that does not get marked with its encounter.
   var unmarkedPartOf: ResourceID?
   /// Patient: its alerts, and the alerts that the record explicitly clears.
   var alerts: [PatientAlert] = []

@@ -43,7 +43,8 @@ struct CheckedRows {
 
     func holds(_ entry: SharedRow.Entry) -> Bool { entries.contains(entry.hashValue) }
 
-    /// Returns true if an evicted call would fit into the row again, within both its size limit and its time window.
+    /// Returns true if `call`, which was once evicted from this row of the repeat caller index, could be added back:
+    /// the row is not full, and the call is less than 96 hours older than the row's newest call.
     func hasRoom(for call: SharedRow.Entry) -> Bool {
       let newest = max(newest ?? call.at, call.at)
       return entries.count < SharedRow.callsMax && call.at > newest.adding(seconds: -RepeatCaller.windowSeconds)
@@ -201,7 +202,8 @@ struct CheckedRows {
     }
   }
 
-  /// Returns the summary of a shared index row. Nil if the row is missing or cannot be parsed.
+  /// Returns the summary of an index row that lists several resources (a `SharedRow`). Nil if the row is missing or
+  /// cannot be parsed.
   mutating func shared(_ key: Key, of nation: Nation) -> SharedRowSummary? {
     if case .shared(let shared)? = find(RowAddress(nation, key)) { shared } else { nil }
   }

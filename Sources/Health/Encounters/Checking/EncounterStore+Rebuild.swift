@@ -111,10 +111,11 @@ struct IndexRebuild<Store: KeyValueStore> {
     }
   }
 
-  /// Returns the transaction that repairs one row, or nil if it would be too large.
+  /// Returns the transaction that repairs one index row, or nil if it would be too large.
   ///
-  /// A put requires that the row and its source resources are unchanged. A delete checks only the row, because a
-  /// concurrent fix would have changed the row's revision.
+  /// A repair that writes the row succeeds only if neither the row nor the resources it was computed from have changed.
+  /// A repair that deletes the row checks only the row: a concurrent request that needed the row would have rewritten
+  /// it.
   private static func transaction(_ key: Key, _ row: KeyValue?, _ mend: IndexRowRepair) -> Transaction? {
     var compares = [Compare(key: key, relation: .equal, target: .modRevision(row?.modRevision ?? .zero))]
     guard let bytes = mend.bytes else {
@@ -147,7 +148,8 @@ struct IndexRebuild<Store: KeyValueStore> {
 
   // MARK: Evicted calls
 
-  /// Rebuilds the recent-call rows in `forgetful` from scratch, in one scan of all callers' hashed details (`rc/`).
+  /// Adds evicted calls back to the repeat caller index rows whose keys are in `forgetful`. It recomputes those rows in
+  /// one scan of the `rc/` rows, which hold the hashed patient details of each call.
   private mutating func remember(of nation: Nation) async throws(EncounterError) {
     guard !forgetful.isEmpty else { return }
     var built: [Key: SharedRow] = [:]

@@ -11,10 +11,12 @@ struct Findings {
   /// Slots that are busy without an appointment, keyed by the index row that should name the appointment.
   var idle: [Key: CheckFault] = [:]
   var unfinished: [Unfinished] = []
-  /// Numbers that are reserved for a resource that does not exist, with the time of each reservation.
+  /// Patient or prescription numbers that are reserved for a resource that does not exist, with the time of each
+  /// reservation.
   var unclaimed: [(at: Instant, fault: CheckFault)] = []
-  /// The keys of repeat caller index rows that a rebuild should refill. Each row lists a limited number of recent
-  /// calls. These rows once evicted a call, and have room for it again. That is not a fault.
+  /// The keys of the repeat caller index rows that an index rebuild should refill. A row holds a limited number of
+  /// calls, and evicts old ones. It is listed here if it has room again for a call that it evicted, which is not a
+  /// fault.
   var forgetful: Set<Key> = []
   /// Patient or prescription numbers that a resource uses, but that are not reserved for it.
   var claims: [Claim] = []

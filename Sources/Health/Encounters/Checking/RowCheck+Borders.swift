@@ -39,8 +39,11 @@ extension RowCheck {
       ["\(name.type)/\(id)"])
   }
 
-  /// Reports a rebooking across nations whose old appointment still holds its slot. The two appointments do not refer
-  /// to each other, so they are matched by the argument digest in the request record.
+  /// Reports a booking that was moved to another nation, but whose old appointment still holds its slot.
+  ///
+  /// The new appointment does not name the old one. To find it, this tries each appointment of the call as the argument
+  /// of `TakeOverBooking`, and compares the digest with the one recorded for the request that created the new
+  /// appointment.
   private mutating func checkBookedTwice(_ name: ResourceName, _ facts: CheckedFields) {
     guard let first = versionHead(name, 1), let record = rows.record(first.request, of: nation),
       record.operation == TakeOverBooking.name, facts.status == AppointmentStatus.booked.rawValue,

@@ -12,7 +12,8 @@ extension RowCheck {
       case .own(let value): checkOwn(entry.key, value.serialized(), about: [owner])
       case .shared(let item, let kind):
         let row = rows.shared(entry.key, of: nation)
-        // The row must contain the entry, unless it is a call at or before the row's horizon and so was evicted.
+        // The index row must list this entry. The exception is the repeat caller index, whose rows evict old calls: a
+        // call made at or before `row.horizon` is expected to be missing.
         if let row, row.holds(item) { continue }
         if let row, kind == .calls, item.at <= row.horizon {
           if row.hasRoom(for: item) { found.forgetful.insert(entry.key) }
@@ -66,7 +67,8 @@ extension RowCheck {
   }
 
   private mutating func checkShared(_ key: Key, _ type: String, _ row: SharedRow) {
-    // An empty row is valid: after all its calls are evicted, it still records the eviction horizon.
+    // A row without entries is valid. A row of the repeat caller index remains after all its calls are evicted, to
+    // record the time up to which calls were evicted.
     guard !row.entries.isEmpty else { return }
     var isRight = zip(row.entries, row.entries.dropFirst()).allSatisfy { $0 < $1 }
     var owners: Set<String> = []

@@ -45,8 +45,10 @@ extension RowCheck {
     return holders.count > 1 ? nil : mend
   }
 
-  /// Computes an index row that lists several resources from the resources `ids`.
-  /// - Parameter horizon: calls up to this time are omitted as evicted. Pass the epoch to consider all calls.
+  /// Computes the correct content of an index row that lists several resources, given their `ids`.
+  ///
+  /// In a row of the repeat caller index, calls made at or before `horizon` count as evicted and are left out. Pass the
+  /// epoch to consider all calls.
   mutating func shared(_ key: Key, of type: String, _ ids: Set<String>, forgottenUpTo horizon: Instant)
     -> IndexRowRepair
   {
@@ -66,7 +68,8 @@ extension RowCheck {
         sources.append((entry.at, source.0, source.1))
       }
     }
-    // Years of calls can map to the same row, so make the repair depend only on the calls that the row still lists.
+    // Each source becomes a comparison in the repair's transaction, and years of calls can map to one row. To keep the
+    // transaction small, drop the calls that the row has evicted.
     if key.isRecentCallIndex { sources.removeAll { $0.at <= row.horizon } }
     return IndexRowRepair(
       bytes: row.bytes, sources: Dictionary(sources.map { ($0.key, $0.revision) }) { first, _ in first })

@@ -20,7 +20,9 @@ extension RowCheck {
       ["\(R4.Encounter.type)/\(id)"], isNote: true)
   }
 
-  /// Checks that each requested change stored on a task has been applied to its open target task, following handovers.
+  /// The task `holder` can store upgrades and amendments that are meant for tasks in other nations. Reports each such
+  /// change that has not reached its target, if the target is still open. If the target was handed over, its
+  /// replacement is checked.
   mutating func checkRequestedChanges(_ holder: ResourceName, _ facts: CheckedFields) {
     for change in facts.requestedChanges {
       var next: ResourceID? = change.target

@@ -70,8 +70,8 @@ extension RowCheck {
     }
     guard let owner = LocalReference(claim.owner), !rows.isThere(Keys.head(owner.type, owner.id), of: claim.home)
     else { return }
-    // The reservation of a source system's id deliberately outlives its archived resource, to stop it being imported
-    // again.
+    // An imported resource reserves the id that it had in the system it came from. That reservation is kept on purpose
+    // when the resource is archived, to prevent a second import, so do not report it.
     if row.key.isOfSourceID, rows.isComplete, departure(of: owner, from: [claim.home]) != nil { return }
     let fault = CheckFault(
       rule: owner.type == R4.Patient.type ? 10 : 3, nation: nation,

@@ -134,7 +134,8 @@ extension RowCheck {
       let task = rows.body(ResourceName(type: other.type, id: other.id), of: home),
       task.entries.contains(where: { $0.key == key })
     else { return }
-    // If the other task also has an origin, it comes from a handover back to the home nation, which may be unfinished.
+    // The other task was either requested directly, or created by a handover back to the call's nation (it then has an
+    // `origin`). That handover may be unfinished, so the second case is only a note and not a fault.
     let isAskedAnew = task.facts.origin == nil
     report(
       4, "the task is open, but another nation's service has a task for the same need", name,
@@ -156,8 +157,9 @@ extension RowCheck {
 
   // MARK: Merged records (invariant 10)
 
-  /// Reports a cycle of merges, which leaves a person without an active record. A record stays replaced once it is
-  /// merged, so the keyspaces need not be read at the same moment.
+  /// Reports Patient records that were merged into each other in a cycle, which leaves a person without an active
+  /// record. A merged record stays merged, so the cycle is real even if its records are read from different nations at
+  /// different times.
   private mutating func checkMerged(_ name: ResourceName, _ facts: CheckedFields) {
     var circle = [name.id]
     var next = facts.successor

@@ -2,7 +2,8 @@ import QuartetBase
 
 // Keeps the checker from reporting the expected effects of archiving and erasure as faults.
 extension RowCheck {
-  /// Returns why a resource may be missing, or nil if it must exist.
+  /// Returns a legitimate explanation for a missing resource ("was erased" or "may be archived"), or nil if there is
+  /// none.
   mutating func departure(of reference: LocalReference, from homes: [Nation]) -> String? {
     for home in homes {
       if rows.isThere(Keys.erased(reference.type, reference.id, rows.secrets), of: home) { return "was erased" }

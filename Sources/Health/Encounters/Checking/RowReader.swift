@@ -42,8 +42,8 @@ struct RowReader<Store: KeyValueStore>: Sendable {
   /// A row with the findings of one check.
   typealias RowWithFindings = (row: KeyValue, found: Findings)
 
-  /// Checks a prefix of `rows`, and returns the findings for it. The prefix ends once `limits.lacking` other rows need
-  /// to be fetched.
+  /// Checks one batch from the start of `rows`, and returns those rows with their findings. Checking a row can require
+  /// other rows that are not cached, and the batch ends once `limits.lacking` such rows are waiting to be fetched.
   func judge(
     _ rows: ArraySlice<KeyValue>, of nation: Nation, asOf revision: Revision, _ check: inout RowCheck
   ) async throws(QuartetError) -> [RowWithFindings] {

@@ -80,7 +80,8 @@ struct HandOverTask: EncounterOperation {
           .conflict, "the task has since been claimed, or another request is handing it over: send a new request",
           about: [item.loaded.reference]))
     }
-    // Accept a successor that has already been completed. Refusing would lead to a new request and a second ambulance.
+    // The replacement task must be open or completed. A completed one is accepted because the other service has already
+    // dealt with it: failing the handover would lead to a new request and a second ambulance.
     let status = try view.evidence(R4.Task.self, successor).status
     guard status?.isOpen == true || status == .completed else {
       throw .refused(

@@ -60,8 +60,8 @@ public struct RequestAmbulance: EncounterOperation {
     var change = CallChange(priority: priority, concernsCallbacks: isRaise, own: (task, need))
     if !location.isEmpty, let place = arranged.made["location"]?.id {
       change.place = (place, location)
-      // Update the encounter only if it holds an address or a "scene is safe" report. A call that was never amended
-      // keeps its addresses only in its ServiceRequests.
+      // Update the encounter only if the new address could make it outdated: if it holds an address of its own, or a
+      // "scene is safe" report. Otherwise it is enough that the call's ServiceRequests hold the address.
       if loaded.resource.place != nil || loaded.resource.scene?.isSafe == true {
         var call = loaded.resource
         call.move(to: place, isSamePlace: isKnown)
@@ -183,8 +183,8 @@ public struct RequestAmbulance: EncounterOperation {
     if made["location"] != nil || priority.rank < task.rank ?? .max || view.isStale(R4.Task.type, id) {
       try view.requestChange(of: ended.resource.successor ?? id, to: priority, reason: nil, on: origin)
     }
-    // Return the latest address if the task lacks it, because an earlier request with that address may not have reached
-    // it.
+    // This request gives no new address, but an earlier change of address may not have reached the task in the other
+    // nation. If the task lacks the latest address, include that address in the result.
     if made["location"] == nil, let latest = try latestPlace(of: ended.resource, &view), latest != task.movedTo {
       made["location"] = VersionedID(type: R4.Location.type, id: latest, version: 1)
     }
@@ -267,7 +267,7 @@ extension RequestAmbulance: FollowedUp, Reducible {
 
   private static let handOverReason = "this service was asked"
 
-  /// The request under which the task is handed over to another nation.
+  /// Derives, from the ambulance request, the sub-request that hands the new task over to another nation.
   private static func handOver(of request: Request) -> Request {
     var step = request.step("hand over")
     step.isNew = false

@@ -20,7 +20,8 @@ public struct UpgradePriority: EncounterOperation {
     if let encounter = loaded.resource.encounter {
       try view.spread(CallChange(priority: priority, own: (task, loaded.resource.need)), in: encounter)
       view.warnings.append(.unfinished(encounter))
-      // Reload the task, because `spread` may have stored requested changes for the call's other tasks on it.
+      // Reload the task, because `spread` may have modified it: pending changes for the call's tasks in other nations
+      // are saved on this task.
       loaded = try view.require(R4.Task.self, task)
     }
     if let successor = loaded.resource.successor {
@@ -72,8 +73,8 @@ public struct DowngradePriority: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let loaded = try view.task(task, .dispatch)
     try view.requireNothingNewer(in: loaded, "priority") { $0.rank }
-    // This also protects a repeat caller's minimum rank: every ambulance priority is at least as urgent as a
-    // clinician's callback.
+    // A repeat caller must stay at least as urgent as a clinician's callback. Every ambulance priority meets that
+    // minimum, so requiring an ambulance priority is enough.
     try view.requireAmbulance(priority)
     try view.require(
       priority.rank > (loaded.resource.rank ?? 0), "priority",

@@ -7,7 +7,7 @@ public struct AllocateUnit: EncounterOperation {
   public var task: ResourceID
   public var unit: Unit
   public var part: Part
-  /// The claim on the task; needed to send the leading unit.
+  /// The number of the dispatcher's claim on the task. Required when allocating the lead unit.
   public var lease: UInt64?
 
   public init(_ unit: Unit, to task: ResourceID, as part: Part = .lead, lease: UInt64?) {
@@ -74,8 +74,8 @@ public struct UpdateUnitStatus: EncounterOperation {
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
       "the unit and the task belong to different services")
-    // An exact match with a supporting unit wins, because older clients may have allocated two spellings of one
-    // callsign as separate units.
+    // Decide whether this is the lead unit. Spellings such as `A1` and `A-01` normally mean the same unit, but older
+    // clients may have allocated them as two. So a callsign that exactly matches a supporting unit is not the lead.
     let leads = unit.answers(to: loaded.resource.lead) && !loaded.resource.support.contains(unit.callsign)
     if status == .clear {
       let crew = loaded.resource.crew

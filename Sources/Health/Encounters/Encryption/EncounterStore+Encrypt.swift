@@ -122,7 +122,9 @@ extension EncounterStore {
           guard let old = row.value else { throw .notGenuine }
           let new = cipher.stored(try cipher.open(old, at: row.key), at: row.key, in: form)
           guard new.bytes.count <= Limits.valueBytesMax else { throw .tooLarge }
-          // Compare by digest instead of revision, so that a dishonest node cannot get an older value written back.
+          // Write the row only if it still has the value that was read. Comparing revisions would not be enough: a
+          // malicious node could return an old value with the current revision, and this code would then write the old
+          // value back.
           transaction.compares.append(Compare(key: row.key, relation: .equal, target: .value(old.digest)))
           transaction.success.append(.put(key: row.key, value: new, wantsPrevious: false))
           bytes += new.bytes.count

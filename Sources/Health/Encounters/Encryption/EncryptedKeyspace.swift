@@ -66,7 +66,8 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
       if found.items.isEmpty, found.more, let last { next = range.continued(after: last, at: reply.revision) }
       reply.staleValue = .range(found)
     case (.rows(let keys, _), .range(var found)):
-      // No check for unrequested keys is needed here. The caller rejects those when it matches the rows to its keys.
+      // Unlike the other cases, this one does not check that the node returned only rows that were asked for. The
+      // calling code rejects any other row when it matches the rows to the keys that it requested.
       opener.open(&found.items)
       if !found.more, keys.contains(Keys.indexKeys), !found.items.contains(where: { $0.key == Keys.indexKeys }) {
         cipher.learn(seal: nil)

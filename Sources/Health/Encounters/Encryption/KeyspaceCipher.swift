@@ -7,8 +7,8 @@ import Synchronization
 /// New values are encrypted with the same data key as the keyspace's key fingerprint row (the "seal"). Transactions are
 /// conditional on that row, so rewriting it switches all clients to a new key at once.
 package final class KeyspaceCipher: Sendable {
-  /// The digests of a row's plaintext and ciphertext. Callers compare by the first, which has to be translated because
-  /// nodes know only the second.
+  /// The digests of a row's plaintext and of its ciphertext. Callers put the plaintext's digest into transaction
+  /// conditions, but nodes see only ciphertext, so `plain` is replaced by `stored` before the transaction is sent.
   private struct Digests {
     let plain: Digest
     let stored: Digest
@@ -25,8 +25,9 @@ package final class KeyspaceCipher: Sendable {
     var old: [Key: Digests] = [:]
   }
 
-  /// The number of digests per cache generation, chosen to exceed what ``RecentRows`` holds. A cache miss costs one
-  /// retry of the transaction.
+  /// The capacity of each half of the digest cache (`young` and `old`). It is larger than the number of rows that
+  /// ``RecentRows`` caches, because a transaction that uses a row without a cached digest fails once and must be
+  /// retried.
   private static let generationMax: Int = 16_384
 
   private let state: Mutex<State>
@@ -61,7 +62,8 @@ package final class KeyspaceCipher: Sendable {
     state.withLock { state in
       let rows = state.rows
       let plain = stored.flatMap { try? rows.open($0, at: Keys.indexKeys) }
-      // Do not switch keys for a fingerprint that fails to decrypt, because it can be written without having any key.
+      // Find the data key that encrypts the fingerprint row, because new values use the same key. Ignore the key id of
+      // a row that fails to decrypt, because somebody without any key could have forged that row.
       let place = stored.flatMap { plain == nil ? nil : rows.keys.place(ofKeyID: $0.isEncrypted ? $0.keyID : 0) } ?? 0
       state.place = max(state.place ?? 0, stored == nil && !rows.keys.acceptsClear ? rows.keys.count - 1 : place)
       state.seal = stored.map { Digests(plain: plain?.digest ?? .zero, stored: $0.digest) }
@@ -92,8 +94,9 @@ package final class KeyspaceCipher: Sendable {
         let key = sent.compares[place].key
         guard case .value(let digest) = sent.compares[place].target, RowCipher.covers(key) else { continue }
         let known = key == Keys.indexKeys ? state.seal : state.young[key] ?? state.old[key]
-        // If the ciphertext's digest is not cached, send zero, which makes the condition fail. A plaintext digest must
-        // not leak into an encrypted keyspace's Raft log.
+        // The node can only compare the ciphertext's digest. If that is not cached, send a zero digest, which makes the
+        // condition fail. Sending the plaintext's digest instead would leak it into the Raft log of an encrypted
+        // keyspace.
         let otherwise = form.keyID == 0 ? digest : .zero
         sent.compares[place].target = .value(known.flatMap { $0.plain == digest ? $0.stored : nil } ?? otherwise)
       }

@@ -18,7 +18,8 @@ package final class AbsenceWatch: Sendable {
   /// How long to wait for another node to show a more recent state. This includes the time that a new client needs to
   /// connect.
   private static let othersPatience: Interval = .milliseconds(200)
-  /// Reads with a longer timeout than this, the default deadline, never fall back: their caller prefers to wait.
+  /// The longest timeout with which a read still falls back to stale data. It equals the default deadline: a client
+  /// that sets a longer timeout is assumed to prefer waiting for current data.
   static let timeoutMax: Interval = .seconds(10)
 
   private typealias Answer = StaleReply<ReadResult.Value>
@@ -163,7 +164,8 @@ extension EncounterStore {
       answers.silent.append(
         (nation, EncounterError(.unavailable, "'\(nation)' does not answer: no leader is reachable")))
     }
-    // If no nation has a leader, the cluster may be restarting. No work is possible then anyway, so retry and wait.
+    // If no nation has a leader, the whole cluster may be restarting. No work could be done with stale results then, so
+    // repeat the query, and this time wait for the nations to answer.
     guard !answers.heard.isEmpty else { return try await everywhere(question) }
     answers.silent.sort { $0.nation.rawValue < $1.nation.rawValue }
     return answers

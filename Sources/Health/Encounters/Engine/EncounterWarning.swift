@@ -9,15 +9,15 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
 
     /// The request was merged into an existing task, which is queued at a different service from the requested one.
     public static let inAnotherQueue = Code("in-another-queue")
-    /// No earlier task of the service is known, so its code may be mistyped.
+    /// The task seems to be the first queued for this service, which suggests that the service's code was mistyped.
     public static let firstTask = Code("first-task")
     /// An encounter was triaged as needing an ambulance, but none was requested.
     public static let noAmbulance = Code("no-ambulance")
     /// An encounter that was triaged as needing a callback has ended without one being requested.
     public static let noCallback = Code("no-callback")
-    /// The request joined a task that already has its unit or clinician, so nothing was queued.
+    /// The request was merged into a task that a unit or clinician is already handling, so nothing new was queued.
     public static let alreadyAssigned = Code("already-assigned")
-    /// A task was stood down, and its call has another ambulance task in that nation.
+    /// A task was stood down, but the same call has another ambulance task in the same nation.
     public static let taskStands = Code("task-stands")
     /// A supporting unit has left the task, and nothing is queued in its place.
     public static let notRequeued = Code("not-requeued")
@@ -51,26 +51,27 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let contradiction = Code("contradiction")
     /// Another Patient record has the same NHS, CHI or H&C number.
     public static let sharedNumber = Code("shared-number")
-    /// A Patient record has gained, kept or lost a death or restriction alert because of another record.
+    /// A Patient record's alert (deceased or restricted) was added, kept or removed because of another record, for
+    /// example when a call was linked to the patient.
     public static let alertChanged = Code("alert-changed")
     /// The patient already has a record, and some of the submitted details were not stored.
     public static let factsLeftOut = Code("facts-left-out")
     /// An imported version or a fact on a paper form was skipped, because the stored one is newer.
     public static let olderVersion = Code("older-version")
-    /// An import has recorded a dispense of the item.
+    /// According to imported data, the prescription item has already been dispensed.
     public static let givenOutBefore = Code("given-out-before")
     /// The operation skipped a related resource because it is corrupt.
     public static let damaged = Code("damaged")
     /// A field of the submitted resource was not stored as given. The message names the field.
     public static let replaced = Code("replaced")
-    /// Not all earlier calls are known, so the caller may be a repeat caller.
+    /// Some earlier calls could not be checked, so a repeat caller may have gone undetected.
     public static let unheard = Code("unheard")
     /// The patient has an active allergy.
     public static let allergy = Code("allergy")
     /// The patient has an active allergy whose code or name matches a prescribed item. The match is only a hint, and
     /// ``allergy`` is just as serious.
     public static let allergyToItem = Code("allergy-to-item")
-    /// A triage is more urgent than a waiting task, which could not be raised.
+    /// A waiting task is less urgent than the new triage, and its priority could not be upgraded.
     public static let notRaised = Code("not-raised")
     /// A repeat caller's encounter has ended, and no clinician is known to have dealt with it.
     public static let noClinician = Code("no-clinician")
@@ -105,7 +106,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let sameMedicine = Code("same-medicine")
     /// A prescription has expired, or is not valid yet.
     public static let notValid = Code("not-valid")
-    /// A prescription lacks its quantity or prescriber, or a request for an ambulance its address.
+    /// Details are missing: a prescription has no quantity or prescriber, or an ambulance request has no address.
     public static let incomplete = Code("incomplete")
     /// A prescription or booking was made before its call was linked to the current patient.
     public static let relinked = Code("relinked")
@@ -120,11 +121,12 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let orderStands = Code("order-stands")
     /// The reopened call had been cancelled as a duplicate.
     public static let wasDuplicate = Code("was-duplicate")
-    /// A call has changed after a unit was sent.
+    /// A call's details changed after a unit was sent, so the crew must be told.
     public static let tellCrew = Code("tell-crew")
     /// A unit was sent to a scene that is unsafe.
     public static let unsafeScene = Code("unsafe-scene")
-    /// A call was entered from paper, and its ambulance was requested without the form's time.
+    /// A call was entered from a paper form, but its ambulance request did not give the form's time. The task's waiting
+    /// time therefore starts at the request, and omits the earlier wait.
     public static let clockStartsNow = Code("clock-starts-now")
     /// The leading unit has left the task, and a supporting unit has taken the lead.
     public static let leadPassed = Code("lead-passed")

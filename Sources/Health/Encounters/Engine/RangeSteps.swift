@@ -9,14 +9,15 @@ protocol CheckedFirst: EncounterOperation {
   func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
 }
 
-/// An operation that fetches data before `decide` runs. That data is not part of the argument digest, so a retry still
-/// counts as the same request if it finds more.
+/// An operation that fetches data before `decide` runs. The fetched data is left out of the digest of arguments by
+/// which a retry is recognised, so a retry counts as the same request even if it fetches different data.
 protocol Prepared: EncounterOperation {
   func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> Self
 }
 
-/// An operation whose main effect must succeed even if a side effect cannot. After such a failure it is retried with
-/// ``Request/isMinimal``, and warns of the side effects that it skips.
+/// An operation with optional writes, whose failure must not block its main write. If the first attempt fails (by
+/// default, for lack of permission), it is retried with ``Request/isMinimal`` set. The retry skips the optional writes,
+/// and warns that it did.
 protocol Reducible: EncounterOperation {
   func isReduced(after error: EncounterError) -> Bool
 }
@@ -25,8 +26,9 @@ extension Reducible {
   func isReduced(after error: EncounterError) -> Bool { error.code == .unauthorised }
 }
 
-/// An operation that copies changeable state from other nations. Each attempt reads everything anew, and one that
-/// finds nothing to change commits nothing, not even a request record.
+/// An operation that brings a local resource up to date with data in other nations. That data can change at any time,
+/// so each attempt reads it all again. An attempt that finds nothing to update commits nothing, not even a request
+/// record.
 protocol Reconciling: EncounterOperation {}
 
 /// An operation with a follow-up step after its transaction. Retrying the request runs that step again.
@@ -50,8 +52,10 @@ extension FollowedUp {
 }
 
 extension EncounterWarning {
-  /// A marker that an operation stores in its request record if a follow-up step is due. That step removes it from the
-  /// response. Records from earlier releases lack the marker, so retrying their requests starts no such step.
+  /// A warning that serves as an internal flag: the operation has more work to do in `followUp`, after its transaction.
+  ///
+  /// The flag is saved in the request record, so a retry does that work too. `followUp` removes it from the response.
+  /// Records from earlier releases lack the flag, so retrying their requests does not start that work.
   static func unfinished(_ encounter: ResourceID) -> EncounterWarning {
     EncounterWarning(
       .unfinished,
@@ -87,8 +91,9 @@ struct Advice: Sendable {
     allergyStatus != nil && decided != nil && patient != decided ? .unread : allergyStatus
   }
 
-  /// Returns the warnings, provided that they concern the patient whom the operation acted on. The encounter may have
-  /// been linked to another patient since the lookup.
+  /// Returns the warnings if they were looked up for `decided`, the patient whom the operation acted on. If the
+  /// encounter was linked to another patient after the lookup, returns a warning that allergies were not checked
+  /// instead.
   func warnings(about decided: ResourceID?) -> [EncounterWarning] {
     guard patient != nil, patient != decided else { return warnings }
     return [.allergiesUnchecked("the encounter's patient has just changed")]

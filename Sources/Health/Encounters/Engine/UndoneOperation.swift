@@ -59,7 +59,8 @@ package struct UndoneOperation {
     let isUnreadable = RowCipher.Fault(standIn: row.value?.bytes) != nil
     let stored = RequestRecord(row.value?.bytes ?? [], request: id, home: nation)
     guard let record = isUnreadable ? Self.unreadable(id, row) : stored else { return nil }
-    // Ignore access log entries and moves into or out of the archive, which have no real-world effect to follow up.
+    // Ignore access log entries and moves into or out of the archive, because nobody needs to act when those are
+    // undone.
     let unseen = [Access.operation, RetentionOperation.archive, RetentionOperation.tombstone]
     guard !unseen.contains(record.operation), !record.isRecalled else {
       return nil
@@ -104,7 +105,8 @@ package struct UndoneOperation {
       encounter: nil)
   }
 
-  /// Returns the effects that follow from the operation's name and new keys, which ``UndoneChange`` does not detect.
+  /// Returns the real-world effects that can be inferred from the operation's name and the rows that it created. For
+  /// example, a new unit row means that a unit was dispatched. ``UndoneChange`` finds the other effects.
   private static func effects(of operation: String, rows: [StateRow]) -> [Effect] {
     var effects: [Effect] = []
     if operation == RequestAmbulance.name { effects.append(.ambulanceRequest) }
@@ -148,15 +150,16 @@ package struct UndoneOperation {
     return subjects + written.filter { !subjects.contains($0) }
   }
 
-  /// Returns the record that says that the request is undone.
+  /// Returns a replacement for a request record, which marks the request as undone by a restore so that a retry is
+  /// refused.
   private static func marked(
     _ record: RequestRecord, id: Identifier, undoneAt revision: Revision
   ) -> RequestRecord {
     let isMarkedAlready = record.undone != nil
     if isMarkedAlready { return record }
 
-    // Older clients ignore the `undone` field. Changing the operation's name makes them refuse a retry as a reused
-    // request id, and show this text in the error.
+    // Also change the operation's name, because older clients ignore the `undone` field. When such a client retries the
+    // request, it finds a different name in the record, and fails with a `request-reused` error that quotes this text.
     let operation = "\(record.operation), undone by a restore"
     var marked = RequestRecord(
       request: id, operation: operation, arguments: .zero, result: .null, writes: [],

@@ -20,7 +20,8 @@ package struct UndoneOperationDetails {
   package private(set) var medicine: String = ""
   package private(set) var patient: String = ""
   package private(set) var phone: String = ""
-  /// The last status of the task, prescription item, appointment or call that the restore's sources contain.
+  /// The last known status of the task, prescription item, appointment or call, according to the data from which the
+  /// cluster is restored.
   package private(set) var lastStatus: String = ""
   /// The priority of the task or call, as a rank that is comparable across nations and as a national code.
   package private(set) var rank: Int?
@@ -34,7 +35,8 @@ package struct UndoneOperationDetails {
   /// Returns true if the key holds a type of resource from which these details are read.
   package static func mayNeed(_ key: Key) -> Bool { bodyPrefixes.contains { key.bytes.starts(with: $0) } }
 
-  /// - Parameter subjects: these are ``UndoneOperation/subjects``.
+  /// Looks up the details of the resources in `subjects`, each given as `Type/id` with the main resource first. Pass
+  /// ``UndoneOperation/subjects``.
   package init(of subjects: [String], in nation: Nation, lookup: @escaping Lookup) throws {
     self.nation = nation
     self.lookup = lookup

@@ -3,11 +3,12 @@ import QuartetClient
 package import QuartetModel
 import Synchronization
 
-/// Chooses the keys for an `EncounterStore` that uses TLS and was given no keys, when `QUARTET_INDEX_KEYS` names a key
-/// file.
+/// Chooses between the key file named by `QUARTET_INDEX_KEYS` and the public development keys, for an `EncounterStore`
+/// that uses TLS and was given no keys.
 ///
-/// Released programs ignored that variable, and may have bound their cluster to the development keys. They must keep
-/// working, so the choice depends on the cluster's key fingerprints. It is made once, before the first read or write.
+/// Earlier releases ignored that variable, so a program built with one may already have written to its cluster with the
+/// development keys. To keep such a program working, the development keys are chosen if a nation's stored key
+/// fingerprint matches them. The choice is made once, before the first read or write.
 final class DefaultKeys: Sendable {
   static let variable: String = "QUARTET_INDEX_KEYS"
 
@@ -36,7 +37,8 @@ final class DefaultKeys: Sendable {
     if seals.contains(where: { IndexKeys.isDevelopmentSeal($0.value, of: $0.key) }) { return .development }
     let keys: IndexKeys
     do { keys = try IndexKeys(path: path) } catch { throw refusal("cannot be used: \(error)") }
-    // Reject the file only if it matches no nation, so that one wrong key fingerprint does not stop work in the others.
+    // Reject the key file only if it matches no nation's key fingerprint (`seals`), so that a wrong fingerprint in one
+    // nation does not stop work in the other nations.
     let misfits: [String] = seals.compactMap { keys.misfit(with: $0.value, at: Keys.indexKeys, of: $0.key) }
     if misfits.count == seals.count, let misfit = misfits.min() { throw refusal(misfit) }
     return keys

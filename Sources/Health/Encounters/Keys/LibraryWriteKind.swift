@@ -5,16 +5,18 @@ package import QuartetModel
 package enum LibraryWriteKind: Hashable {
   /// The rows hold the new record of the request with this id.
   case request(String)
-  /// The rows are number reservations, fences or markers, which operations write in separate, auxiliary transactions.
+  /// The rows are bookkeeping that is written outside an operation's main transaction, such as the reservation of a
+  /// patient's number, or the key fingerprint.
   case beside
   /// The rows are one step of archiving, recalling or erasing.
   case jobStep
 
-  /// Returns nil if no operation has written the rows.
+  /// Classifies the rows of one revision. Returns nil if they do not look like a write by this library.
   package init?(_ rows: [StateRow]) {
     if let record = rows.first(where: { $0.version == 1 && Keys.requests.contains($0.key) }) {
       let id = String(decoding: record.key.bytes.dropFirst(Keys.requests.start.bytes.count), as: UTF8.self)
-      // Require a well-formed request key, so that other writes cannot pass as an operation by adding an arbitrary one.
+      // Require the key to hold a valid request id. Otherwise any write could pass as an operation, just by including
+      // some key with the prefix of request records.
       if let request = Identifier(id), Keys.request(request) == record.key {
         self = .request(id)
         return
@@ -22,8 +24,9 @@ package enum LibraryWriteKind: Hashable {
     }
     let others: [StateRow] = rows.filter { $0.version != 1 || !Keys.jobSteps.contains($0.key) }
     if others.count < rows.count {
-      // Treat a step that only sets the archive horizon as auxiliary, so that a revert keeps it. Calls may stay
-      // archived after a revert, and reads need the horizon to warn of that.
+      // The rows are a step of a retention job. If it only sets the archive horizon (the time before which data may be
+      // archived), classify it as bookkeeping (`beside`), which a revert keeps. Calls can stay archived after a revert,
+      // and reads need the horizon to warn that their results may be incomplete.
       self = others.allSatisfy { $0.key == Keys.archiveHorizon && $0.value != nil } ? .beside : .jobStep
       return
     }

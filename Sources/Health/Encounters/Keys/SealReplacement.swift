@@ -32,8 +32,9 @@ extension EncounterStore {
           + "your key file is probably the wrong one. If all those fingerprints are wrong, add --force")
     }
 
-    // Encrypt the new fingerprint with the newest data key that the other nations use. The wrong fingerprint is no
-    // guide, and a plaintext one must not turn encryption off.
+    // Encrypt the new fingerprint with the newest data key that the other nations use. Clients encrypt new values the
+    // same way as the fingerprint, so do not rely on how the wrong fingerprint was stored: if it was plaintext, copying
+    // that would turn encryption off.
     let cipher = store(of: nation).cipher
     for other in Nation.allCases where other != nation && cipher.hasKeys {
       _ = try? await sealRow(of: other, Deadline(clock.rest / 4))
@@ -65,8 +66,9 @@ extension EncounterStore {
         + "\"clear\" first in its 'data', and follow 'The cluster has the development keys' in RECOVERY.md")
   }
 
-  /// Returns another nation whose key fingerprint equals `present`, or nil if any nation's matches this client's keys.
-  /// Unreachable nations are ignored.
+  /// Looks for evidence that this client's keys are wrong, rather than the stored key fingerprint `present`. Returns
+  /// another nation that stores the same fingerprint. Returns nil if there is none, or if another nation's fingerprint
+  /// matches this client's keys. Unreachable nations are ignored.
   private func twin(of nation: Nation, sealed present: [UInt8], _ clock: Deadline) async -> Nation? {
     var twin: Nation?
     for other in Nation.allCases where other != nation {

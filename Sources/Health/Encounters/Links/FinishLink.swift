@@ -66,8 +66,8 @@ extension CompletesPatientLink {
     guard let id = names.first(where: { $0.type == R4.Encounter.type })?.id,
       let encounter = try? await store.locate(R4.Encounter.type, id, near: performed.nation, timeout: clock.rest)
     else { return }
-    // Drop the steps' warnings: the caller may lack permission to relink the other resources. Until they are relinked,
-    // reads derive the correct patient.
+    // Try to update the call's other resources to the new patient, and ignore any warnings, because this user may lack
+    // permission to change them. Until they are updated, reads take the correct patient from the call.
     var steps = RelinkFollowUp(store: store, encounter: encounter, request: request, clock: clock)
     await steps.run()
   }

@@ -41,8 +41,9 @@ public struct LinkPatient: EncounterOperation {
     var identified = try view.activePatient(patient)
     let since = try view.forgetCall(encounter)
     var placeholder = try placeholder(earlier, &view, of: loaded, for: identified)
-    // Copy the placeholder record's alerts to the patient. Write a new version even if the patient already has them, so
-    // that undoing another call's link cannot remove them.
+    // Copy the alerts (death or restriction) of the call's placeholder record to the patient's record. Write a new
+    // version even if the patient already has those alerts. They may have come from linking another call, and undoing
+    // that link would remove them unless the record has a newer version.
     if let alerting = placeholder?.resource, !alerting.alerts.isEmpty {
       if try view.home(of: R4.Patient.type, patient) == view.home {
         view.warn(ofGained: identified.takeAlerts(from: alerting), patient)
@@ -58,8 +59,9 @@ public struct LinkPatient: EncounterOperation {
     }
     let verdict = try view.recordCall(
       of: identified, patient, by: encounter, since: since ?? loaded.resource.start ?? view.at)
-    // Keep an ended call out of the repeat caller index if it was not in it before. Duplicates do not count, and a
-    // reopened call is counted through its continuation.
+    // `recordCall` has just added this call to the repeat caller index. Remove it again if the call has ended and was
+    // not in the index before (`since == nil`), so that one incident is not counted twice. For example, a call that was
+    // cancelled as a duplicate, or reopened as a new encounter, is already represented there by the other encounter.
     if since == nil, loaded.resource.status?.isTerminal == true { _ = try view.forgetCall(encounter) }
     var changed = loaded.resource
     changed.setPatient(patient)
@@ -86,8 +88,9 @@ public struct LinkPatient: EncounterOperation {
       var replaced = placeholder.resource
       replaced.replace(by: patient)
       try view.update(placeholder, replaced)
-      // If other calls used the placeholder, link back to it from the patient's record, so that they count as the
-      // patient's too. Otherwise omit the link, because only a limited number of merged records is followed.
+      // If other calls also refer to the placeholder record, add a `replaces` link to it in the patient's record, so
+      // that those calls count as the patient's too. Do not add the link otherwise, because reads follow only a limited
+      // number of such links.
       if try hasOtherCalls(&view, placeholder, besides: loaded),
         try view.home(of: R4.Patient.type, patient) == view.home
       {
@@ -121,8 +124,9 @@ public struct LinkPatient: EncounterOperation {
     return loaded
   }
 
-  /// Warns of conflicts between the call's previous and new Patient records. It does not warn if the previous record is
-  /// independent of the call and a reason was given, which means that the two are known to be different people.
+  /// Warns of conflicts between the call's previous Patient record and its new one. There is no warning if the user
+  /// gave a reason for the link and the previous record was not created for this call. The user is then correcting a
+  /// wrong choice of patient, so the two records are expected to differ.
   private func warn(
     of earlier: Loaded<R4.Patient>, isMerged: Bool, beside identified: R4.Patient, _ view: inout DecisionView
   )
@@ -149,8 +153,8 @@ public struct LinkPatient: EncounterOperation {
     }
   }
 
-  /// Returns true if the placeholder record has other calls: one that this encounter reopens, or one in the last 96
-  /// hours.
+  /// Returns true if another call also refers to the placeholder record. That is so if `encounter` was created by
+  /// reopening an earlier call, or if the index of recent calls (the last 96 hours) lists a call for the record.
   private func hasOtherCalls(
     _ view: inout DecisionView, _ placeholder: Loaded<R4.Patient>, besides encounter: Loaded<R4.Encounter>
   ) throws(DecisionStop) -> Bool {
@@ -174,8 +178,9 @@ public struct LinkPatient: EncounterOperation {
       return nil
     }
     guard opened == encounter.id || opened == encounter.resource.partOf else { return nil }
-    // If the link has a reason, do not merge a record that has personal details and that another call may have used. It
-    // may belong to a different, real person.
+    // A link with a reason may be correcting a wrong choice of patient. In that case, do not merge the previous record
+    // if it has personal details and another call may have used it, because it could belong to a different, real
+    // person.
     if reason != nil, PersonIdentity(patient: loaded.resource.json).isKnown {
       let calls = Keys.calls(ofPatient: CallerMarks.name(before, at: view.home))
       try view.needEvidence(Nation.allCases.map { RowAddress($0, calls) }, mustAnswer: false)
@@ -184,8 +189,9 @@ public struct LinkPatient: EncounterOperation {
       }
     }
     guard try view.home(of: R4.Patient.type, patient) != view.home else { return loaded }
-    // The patient is in another nation, so their record gets no link back to the placeholder, and an earlier encounter
-    // of the placeholder could not be found from it. That case needs an explicit merge.
+    // From here on, the patient is in another nation. Do not merge a placeholder that was created for an earlier
+    // encounter of a reopened call. The patient's record would get no link to the placeholder, so that earlier
+    // encounter could not be found from it. The user must merge the two records explicitly.
     guard opened == encounter.id else { return nil }
     return try canMergeAcrossNations(&view, loaded, to: identified) ? loaded : nil
   }
@@ -200,8 +206,9 @@ public struct LinkPatient: EncounterOperation {
     guard patient < placeholder.id || identified.numbers.contains(where: \.isVerified), placeholder.version <= 16 else {
       return false
     }
-    // Count from the stored version. If this transaction has already updated the record, its previous version is not in
-    // the history yet.
+    // Check that no earlier version of the placeholder had a verified number. List the versions below the committed
+    // one, not below `placeholder.version`: this transaction may already have incremented that, and the history row for
+    // the replaced version does not exist yet.
     let stored = try view.stored(R4.Patient.type, placeholder.id)?.head.version ?? 1
     let earlier = (1..<stored).map { Keys.oldBody(R4.Patient.type, placeholder.id, $0) }
     try view.need(earlier)
@@ -214,7 +221,11 @@ public struct LinkPatient: EncounterOperation {
     return true
   }
 
-  /// Returns the id that an encounter would have if it was opened by the request that created this Patient record.
+  /// Returns the id of the encounter that was opened together with this Patient record. Comparing it with a call's id
+  /// shows whether the record was created for that call.
+  ///
+  /// The id is computed from the id of the request that created the record. If that request opened no encounter, the
+  /// result matches no call. Returns nil if the record or the metadata of its first version is missing.
   private func opening(_ view: inout DecisionView, with patient: ResourceID) throws(DecisionStop) -> ResourceID? {
     guard let head = try view.stored(R4.Patient.type, patient)?.head else { return nil }
     var first: ResourceHead? = head

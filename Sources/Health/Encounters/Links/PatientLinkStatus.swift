@@ -75,8 +75,8 @@ extension PatientLinkRows {
     return standing(of: named.json, in: encounter, near: nation)
   }
 
-  /// Determines whether the patient Reference `named`, in a resource of `encounter` that is stored in `nation`, is
-  /// outdated.
+  /// Determines whether a resource's patient Reference (`named`) is outdated because its call (`encounter`) has been
+  /// linked to another patient. `nation` is where the resource is stored.
   mutating func standing(of named: JSONValue, in encounter: ResourceID, near nation: Nation) -> PatientLinkStatus {
     guard let (subject, home) = call(encounter, near: nation), !named.namesSamePatient(as: subject) else {
       return .asNamed

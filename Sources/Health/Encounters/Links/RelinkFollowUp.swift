@@ -42,10 +42,12 @@ struct RelinkFollowUp<Store: KeyValueStore> {
       ofSilence: .notMoved, "a booking or task in that nation may still refer to the previous patient")
     let standings = await rows.standings(of: parts.read.map { ($0.json, $0.nation) }, reading: read)
     let outdated = zip(parts.read, standings).filter { $1 != .asNamed }.map(\.0)
-    // Queue the notifications before updating the orders, because an updated order no longer shows that one is due.
+    // Notify pharmacies and clinics before updating their orders. An order's outdated patient reference is what shows
+    // that a notification is due, so a crash after the update would lose the notification.
     //
-    // When this runs as part of the original link request, it also notifies for orders that already refer to the right
-    // patient. An earlier link may have told their pharmacy or clinic of a different patient.
+    // The request that made the link also sends notifications for orders that already name the right patient. For
+    // example, if a call was linked from patient A to B and back to A, the order may still name A although its pharmacy
+    // was told B.
     var held = await notifyRecipients(
       of: link.request == request.id ? parts.read : outdated.filter(\.isOpenOrder), link)
     for (part, standing) in zip(parts.read, standings) where standing.isMisleading {
@@ -65,8 +67,8 @@ struct RelinkFollowUp<Store: KeyValueStore> {
         + "'quartet encounters finish-links' with a role that has permission to change them", left.sorted())
   }
 
-  /// Returns the prescription items and messages that were created for another person and have already been updated. A
-  /// retry of the link must warn of them again.
+  /// Returns the prescription items and messages that name the right patient, but whose first version named another
+  /// person. A retried link request uses them to repeat the warnings of the attempt that corrected them.
   private func alreadyRelinked(
     _ parts: [StoredJSON], _ rows: inout PatientLinkRowCache, _ read: PatientLinkRowCache.Read
   ) async
@@ -90,8 +92,8 @@ struct RelinkFollowUp<Store: KeyValueStore> {
   private mutating func notifyRecipients(of candidates: [StoredJSON], _ link: CallLink) async -> [String] {
     let live = candidates.filter { !["cancelled", "entered-in-error"].contains($0.json["status"]?.string) }
       .filter { $0.type == R4.Appointment.type || R4.MedicationRequest(json: $0.json)?.pharmacy != nil }
-    // Include unreadable orders only in the linking request itself. A later request cannot know whether they predate
-    // the link.
+    // The request that made the link also sends notifications for orders that it cannot read (`parts.unread`). A later
+    // request skips those, because they might have been created after the link, for the right patient.
     let names = live.map { ResourceName(type: $0.type, id: $0.id) } + (link.request == request.id ? parts.unread : [])
     var steps: [(String, NotifyOfRelink)] = []
     for name in names where CallResources.orderTypes.contains(name.type) {
@@ -202,7 +204,8 @@ struct RelinkFollowUp<Store: KeyValueStore> {
       guard let owner, let caller = try await reader.patient(id), caller.resource.isActive,
         let patient = try await reader.patient(owner.id, near: owner.home)
       else { continue }
-      // Skip a record whose details fit the new patient. It needs no correction, and safety checks still include it.
+      // `caller` is the Patient record that was created with the call. Do not warn about its data if its details fit
+      // the newly linked patient, because safety checks for that patient still include the record.
       if caller.identity.canDescribe(patient.identity) { left.remove(caller.key) } else { left.insert(caller.key) }
     }
     for id in parts.read.filter({ $0.type == R4.Encounter.type }).map(\.id) + [resource.partOf].compactMap(\.self) {

@@ -40,8 +40,8 @@ extension DecisionView {
     guard let before = (try? JSONValue(parsing: bytes ?? [])).flatMap({ R4.Patient(json: $0) }) else {
       throw .refused(.damaged("an earlier version of the patient's record is missing", [stranger.reference]))
     }
-    // Restore the old version only if the record has not changed since the link. A later edit may have confirmed an
-    // alert.
+    // Restore the version from before the link only if the record has not changed since. Restoring removes the alerts
+    // that the link added, and a later edit may have confirmed that one of them is correct.
     let isUnchanged = stranger.version == written.version
     var restored = isUnchanged ? before : stranger.resource
     restored.setReplaces(caller.id, false)

@@ -6,8 +6,8 @@ public struct RepeatCaller: Hashable, Sendable {
     /// Two or more earlier calls match on the verified NHS, CHI or H&C number, or on four of the five demographic
     /// details.
     case yes
-    /// Two or more earlier calls match, but only if three of the five demographic details suffice. Confirm with the
-    /// caller.
+    /// Possibly a repeat caller. Two or more earlier calls are found only by a looser match, on three of the five
+    /// demographic details instead of four. Ask the caller to confirm.
     case partial
 
     /// The answer as display text. `no` is worded cautiously, because earlier calls may have had different details or
