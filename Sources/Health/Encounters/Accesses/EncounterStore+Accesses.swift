@@ -194,7 +194,7 @@ extension EncounterStore {
     var found: [RecordedAccess] = []
     for nation in Nation.allCases.drop(while: { $0 != first }) where !silent.contains(nation) {
       guard let source = rawStore(of: nation) as? any ChangeSource else {
-        throw EncounterError(.unavailable, "a search without a patient needs a quorum")
+        throw EncounterError(.unavailable, "searching the access log of all patients needs a quorum")
       }
       var changes = ChangeQuery(range: Keys.audits, after: .zero)
       (changes.keysOnly, changes.takesCompacted, changes.limit) = (true, true, Self.accessesAtOnce)

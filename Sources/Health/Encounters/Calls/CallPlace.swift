@@ -71,7 +71,8 @@ extension DecisionView {
       return try keepsAmendedPlace(of: call, against: stated) ? (known, true) : (stated, false)
     }
     let text =
-      "the location names no street or place, so it was added to the known address: give the whole address if the patient is elsewhere"
+      "the location you gave has no street or place name, so it was combined with the call's existing address. "
+      + "If the patient is somewhere else, give the whole address"
     warnings.append(EncounterWarning(.incomplete, text, about: [call.reference]))
     return (completed, false)
   }

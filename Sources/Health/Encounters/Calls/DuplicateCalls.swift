@@ -67,7 +67,9 @@ struct MergeDuplicateCall: EncounterOperation {
     var hasAmbulance: Bool = open.contains(.dispatch)
     if !hasAmbulance { hasAmbulance = try !view.workElsewhere(kept).isEmpty }
     guard ended.allSatisfy({ hasAmbulance || $0.kind == .callback && open.contains(.callback) }) else {
-      let text = "the call that would be kept has no open task for this patient: request one first, or keep this call"
+      let text =
+        "cancelling this duplicate would stand down its task, and the other call has no open task to replace it: "
+        + "request the same help on the other call first, or keep this call"
       throw .refused(EncounterError(.conflict, text, about: about))
     }
     for task in ended where task.kind == .dispatch {
@@ -75,8 +77,8 @@ struct MergeDuplicateCall: EncounterOperation {
         try view.row(Keys.task(ofNeed: need, encounter: kept)) == nil, try view.workElsewhere(kept, for: need).isEmpty
       else { continue }
       let text =
-        "the duplicate has a task, such as backup, that the call to be kept lacks: "
-        + "request the same help on that call, "
+        "this duplicate call has a task for extra help, such as backup, and the other call does not: "
+        + "request the same help on the other call, "
         + "stand the task down, or keep this call instead"
       throw .refused(EncounterError(.conflict, text, about: about))
     }
@@ -276,12 +278,14 @@ extension EncounterStore {
       return try await perform(MergeDuplicateCall(duplicate, into: kept), as: step.within(clock)).warnings
     } catch {
       if error.code == .requestReused { return [] }
-      let advice = "ring the service that has that call, and cancel the duplicate again to retry"
+      let advice = "ring the service that has the kept call, and cancel the duplicate again to retry the copy"
       let about: [String] = ["\(R4.Encounter.type)/\(kept)"]
       return [
-        EncounterWarning(.belowTriage, "the kept call may lack the duplicate's priority: \(advice)", about: about),
         EncounterWarning(
-          .notMoved, "the kept call may lack the duplicate's danger and details: \(advice)", about: about),
+          .belowTriage, "the duplicate's priority may not have been copied to the kept call: \(advice)", about: about),
+        EncounterWarning(
+          .notMoved, "the duplicate's scene danger and details may not have been copied to the kept call: \(advice)",
+          about: about),
       ]
     }
   }

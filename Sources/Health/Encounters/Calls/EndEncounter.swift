@@ -167,8 +167,8 @@ public struct CancelEncounter: EncounterOperation {
     let kept = try view.evidence(R4.Encounter.self, id)
     guard kept.status != .cancelled, kept.status != .enteredInError else {
       let text =
-        "the call to be kept has itself been cancelled. "
-        + "Keep this call instead or, if the other was reopened, give the id of the reopened call"
+        "this call cannot be cancelled as a duplicate of a call that has itself been cancelled. "
+        + "Keep this call, or give the other call's new id if it was reopened"
       throw .refused(EncounterError(.conflict, text, about: about))
     }
     if let rank = own.resource.rank, rank < kept.rank ?? .max {

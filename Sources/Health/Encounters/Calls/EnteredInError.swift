@@ -169,8 +169,8 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
       let ids: [ResourceID] = later.map(\.id) + [call.resource.partOf].compactMap(\.self)
       let standing = try await store.bodies(type, ids, near: home, clock).filter { !$0.value.isEnteredInError }
       let text =
-        "this call was reopened, so it has another encounter. That encounter and its orders are unchanged: "
-        + "mark it as entered in error too if it is also wrong"
+        "this call was reopened, so it has another encounter. That encounter and its orders were not changed: "
+        + "if that encounter is also a mistake, mark it as entered in error too"
       return standing.keys.sorted().map { EncounterWarning(.notMarked, text, about: ["\(type)/\($0)"]) }
     } catch {
       return [
@@ -335,7 +335,8 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
     if type == R4.AllergyIntolerance.type, !marked.isEmpty {
       warnings.append(
         EncounterWarning(
-          .alertChanged, "the call's allergies are marked as entered in error too: record any real ones again",
+          .alertChanged,
+          "the call's allergies are marked as entered in error too: record again any that the patient has",
           about: marked.map { "\(type)/\($0)" }))
     }
     return warnings

@@ -58,7 +58,7 @@ extension DecisionView {
     guard let triage = encounter.rank, triage < rank else { return }
     warnings.append(
       EncounterWarning(
-        .belowTriage, "the triage is more urgent than this request: check which priority is right",
+        .belowTriage, "the requested priority is less urgent than the call's triage: check which priority is right",
         about: ["\(R4.Task.type)/\(task)"]))
   }
 }

@@ -60,7 +60,8 @@ public struct TakeCall: EncounterOperation {
           found.isWhole && found.certain == nil
           ? "no existing record is a definite match for the patient" : "not all records could be searched"
         view.warnings.append(
-          EncounterWarning(.newRecord, "\(cause), so a new one was made: link the call if you find the patient"))
+          EncounterWarning(
+            .newRecord, "\(cause), so a new one was made: if you find the patient's record, link the call to it"))
       }
     }
     let others = ([found.certain].compactMap(\.self) + found.others).filter { $0 != certain }
@@ -70,7 +71,8 @@ public struct TakeCall: EncounterOperation {
         "these records may be the patient's: "
         + "check the details, and \(certain == nil ? "link the call" : "merge the records") if they match"
         + (found.isNumberOnOtherRecord
-          ? ". One has the same number: if it is another person's, ask for the number again" : "")
+          ? ". One of them has the patient number that was given: if that is someone else, ask for the number again"
+          : "")
       view.warnings.append(EncounterWarning(.possibleRecord, text, about: others.map { "\(R4.Patient.type)/\($0)" }))
     }
     view.warnings += details.warnings + found.alerts

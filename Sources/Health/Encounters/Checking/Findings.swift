@@ -72,7 +72,9 @@ struct RowFault: Hashable {
     guard holders.count > 1 else { return [CheckFault(rule: rule, nation: nation, message, about: about.sorted())] }
     let names = holders.sorted()
     let fault = CheckFault(
-      rule: rule, nation: nation, "\(names.count) resources hold the same unit, slot or need", about: names)
+      rule: rule, nation: nation,
+      "\(names.count) resources conflict: they use the same unit or slot, or are tasks for the same need of one call",
+      about: names)
     guard let slot = Keys.slot(ofHolder: key) else { return [fault] }
     let booked = CheckFault(
       rule: 2, nation: nation, "booked \(names.count) times", about: ["\(R4.Slot.type)/\(slot)"] + names)

@@ -35,7 +35,8 @@ extension RowCheck {
       let origin = self.facts(name.type, id), origin.successor != name.id, isAnswered(origin)
     else { return }
     report(
-      4, "the task was taken over, but the original was not cancelled: stand down the one that is not needed", name,
+      4, "a handover created this task, but did not cancel the original task: stand down the one that is not needed",
+      name,
       ["\(name.type)/\(id)"])
   }
 
@@ -57,7 +58,9 @@ extension RowCheck {
           let other = rows.body(ResourceName(type: name.type, id: id), of: nation)?.facts, other.intent == nil,
           other.status == AppointmentStatus.booked.rawValue
         else { continue }
-        note(name, "this booking replaced one that still holds its slot: cancel one", ["\(name.type)/\(id)"])
+        note(
+          name, "a booking was moved, but the old appointment still holds its slot: cancel one of the two",
+          ["\(name.type)/\(id)"])
       }
     }
   }
@@ -69,7 +72,9 @@ extension RowCheck {
       guard let home = id.home, home != nation, let other = self.facts(name.type, id), other.successor == nil,
         other.intent == nil
       else { continue }
-      note(name, "a merge of another record into this one is unfinished: merge them", ["\(name.type)/\(id)"])
+      note(
+        name, "a merge of another patient record into this one is unfinished: merge the two again",
+        ["\(name.type)/\(id)"])
     }
   }
 }

@@ -24,7 +24,9 @@ extension RowCheck {
     let encounter = ResourceName(type: R4.Encounter.type, id: id)
     guard rows.head(encounter, of: id.home ?? nation)?.head?.isHidden == true else { return }
     report(
-      17, "the encounter is marked as entered in error, but this resource is not: mark the encounter again", name,
+      17,
+      "the encounter is marked as entered in error, but this resource is not: "
+        + "mark the encounter again, which also marks its resources", name,
       ["\(encounter)"], isNote: true)
   }
 

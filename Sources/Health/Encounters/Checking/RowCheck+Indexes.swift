@@ -36,7 +36,8 @@ extension RowCheck {
     let named = rows.bytes(key, of: nation).map { String(decoding: $0, as: UTF8.self) }
     guard named != owner else { return }
     var fault = RowFault(
-      key: key, rule: rule, message: "an index row does not name the resource that holds it", about: [owner])
+      key: key, rule: rule, message: "an index row that should point to this resource is missing or points elsewhere",
+      about: [owner])
     fault.holders = [owner]
     if let named, let other = LocalReference(named), holds(ResourceName(type: other.type, id: other.id), key) {
       fault.holders.insert(named)

@@ -27,7 +27,8 @@ extension RowCheck {
         rows.head(name, of: nation)?.head?.isImported == true
       else { continue }
       report(
-        18, "the record claims to replace another, which was not merged into it", name, ["\(other.name)"], isNote: true)
+        18, "this imported patient record says that it replaces another record, but the two were not merged", name,
+        ["\(other.name)"], isNote: true)
     }
   }
 

@@ -13,7 +13,7 @@ extension RowCheck {
     found.requests += 1
     found.at = record.at
     if record.clusterTime == nil, let error = timeline.error(of: record.at, at: revision) {
-      let clock = error > 0 ? "fast" : "slow, unless the request was backdated"
+      let clock = error > 0 ? "fast" : "slow (or the request was backdated on purpose)"
       report(
         9, "an older client timestamped this request with its own clock, which was a minute or more \(clock)",
         [label] + record.writes.map(\.reference), isNote: true)
@@ -55,7 +55,7 @@ extension RowCheck {
 
   mutating func checkCall(_ text: String, _ bytes: [UInt8]) {
     guard let id = ResourceID(text, at: nation), CallerMarks.read(bytes) != nil else {
-      return report(15, "the record of a call cannot be read", ["\(R4.Encounter.type)/\(text)"])
+      return report(15, "a call's entry in the repeat caller index cannot be read", ["\(R4.Encounter.type)/\(text)"])
     }
     checkEntries(rows.call(id, of: nation).entries, owner: "\(R4.Encounter.type)/\(id)")
   }

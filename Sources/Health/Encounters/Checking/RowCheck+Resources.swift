@@ -6,7 +6,8 @@ extension RowCheck {
     found.resources += 1
     found.versions += 1
     guard let body = rows.body(name, of: nation) else {
-      return report(5, "the resource is not JSON with the type and id of its key", name)
+      return report(
+        5, "the resource is not valid JSON, or its type or id does not match the key it is stored under", name)
     }
     let row = rows.head(name, of: nation)
     let head = row?.head
@@ -54,10 +55,10 @@ extension RowCheck {
 
   private mutating func checkEncounter(_ name: ResourceName, _ facts: CheckedFields) {
     let status = facts.status.flatMap { EncounterStatus(rawValue: $0) }
-    if status == .triaged, !facts.hasDisposition { report(6, "triaged without a disposition", name) }
-    if status == .finished, !facts.hasOutcome { report(6, "finished without an outcome", name) }
+    if status == .triaged, !facts.hasDisposition { report(6, "the encounter is triaged, but has no disposition", name) }
+    if status == .finished, !facts.hasOutcome { report(6, "the encounter is finished, but has no outcome", name) }
     if facts.isRepeatCaller, let rank = facts.rank, rank > Priority.clinicianCallbackRank {
-      report(8, "a repeat caller's encounter has a lower priority than the minimum, a clinician's callback", name)
+      report(8, "a repeat caller's encounter must be at least as urgent as a clinician's callback, but is not", name)
     }
   }
 

@@ -58,7 +58,7 @@ struct RowCheck {
     case "un" where parts.count > 2: checkUnique(parts[1], row)
     case "meta" where row.key == Keys.indexKeys: break
     case "ix", "q", "u", "ob", "quartet": checkIndexRow(row)
-    default: report(15, "a row has a key that no operation writes", [])
+    default: report(15, "a row has an unrecognised key, which no encounter operation writes", [])
     }
     if rows.isComplete { suppressFaultsOfArchiveMoves() }
     // Discard index faults if a resource could not be decrypted. Its correct index rows are unknown, and a rebuild
@@ -92,7 +92,7 @@ struct RowCheck {
     case "pid" where row.key.isOfPlainSpelling: checkIndexRow(row)
     case "pid": checkClaim(row, rule: 10)
     case "rx": checkClaim(row, rule: 3)
-    default: report(15, "a row has a key that no operation writes", [])
+    default: report(15, "a row has an unrecognised key, which no encounter operation writes", [])
     }
   }
 

@@ -82,7 +82,8 @@ public struct RequestAmbulance: EncounterOperation {
       return VersionedID(type: R4.Location.type, id: known, version: 1)
     }
     view.warnings.append(
-      EncounterWarning(.incomplete, "the request has no address: amend the call", about: [call.reference]))
+      EncounterWarning(
+        .incomplete, "the ambulance request has no address: amend the call to add one", about: [call.reference]))
     return try view.createInMinute(location, role: "location")
   }
 

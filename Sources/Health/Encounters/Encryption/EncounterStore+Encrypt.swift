@@ -72,7 +72,7 @@ extension EncounterStore {
     }
     throw .invalid(
       "data",
-      "'\(nation)' has already retired the last data key in the key file: "
+      "the last data key in the key file is an old one, which '\(nation)' has already retired: "
         + "list the oldest key first, and the new key last")
   }
 

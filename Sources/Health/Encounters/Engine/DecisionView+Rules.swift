@@ -150,7 +150,7 @@ extension DecisionView {
     }
     try require(
       json.archiveTags.isEmpty || json.archiveTags == before?.archiveTags, "\(json.resourceType ?? "").meta.tag",
-      "the archive file tag is reserved for archiving: remove the tag")
+      "only archiving can set the tag that names an archive file: remove the tag")
     let known = marks(before)
     guard let mark = marks(json).first(where: { !known.contains($0) }) else { return }
     let type = json.resourceType ?? ""

@@ -149,7 +149,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     _ operation: Work, as request: Request, within clock: Deadline
   ) async throws(EncounterError) -> Performed<Work.Result> {
     guard let home = operation.home else {
-      throw .invalid("id", "the id does not name the resource's home nation: locate it first")
+      throw .invalid("id", "the id does not say which nation stores the resource: look it up with 'EncounterStore.locate' first")
     }
     guard !request.id.isZero else { throw .invalid("request.id", "the request id is missing or invalid") }
     var search = (operation as? any Advised).map { advised in Swift.Task { await advised.advice(from: self, clock) } }
@@ -307,7 +307,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         return try Self.answers(to: part, fromStale: stale?.staleValue, orElse: error)
       }
       guard answer.isAway else { return answer.value.value.map { .row($0, at: answer.value.revision) } }
-      let message = "'\(part.nation)' does not answer, and the reachable replica lacks a resource that the request needs"
+      let message = "'\(part.nation)' does not answer, and a resource that the request needs is not in the last known copy of its data"
       return try Self.answers(
         to: part, fromStale: answer.value.value, orElse: QuartetError(code: .unavailable, outcome: .notApplied, message: message))
     }

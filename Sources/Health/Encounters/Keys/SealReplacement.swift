@@ -21,7 +21,7 @@ extension EncounterStore {
         .wrongIndexKeys,
         "the key fingerprint was not replaced, "
           + "because the patients of '\(nation)' were indexed with other keys: use those keys. "
-          + "If the patients were stored under a wrong fingerprint, add --force")
+          + "If your keys are right, and those patients were stored with the wrong keys, add --force")
     }
 
     if !isForced, let present = row?.value?.bytes, let twin = await twin(of: nation, sealed: present, clock) {

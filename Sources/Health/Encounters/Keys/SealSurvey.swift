@@ -64,8 +64,9 @@ extension EncounterError {
         .wrongIndexKeys,
         "the key fingerprint of '\(nation)' is not encrypted, and the key file does not list \"clear\". "
           + "To encrypt a cluster, put \"clear\" first in 'data' and run 'quartet encounters encrypt'. "
-          + "If it was encrypted before, the fingerprint is wrong: "
-          + "run 'quartet encounters seal --replace --nation \(nation)'. That also detects the development keys"
+          + "If the cluster was already encrypted, the fingerprint is wrong: "
+          + "run 'quartet encounters seal --replace --nation \(nation)'. "
+          + "That command also reports if records were stored with the public development keys"
       )
     case .notGenuine, .tooLarge, nil: break
     }
@@ -76,7 +77,7 @@ extension EncounterError {
     let cause =
       IndexKeys.canMake(seal: seal)
       ? "the key fingerprint of '\(nation)' does not match these index keys. "
-        + "If other services can work there, use their index keys. If none can, the fingerprint is wrong"
+        + "If other services can use that nation, get their index keys. If none can, the fingerprint is wrong"
       : "the key fingerprint of '\(nation)' is invalid: no index keys produce it"
     return EncounterError(
       .wrongIndexKeys,

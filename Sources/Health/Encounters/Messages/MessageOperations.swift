@@ -131,7 +131,11 @@ public struct AcknowledgeMessage: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let (loaded, status) = try view.message(message, .acknowledge)
     guard let current = loaded.resource.lease, lease <= current.number else {
-      throw .refused(EncounterError(.leaseLost, "the message has no claim with this number", about: [loaded.reference]))
+      throw .refused(
+        EncounterError(
+          .leaseLost,
+          "this claim number was never issued for the message: give the number returned when you claimed it",
+          about: [loaded.reference]))
     }
     var changed = loaded.resource
     changed.setStatus(status)

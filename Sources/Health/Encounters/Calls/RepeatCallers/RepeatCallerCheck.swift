@@ -83,7 +83,7 @@ extension DecisionView {
   mutating func forgetCall(_ encounter: ResourceID) throws(DecisionStop) -> Instant? {
     guard let bytes = try row(Keys.caller(encounter)) else { return nil }
     guard let (marks, at) = CallerMarks.read(bytes) else {
-      throw .refused(.damaged("the record of a call cannot be read", ["\(R4.Encounter.type)/\(encounter)"]))
+      throw .refused(.damaged("a call's entry in the repeat caller index cannot be read", ["\(R4.Encounter.type)/\(encounter)"]))
     }
     put(Keys.caller(encounter), nil)
     try writeEntries(
