@@ -15,7 +15,8 @@ enum BenchKeys {
     let parts: [Substring] = String(decoding: key.bytes, as: UTF8.self).split(separator: "/")
     guard parts.count > 2 else { return false }
     let numbers: [Substring] = parts[1].split(separator: "-", omittingEmptySubsequences: false)
-    // A run's second number is an uptime in nanoseconds. The lower bound excludes keys such as `bench/2027-01/…`.
+    // In `bench/SEED-NUMBER/`, NUMBER is the machine's uptime in nanoseconds. Require at least one second, so that
+    // another application's key such as `bench/2027-01/…` does not match.
     return numbers.count == 2 && UInt64(numbers[0]) != nil && UInt64(numbers[1]) ?? 0 >= 1_000_000_000
   }
 

@@ -123,7 +123,7 @@ struct LoadTest: Sendable {
     setUpEvents = try await Interruption.cancelling { [driver, origin] in try await driver.fill(since: origin) }
   }
 
-  /// Warms up, and measures one window at the rate of these options.
+  /// Runs the warm-up, and then measures the load for one period of time, at the rate that `options` sets.
   func window(_ options: RunOptions, from begun: Moment = Clock.now()) async throws -> (RunReport, [HistoryEvent]) {
     var paced: (any PacedLoad)? = driver as? any PacedLoad
     paced?.options = options
@@ -170,7 +170,8 @@ struct LoadTest: Sendable {
   private func closeAndCount(_ load: any ClinicalLoad) async -> Leftovers {
     var problems: [String] = []
     if !cluster.isOwn {
-      // Close the calls that stay in the cluster, because open calls are never archived.
+      // This cluster outlives the test, so close the synthetic ambulance calls. Left open, they would never be
+      // archived.
       if !load.ledger.ids.isEmpty { System.say("closing the open calls, and checking that all calls were stored") }
       do { try await load.closeCalls() } catch { problems.append("not all calls could be closed: \(error)") }
     }

@@ -1,8 +1,9 @@
 import QuartetNetwork
 
 extension QuartetCluster {
-  /// Makes later clients use a service's certificate. The permission that lets them write is listed after all those of
-  /// a built-in role, so that each permission check has a list to search.
+  /// Makes clients that are created after this call authenticate as a service, so that their permissions are checked.
+  /// The service gets the built-in role `call-handling` ahead of the role that allows the benchmark's writes. So the
+  /// measurement includes the cost of searching a realistic list of permissions.
   mutating func becomeService() throws {
     try administer([
       ["cert", "service", "load", "--authority", "\(directory)/tls/a"],

@@ -5,7 +5,7 @@ import Synchronization
 /// Exhausts a caller's quota at each HTTP gateway, by starting large requests and never finishing their bodies. Refused
 /// requests are started again.
 final class UnfinishedBodies: Sendable {
-  /// One more 1 MiB request than fits in the 32 MiB that a caller may have in flight at a gateway.
+  /// A gateway lets one caller have 32 MiB of requests in flight, so 33 requests of 1 MiB each just exceed the quota.
   private static let connectionsPerGateway: Int = 33
   private static let bodyBytes: Int = 1 << 20
   private static let pause: Interval = .seconds(1)

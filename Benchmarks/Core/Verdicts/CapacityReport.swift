@@ -27,7 +27,8 @@ public struct CapacityReport: Sendable {
     let level: Double = min(level(ofStep: steps.count), limit)
     if options.isWinter { next.scale = level } else { next.rate = level }
     guard let rate = next.offeredRate, rate <= RunOptions.rateMax else { return nil }
-    // A warm-up before a later step would hide what happens just when the load rises.
+    // Warm up only before the first step. Later steps are measured from their start, so that the results include how
+    // the cluster reacts to the rise in load.
     if !steps.isEmpty { next.warmUp = 0 }
     next.seed &+= UInt64(steps.count)
     next.requirements.append(.rate(atLeast: (rate * Self.servedShare).rounded(.down)))

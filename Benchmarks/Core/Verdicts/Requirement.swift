@@ -53,8 +53,8 @@ public struct Requirement: Hashable, Sendable {
       text: "rate>=\(fixed(limit, 0))", kinds: OperationKind.allCases, figure: .rate, relation: .atLeast, limit: limit)
   }
 
-  /// Adds `failed=0` for the operations whose failures have no limit. Latencies cover successes only, so a cluster
-  /// that refuses half of its load quickly would otherwise pass.
+  /// Adds the threshold `failed=0` for each kind of operation that has no threshold on failures. Latencies cover
+  /// successes only, so without it a cluster could pass while refusing half of its load.
   static func completing(_ given: [Requirement]) -> [Requirement] {
     let limited: [OperationKind] = given.filter { [.failedCount, .failedPercent].contains($0.figure) }.flatMap(\.kinds)
     let others: [OperationKind] = OperationKind.allCases.filter { !limited.contains($0) }

@@ -85,9 +85,9 @@ extension RunReport {
     if machine.generatorLoad >= 0.85 { return .processor }
     if fault != nil { return nil }
 
-    // A slow cluster also leaves no client free, so blame `--clients` only if the cluster was fast. It must meet the
-    // thresholds when the wait for a client is excluded. Its slowest response must also be much shorter than that wait,
-    // which rules out a stall.
+    // Operations wait for a free client either because `--clients` is too low or because the cluster is slow. Blame
+    // `--clients` only if the cluster passes two tests. First, its slowest response was much shorter than the wait for
+    // a client, which rules out a stall. Second, it meets the thresholds once that wait is excluded.
     let isClusterFast: Bool =
       recorder.serviceTime.values.allSatisfy { $0.max < min(1_000_000_000, recorder.lateness.percentile(99) / 2) }
       && requirements.allSatisfy { $0.isAboutRate || $0.result(of: recorder, latency: recorder.serviceTime).holds }

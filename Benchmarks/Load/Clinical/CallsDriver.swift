@@ -70,7 +70,8 @@ final class CallsDriver: ClinicalLoad {
     }
   }
 
-  /// Adds about `count` rows: copies of the rows of one call, under new ids. Real calls would take ten times as long.
+  /// Fills the keyspace with about `count` rows, by copying the rows of one ambulance call under new ids. Running each
+  /// call's real operations would take ten times as long.
   ///
   /// - Parameter call: all rows of the keyspace after ``fill(since:)``.
   func add(_ count: Int, copiesOf call: [KeyValue]) async throws {

@@ -26,8 +26,10 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
     }
   }
 
-  /// The number of concurrent tasks that open calls before the run and close them after it. It is coprime with the
-  /// number of steps in a call, so that each task leaves calls at every step.
+  /// The number of concurrent workers that open ambulance calls before the run and close them after it.
+  ///
+  /// A call's number selects both its worker and the step that it is advanced to. The two counts are coprime, so that
+  /// every worker gets a mix of calls with few and with many steps to perform.
   private static let workers: Int = 17
 
   var options: RunOptions
@@ -57,11 +59,12 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
 
   func fill(since origin: Moment) async throws -> [HistoryEvent] {
     try await cluster.sealIfOwn(clients[0], encrypts: options.encrypts)
-    // Run one complete call first, so that if the caller lacks a role, only that call is left open.
+    // Run one ambulance call from start to finish first. If the load tester lacks a role that a later step needs, the
+    // test then fails with just one call left open in the cluster.
     try await advance(newCall(in: .england), to: InProgressCall.steps.count)
     let model: WinterWeekend = options.winterModel
-    // Spread the calls evenly over the steps, including calls that are yet to be opened, so that even a short run
-    // performs every kind of operation.
+    // Advance an equal number of calls to each step, so that even a short run performs every kind of operation. A call
+    // at step 0 is not open yet, so create extra ones to end up with about `options.keys` open calls.
     let count: Int = options.keys + options.keys / (InProgressCall.steps.count - 1)
     try await inParallel { worker in
       for number in stride(from: worker, to: count, by: Self.workers) {

@@ -2,8 +2,10 @@
 public struct Revocations: Hashable, Sendable {
   /// The SHA-256 hashes of the revoked public keys, of both leaf certificates and authorities.
   public var keys: Set<Digest>
-  /// Revocations by name. Maps a principal, or a supplier's label, to the key hashes that are still accepted for it. A
-  /// principal must have one of those keys. A supplier's certificates must come from an authority that has one.
+  /// The names whose certificates are revoked, each with the key hashes that are exempt and so still accepted.
+  ///
+  /// For a principal, such as `b/service/booking`, the certificate's own key must be exempt. For a whole supplier, the
+  /// key of the authority that issued the certificate must be.
   public var names: [String: Set<Digest>]
 
   public init(keys: Set<Digest> = [], names: [String: Set<Digest>] = [:]) {

@@ -6,10 +6,11 @@ extension Reactor {
   /// A handshake step that has spent this long with the handshake thread must have been queued, because computing one
   /// takes only milliseconds.
   private static let queuingTime: Interval = .milliseconds(100)
-  /// The number of handshakes in progress from which the queue counts as long.
+  /// With at least this many handshakes in progress, a wait of `queuingTime` marks the listener as busy.
   ///
-  /// Shorter queues are normal when nodes start, and clients fail over more slowly while a node is marked busy. So a
-  /// short queue marks the listener busy only briefly, and only if it is slow enough to delay the peers' health probes.
+  /// With fewer, it takes a wait of `shortQueueTime`, which is long enough to delay the peers' health probes, and the
+  /// mark expires sooner. Short queues are normal when nodes start, and a needless mark has a cost: clients are slower
+  /// to fail over from a node that is marked busy.
   private static let manyHandshakes: Int = 16
   private static let shortQueueTime: Interval = .milliseconds(500)
   private static let observationPeriod: Interval = .seconds(2)

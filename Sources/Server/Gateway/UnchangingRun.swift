@@ -9,7 +9,7 @@ import QuartetModel
 struct UnchangingRun {
   private let store: any KeyValueStore
   private let deadline: Deadline
-  /// The origin of the first read of current data. Later reads are pinned to its revision.
+  /// The node and revision that answered the first read of current data. Later reads use the same revision.
   private var origin: Origin?
   private var bytes = 0
 
@@ -44,8 +44,8 @@ struct UnchangingRun {
     } catch {
       switch error {
       case .changes: return nil
-      // The compacted revision may be the one that these reads are pinned to, which is not the caller's mistake. Return
-      // nil, so that the cluster runs the transaction and decides.
+      // A "compacted" error need not be the caller's mistake: the revision that this type chose for its reads might
+      // have just been compacted. So return nil, which sends the transaction to the cluster as a write.
       case .failed(let error) where error.code == .compacted: return nil
       case .failed(let error): throw error
       }

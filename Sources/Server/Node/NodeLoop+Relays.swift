@@ -30,8 +30,9 @@ struct RelayTable {
 
   /// Registers a relayed connection, or returns false if it would exceed a limit.
   ///
-  /// Relays may use an eighth of `maxConnections`. One node may use half of that, and any other certificate a quarter,
-  /// so that a single client cannot use up the relaying node's quota at the leader.
+  /// Relayed connections are limited to `maxConnections / 8` in total. A node's certificate is allowed half of that
+  /// total, and any other certificate a quarter. A client's quota is the smaller one because the leader counts its
+  /// connections against the relaying node's quota, which a single client must not use up.
   mutating func admit(_ connection: ConnectionID, of holder: Principal?, maxConnections: Int) -> Bool {
     let limit = maxConnections / 8
     let quota = max(limit / (holder?.kind == .node ? 2 : 4), 1)

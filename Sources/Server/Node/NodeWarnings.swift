@@ -110,8 +110,8 @@ enum NodeWarnings {
 
   /// Returns warnings for the divergent histories that the node has set aside after a split brain.
   ///
-  /// A history that changed no key has nothing to recover. It is reported only once its keyspace has a second one,
-  /// because there is then no room to set aside another.
+  /// A history that changed no key holds nothing to recover, so it normally causes no warning. It does once its
+  /// keyspace has two set-aside histories, because the node has no room for a third.
   static func setAside(_ histories: [SetAside]) -> [String] {
     histories.filter { history in history.keys != 0 || histories.count { $0.group == history.group } > 1 }.map {
       "the node keeps \($0) that no other node has: 'quartet aside' lists, exports and discards them"

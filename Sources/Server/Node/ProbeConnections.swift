@@ -4,8 +4,8 @@ import QuartetNetwork
 import QuartetReplica
 import QuartetWire
 
-/// Runs the health probes of the peers' client ports. A probe sends a message that the peer must echo. One connection
-/// to each peer stays open until a newer connection has returned an echo.
+/// Runs the health probes of the peers' client ports. A probe sends a message that the peer must echo. The connection
+/// is kept for later probes, and is replaced once a newer connection to that peer has returned an echo.
 struct ProbeConnections {
   private struct Target {
     let node: NodeID
@@ -44,7 +44,8 @@ struct ProbeConnections {
 
   mutating func received(_ connection: ConnectionID, _ bytes: inout InputBuffer, _ reactor: Reactor) -> [ReplicaEvent] {
     guard bytes.count >= message.count, let target = targets[connection], let probe = target.pending else { return [] }
-    // The first echo on a new connection closes the old one. A probe that was pending there gets this probe's result.
+    // The first echo shows that a new connection works, so close the older connection to this peer. If a probe was
+    // still waiting on the older one, report the same result for both probes.
     let replaced = target.hasEchoed ? [] : close(reactor) { $0.node == probe.node && $0.hasEchoed }
     targets[connection]?.pending = nil
     targets[connection]?.hasEchoed = true
@@ -65,8 +66,9 @@ struct ProbeConnections {
 
   /// Returns the result of the probe that was pending on a closed connection, if any.
   ///
-  /// The probe passes if the peer accepted the connection before closing it. Such a peer has too many clients, which it
-  /// reports itself, or refuses this node's certificate. If it has crashed, the next probe fails.
+  /// The probe passes if the peer accepted the connection before closing it, because its port is then reachable. The
+  /// peer either has too many clients, which it reports itself, or refuses this node's certificate. If it has crashed
+  /// instead, the next probe detects that.
   mutating func ended(_ connection: ConnectionID, reason: String) -> ReplicaEvent? {
     guard let target = targets.removeValue(forKey: connection), let probe = target.pending else { return nil }
     return .probed(probe, failure: target.isEstablished ? nil : reason)

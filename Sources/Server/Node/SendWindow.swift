@@ -1,9 +1,9 @@
 import QuartetBase
 
-/// Limits the unacknowledged bulk data on a link to the amount that it recently delivered in one period of `delay`, but
-/// allows at least `bytesMin`.
+/// Limits the unacknowledged bulk data on a link, so that a heartbeat queued behind that data waits about `delay`. The
+/// limit is the number of bytes that the link recently delivered in that time, but at least `bytesMin`.
 ///
-/// TCP alone fills the queue of a slow link until packets are lost, and each loss holds up the heartbeats behind it.
+/// Without it, TCP fills the queue of a slow link until packets are lost, and each loss holds up the heartbeats.
 struct SendWindow {
   private static let bytesMin: Int = 24 << 10
 

@@ -23,7 +23,8 @@ package final class FHIRServer: Sendable {
     /// The certificate and key with which this server connects to the nodes.
     package var credentials: TLSCredentials?
     package var timeout: Interval = .seconds(5)
-    /// The servers to which a board moves when this one fails. Their pages may call this server.
+    /// The servers to which a dispatch board in a browser fails over if this one stops answering. Web pages loaded from
+    /// those servers are allowed to send cross-origin requests to this one.
     package var otherServers: [FailoverServer] = []
     /// Whether a read of a restricted patient's resources needs a reason.
     package var guardsRestricted: Bool = false
@@ -43,7 +44,8 @@ package final class FHIRServer: Sendable {
   private static let requestsMax: Int = 512
   private static let requestsOfUnprovenMax: Int = 64
   private static let bytesMax: Int = 16 << 20
-  /// A read with a larger body is admitted as a write, because only writes count towards a limit on bytes in flight.
+  /// The largest request body that a read can have and still be scheduled as a read. A larger request is treated as a
+  /// write, because the limit on bytes in flight does not cover reads.
   private static let readBytesMax: Int = 16 << 10
   private static let shedResponse: HTTPResponse = ReadScheduler.refusal.response
   private static let unfinishedBytesMax: Int = 128 << 20

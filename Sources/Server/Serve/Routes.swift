@@ -9,8 +9,8 @@ enum ServeRoute: CaseIterable, Sendable {
 
   init(_ request: HTTPRequest) {
     var path = request.pathSegments ?? ["?"]
-    // Ignore a trailing slash, except on the two HTML pages. Those are redirected, because it would break their
-    // relative URLs.
+    // Ignore a trailing slash, except in `/board/` and `/cluster/`. Those two are redirected instead, because the slash
+    // would break the relative URLs in their HTML.
     if path.last == "", path != ["board", ""], path != ["cluster", ""] { path.removeLast() }
     let (isGet, isRead) = (request.method == .get, request.method == .get || request.method == .head)
     self =

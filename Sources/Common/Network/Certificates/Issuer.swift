@@ -9,7 +9,7 @@ package struct Issuer: Sendable {
   /// The source of a new certificate's public key.
   package enum Subject: Sendable {
     case key(PrivateKey)
-    /// A signing request. Its key, subject and key identifier are taken, but no other extension.
+    /// A certificate signing request. Only its public key, subject and key identifier are copied to the certificate.
     case request(SmallFile)
     /// An existing certificate to renew. Its public key and subject are reused, so its private key is not needed.
     case holder(Certificate)

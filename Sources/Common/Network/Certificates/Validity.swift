@@ -13,15 +13,16 @@ package struct Validity: Hashable, Sendable {
     self.until = until
   }
 
-  /// A period from `first` to `days`, both in days from now. By default it starts yesterday, to allow for slow clocks.
+  /// A period that starts `first` days from now and ends `days` days from now. By default it starts yesterday, so that
+  /// a machine with a slow clock accepts a new certificate.
   package init(fromDay first: Int = -1, days: Int) {
     let now = Clock.wall().milliseconds
     from = WallTime(milliseconds: now + Int64(first) * Self.dayMilliseconds)
     until = WallTime(milliseconds: now + Int64(days) * Self.dayMilliseconds)
   }
 
-  /// The lifetime of a token. Its start is capped at `now`, because a token works at once even if its issuer's clock is
-  /// ahead.
+  /// The validity period of a token. A token works as soon as it is issued. So if `issued` is in the future, because
+  /// the issuer's clock is ahead, the period starts at `now` instead.
   package init(issued: WallTime?, expires: WallTime, at now: WallTime) {
     from = WallTime(milliseconds: min(issued?.milliseconds ?? 0, now.milliseconds))
     until = expires
@@ -59,8 +60,8 @@ package struct Validity: Hashable, Sendable {
     return warnings.count > 1 ? "\(first), and \(warnings.count - 1) more expiring within \(warningDays) days" : first
   }
 
-  /// Returns the warning for the certificate in `chain` that expires soonest, among those that have one. The chain runs
-  /// from the leaf to the root.
+  /// Returns a warning if a certificate in `chain` is invalid or about to expire. If several are, it describes the one
+  /// that expires first. The chain runs from the leaf to the root.
   package static func warning(ofChain chain: [Validity], heldBy holder: String, at now: WallTime) -> String? {
     let soonestFirst = chain.enumerated().sorted {
       ($0.element.until.milliseconds, $0.offset) < ($1.element.until.milliseconds, $1.offset)

@@ -20,7 +20,7 @@ struct Resolver {
     var inUse: Address?
   }
 
-  /// After this long, a lookup counts as failed. Its answer is still kept for the next dial.
+  /// The timeout of a DNS lookup. An answer that arrives later is still cached for the next connection attempt.
   static let patience = Interval.seconds(4)
 
   /// The blocking lookup function. Tests replace it with a stub.

@@ -7,7 +7,7 @@ import Synchronization
 /// beyond the Raft election timeout.
 final class Handshakes {
   enum HandshakeEvent: Sendable {
-    /// A step was computed; true if it completed the handshake.
+    /// The thread has computed one step of a connection's handshake. The result is true if the handshake is complete.
     case stepped(ConnectionID, Result<Bool, TLSError>)
     /// The set of revoked keys has changed.
     case revoked
@@ -17,8 +17,9 @@ final class Handshakes {
     let connection: ConnectionID
     let link: TLSLink
     let received: [UInt8]
-    /// When this step starts to take priority over newer ones. Clients of 0.5.0 give up after five seconds, so a client
-    /// that is still connected by then has a longer timeout.
+    /// The time from which this step goes ahead of newer ones, so that it does not starve. The delay is just over the
+    /// five seconds after which clients of release 0.5.0 give up. A client that is still connected then has a longer
+    /// timeout, and so is worth serving.
     let starvesAt: Moment = Clock.now() + .milliseconds(5_500)
 
     var isGone: Bool { link.isGone.load(ordering: .relaxed) }
@@ -30,7 +31,7 @@ final class Handshakes {
     /// Wakes the thread.
     let signal = BlockingQueue<Void>(capacity: 1)
 
-    /// Blocks until there is a step; nil when the reactor is gone.
+    /// Blocks until a handshake step is queued, and returns it. Returns nil once the reactor has shut down.
     func next() -> Step? {
       repeat {
         let step = steps.withLock { $0.next(dropping: { $0.isGone }, isStarving: { $0.starvesAt <= Clock.now() }) }

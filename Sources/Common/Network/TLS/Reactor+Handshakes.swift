@@ -77,7 +77,8 @@ extension Reactor {
     // Report no TLS failure for a local close, or for a client that connected and sent nothing, such as a TCP health
     // check.
     guard reason != .local, reason != .stopped, link.hasReceived || link.listener == nil else { return }
-    // A peer without TLS closes the connection at once. A later close points to a network problem instead.
+    // Choose the error message by how long the handshake lasted. A peer that runs without TLS closes the connection at
+    // once, whereas a later close suggests a network problem.
     guard now - link.handshakeBegun < .milliseconds(1_500) else {
       return noteFailure(
         connection, TLSError("the handshake stalled and was broken off: check the MTU, packet loss and CPU load"))

@@ -41,8 +41,9 @@ package final class SeenCertificates: Sendable {
 
   package init() {}
 
-  /// Records the certificate of a completed handshake. If its group is full, evicts a retired holder, or else the one
-  /// that expires last.
+  /// Records the certificate of a completed handshake. Beyond `holdersMax` holders of one supplier and kind, it evicts
+  /// the one that least needs an expiry warning: one that is presumed retired (`isGone`), or else the one whose
+  /// certificate expires last.
   package func note(_ identity: TLSIdentity, at now: WallTime) {
     let name = identity.name.principal
     let group = SupplierAndKind(name)
@@ -74,8 +75,8 @@ package final class SeenCertificates: Sendable {
       .sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map(\.2)
   }
 
-  /// The principal prefixes, such as `a/person/`, that exceeded `holdersMax`. Their holders that expire last were
-  /// evicted.
+  /// The groups for which the list is incomplete, as prefixes such as `a/person/`. Each had more than `holdersMax`
+  /// holders, so those with the latest expiry dates were evicted.
   package var overflowed: [String] {
     state.withLock { $0.overflowed.map { "\($0.supplier)/\($0.kind.rawValue)/" } }.sorted()
   }

@@ -126,7 +126,8 @@ struct EtcdWatch: Sendable {
   /// compaction has removed that revision's deletions.
   private func oldestStart(_ source: MeteredSource, after delivered: Revision) async -> UInt64 {
     let now = try? await bounds(source, .seconds(2))
-    // If the refused revision is not in fact compacted, a restore skipped it. Start after the current revision then.
+    // A watch also fails as "compacted" at a gap that a restore has left in the revisions. The compacted revision is
+    // then not beyond `delivered`, so tell the client to start after the current revision instead.
     let known = now.map { $0.page.compacted > delivered ? $0.page.compacted : $0.origin.revision } ?? .zero
     return max(known.rawValue, delivered.rawValue + 1) + 1
   }
@@ -144,8 +145,9 @@ struct EtcdWatch: Sendable {
     _ fields: KeyValuePairs<String, JSONValue?>, from origin: Origin, delivered: Revision, age: Staleness? = nil
   ) -> JSONValue {
     var origin = origin
-    // Cap the revision at the keyspace's current one, because a watch may start in the future. Report at least 1: zero
-    // would be omitted, and means "now" to a client. Revision 1 creates the keyspace and changes no key.
+    // `delivered` is in the future if the watch starts at a future revision, so cap it at the current one. Report at
+    // least 1, because zero is omitted from the JSON, and a client that resumes from zero starts at "now". Reporting 1
+    // skips no event, because revision 1 only creates the keyspace.
     origin.revision = max(min(delivered, origin.revision), Revision(1))
     var result = JSONValue.object(present: [
       "header": EtcdAnswer.header(origin, age: age), "watch_id": id == 0 ? nil : .protobuf(id),

@@ -60,7 +60,8 @@ package final class LocalMetrics: Sendable {
     for kind in RequestKind.allCases { state.requests[kind.rawValue].durations.write(["kind": "\(kind)"], to: &text) }
     text.begin("client_request_failures_total", .counter, "Requests on the client port that this node refused.")
     for kind in RequestKind.allCases {
-      // Prometheus misses the first increase of a counter that did not begin at 0.
+      // Write a sample for every failure code, even if its count is 0. Prometheus would miss the first failure if the
+      // counter only appeared once it had happened.
       for code in FailureCode.allCases {
         text.sample(["kind": "\(kind)", "code": "\(code)"], state.requests[kind.rawValue].failures[code] ?? 0)
       }

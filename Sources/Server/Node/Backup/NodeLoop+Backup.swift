@@ -7,7 +7,8 @@ import QuartetWire
 /// The event loop's state for this node's backups.
 struct BackupWork {
   var pace: BackupPace
-  /// For each group, the revision after which compaction must keep rows, as last sent to the state thread.
+  /// For each Raft group, the last backed-up revision that was reported to the state thread. Compaction must keep the
+  /// rows of later revisions.
   var kept: [GroupID: Revision]?
   var wasLow = false
   var problem = ""
@@ -46,8 +47,8 @@ extension NodeLoop {
     keepRowsForBackups()
   }
 
-  /// Tells the state thread not to compact away rows that are not backed up yet. If disk space is low, the rows are not
-  /// protected, and a new full backup makes up for them.
+  /// Tells the state thread not to compact away rows that are not backed up yet. If disk space is low, compaction is
+  /// allowed to remove them, and a new full backup is taken to close the resulting gap.
   private func keepRowsForBackups() {
     guard let pace = backups?.pace else { return }
     let isLow = replicas.isLowOnSpace

@@ -16,8 +16,8 @@ struct MonitoringState {
   var closeReasons: [String: String] = [:]
   var leaders: [GroupID: (name: String, changes: Int)] = [:]
   var commitTimers: [GroupID: CommitTimer] = [:]
-  /// When this node joined its cluster or, if it has not joined yet, when it first contacted a node that has. Peers'
-  /// refusals are expected for a few seconds after this, and are not logged.
+  /// The start of a short grace period in which refused peer connections are not logged, because the nodes are still
+  /// learning of each other. It is when this node joined the cluster or, until then, when it first contacted a member.
   var foundingStart: Moment?
 }
 
@@ -105,8 +105,8 @@ extension NodeLoop {
 
   private func isExpectedDuringBootstrap(_ refusal: PeerRefusal, at now: Moment) -> Bool {
     switch refusal {
-    // This refusal is normal while new nodes wait for `cluster init`. A member that never joins still appears in the
-    // log, because it is reported as unreachable with this refusal as the reason.
+    // `.noGenesis` means that a node has not joined a cluster yet, which is normal before `cluster init`. Not logging
+    // it hides no lasting problem: a member that never joins is logged as unreachable, with this refusal as the reason.
     case .noGenesis: return true
     case .otherCluster, .notAMember:
       if record.genesis == nil, monitoring.foundingStart == nil { monitoring.foundingStart = now }

@@ -40,9 +40,12 @@ extension NodeLoop {
       if let connection = peers.connection(link) { reactor.close(connection) }
       return false
     case .admission(_, let copy):
-      // This frame carries a copy of the cluster metadata. Accept it from a known member if it lifts no revocation: a
-      // peer may have got its copy from the revoked node. Accept any other copy only while this node has no contact
-      // with the leader of `system`, which otherwise supplies the metadata.
+      // This frame carries a copy of the cluster metadata. Accept it if the sender is a known member and the copy has
+      // every revocation that this node knows of. Membership alone is not enough, because the sender might have got its
+      // copy from a revoked node.
+      //
+      // Accept other copies only as a last resort, while this node has no contact with the leader of the `system`
+      // keyspace, which is the normal source of the metadata.
       let keepsRevocations = Set(copy.rows.map(\.key)).isSuperset(of: replicas.controlView.revokingRows)
       if keepsRevocations, replicas.controlView.peers.contains(where: { $0.node.name == name.name }) { return true }
       return !replicas.groupStatus(at: now).contains {
@@ -99,8 +102,8 @@ extension NodeLoop {
     return (refusal.code, refusal.message)
   }
 
-  /// Returns the certificates that this node has seen. The list is long, so this returns nil unless the client's
-  /// protocol version supports it and the caller may see credentials.
+  /// Returns the certificates that this node has seen. The list is long, and goes only to clients that can use it: the
+  /// result is nil below protocol version 5, or if the caller lacks permission to see credentials.
   func certificateReport(for token: ClientToken) -> CertificateReport? {
     guard let tls = context.tls, clients.version(token.connection) >= 5,
       let caller = clients.connection(token.connection).flatMap({ clients.caller($0) }),

@@ -41,7 +41,8 @@ struct RevocationWait {
   static func requiresRevocations(_ request: ClientRequest.Body) -> Bool {
     switch request {
     case .propose, .read, .changes, .digest, .transfer, .backup: true
-    // `.cut` disconnects a supplier. It must not wait for `system`, which that supplier may be blocking.
+    // Allow `.cut`, the request to disconnect a supplier's nodes. The revocations come from the `system` keyspace,
+    // which might be unavailable because of that very supplier.
     case .hello, .cluster, .status, .identity, .genesis, .cut: false
     }
   }

@@ -6,8 +6,9 @@ import QuartetNetwork
 /// Isolating a supplier revokes these keys permanently. They are collected in advance, because by then the supplier's
 /// own machines may be gone or compromised.
 struct ShownKeys {
-  /// Limits the client keys recorded per supplier, which can issue any number of certificates. Keys of nodes and
-  /// authorities are recorded up to twice this total, so that clients cannot crowd them out.
+  /// Once a supplier has this many recorded keys, further keys of its clients are ignored, because it can issue any
+  /// number of certificates. Keys of nodes and authorities are still recorded until the count is twice as high, so that
+  /// clients cannot crowd them out.
   private static let clientsMax = 200
 
   private var bySupplier: [String: Set<Digest>] = [:]

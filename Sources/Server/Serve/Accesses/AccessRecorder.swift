@@ -51,8 +51,9 @@ final class AccessRecorder: Sendable {
     access.isRefused = true
     let count: Int? = refusals.withLock { refusals in
       if .now - refusals.since > .seconds(60) { refusals = (.now, 0) }
-      // Omit the user and target once half of this minute's limit is used. A caller can vary them at will, and could
-      // otherwise use up the limit and keep other callers' refusals out of the log.
+      // Omit the user and target once half of this minute's log entries are used, so that a caller's refusals look
+      // alike and are deduplicated. Otherwise one caller could vary those fields to use up the limit, and keep other
+      // callers' refusals out of the log.
       if refusals.count < Self.refusalsPerMinuteMax / 2 {
         if let user { access.agent.user = user }
         if let target { access.shown += ", \(target)" }

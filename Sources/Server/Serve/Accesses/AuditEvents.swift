@@ -8,8 +8,8 @@ import Synchronization
 
 /// Serves the access log as FHIR AuditEvent resources.
 ///
-/// The log holds no content of a patient's record, so restrictions do not apply to it. Reading it is itself logged,
-/// like a read of a list, rather than against one patient.
+/// The log holds no content of patients' records, so entries about restricted patients are not masked. Reading the log
+/// is itself logged, as an access to a list and not to one patient's record.
 struct AuditEvents {
   let reader: FHIRReader
 
@@ -83,7 +83,8 @@ struct AuditEvents {
         matching: query, after: cursor, limit: min(limit, Page.rowsMax), without: reader.silent, timeout: reader.timeout
       )
     }
-    // Honour an offset too, because the `next` links of earlier releases have one.
+    // Read `page.offset` extra entries, which are skipped below. This release pages by cursor, but the `next` links of
+    // earlier releases use an offset.
     let found = try await read(page.offset + page.count, after: cursor)
     await reader.warn(of: found.warnings)
     let whole = page.isCounted ? try await read(Page.rowsMax, after: nil) : cursor == nil ? found : nil

@@ -13,7 +13,8 @@ struct DisclosedPatientData: Sendable {
     let name: String
     let type: String
     let nation: Nation
-    /// True if the search filters on content, so that a match would confirm a guess about a masked entry.
+    /// True if the search filters on the resources' fields. A masked entry in the result then still reveals that its
+    /// hidden fields have the values that were searched for.
     var isFilteredByContent: Bool = false
 
     /// True for task and message queues. They are polled all day, so the access log names the queue, not each entry.
@@ -31,8 +32,8 @@ struct DisclosedPatientData: Sendable {
   var shown: [StoredVersion] = []
   /// The patient or encounter that a search names. Even an empty result reveals something about it.
   var asked: Access.Subject?
-  /// The patients or encounters whose resources a search has filtered or sorted by content. The result reveals that
-  /// content even if its entries are masked.
+  /// The patients or encounters whose resources the search has filtered or sorted by their fields. They need a
+  /// restriction check, because the presence and order of even masked entries reveal the values of those fields.
   var narrowed: Set<Access.Subject> = []
   var list: List?
   /// True if the response may show an earlier revision. A task that was open then may have ended since.
@@ -44,8 +45,8 @@ struct DisclosedPatientData: Sendable {
     answer.masking(try await withheld(from: call, in: store, isSearch: answer.isSearchResult))
   }
 
-  /// Removes the resources that the caller needs for its work, such as open tasks. They need no restriction check and
-  /// no access log entry of their own when a queue is polled.
+  /// Removes from `shown` the resources that the caller needs for its job, such as a dispatcher's open tasks. When a
+  /// queue is polled, such resources are returned without a restriction check or an access log entry of their own.
   mutating func removeWork(of call: RequestContext, in store: GuardedStore) async throws {
     let work = try await work(of: call, in: store)
     shown.removeAll { work.contains($0.name.reference) }
@@ -67,8 +68,8 @@ struct DisclosedPatientData: Sendable {
     let guarded = items.indices.filter { call.isGuarded && !work.contains(items[$0].version.name.reference) }
     let isListKept =
       list.map { !$0.isFilteredByContent || call.pass?.works(on: $0.type, in: $0.nation) != false } ?? false
-    // If the search names a patient or encounter, check only that one instead of the subject of every filtered
-    // resource. Otherwise the check of a long record could time out.
+    // Choose whose restrictions to check for a filtered search. If the search names a patient or encounter (`asked`),
+    // check only that one. Checking the subject of every filtered resource could time out on a long patient record.
     let narrowed = isListKept || narrowed.isEmpty ? [] : asked.map { [$0] } ?? Array(narrowed)
     let subjects = guarded.flatMap { items[$0].subjects ?? [] } + narrowed + [asked].compactMap(\.self)
     let clearance = await RestrictionClearance(for: call, about: Set(subjects), in: store, timeout: call.timeout)
@@ -130,7 +131,8 @@ struct DisclosedPatientData: Sendable {
     guard restriction != .unrestricted, [R4.ServiceRequest.type, R4.Location.type].contains(name.type) else {
       return restriction
     }
-    // Exempt the request and location of an open task, because a dispatch system may fetch them separately.
+    // Treat the ServiceRequest and Location of an open task as unrestricted for callers who work on tasks. A dispatch
+    // system needs them, and might fetch them in separate requests instead of with the task.
     for case .encounter(let id, let nation) in item.subjects ?? [] {
       for task in await store.openTasks(of: ResourceID(id.text, at: nation) ?? id, timeout: call.timeout)
       where name.type == R4.Location.type ? task.kind == .dispatch : task.focus == name.id {
@@ -158,7 +160,8 @@ struct DisclosedPatientData: Sendable {
     for (owner, items) in Dictionary(grouping: logged, by: { asked ?? $0.subjects?.first }) {
       var (items, subjects) = (items, items.flatMap { $0.subjects ?? [] })
       if owner == nil {
-        // These resources name no patient record. Log those that may still be personal data under `everybody`.
+        // These resources are linked to no stored patient, but some, such as an address, can still be personal data.
+        // Log those under `everybody`, the subject for accesses that concern no single patient.
         items = items.filter {
           [R4.Location.type, "Binary"].contains($0.version.name.type) || PatientReference(in: $0.version.json) != nil
         }
@@ -172,8 +175,8 @@ struct DisclosedPatientData: Sendable {
     return accesses
   }
 
-  /// Lists up to three resources by reference, and counts more by type. An access log entry has room for only a few
-  /// ids.
+  /// Describes resources for an access log entry, which has room for only a few ids. Up to three are listed as
+  /// `TYPE/ID`. More than three are only counted, as in "4 Observation, 1 Task".
   private static func summary(of names: [VersionedID]) -> String {
     let references = Set(names.map(\.reference)).sorted()
     let counts = Dictionary(grouping: names, by: \.type).sorted { $0.key < $1.key }.map { "\($1.count) \($0)" }

@@ -25,8 +25,9 @@ struct RestrictionClearance: Sendable {
       of: subjects, timeout: call.breakGlass == nil ? timeout : AccessRecorder.patience)
   }
 
-  /// Returns the combined restriction of the subjects.
-  /// - Parameter subjects: nil if the data's patient could not be determined, which counts as unchecked.
+  /// Returns whether data about these patients or encounters (`subjects`) is restricted, as one result for them all. If
+  /// `subjects` is nil, the data's patient could not be determined, and the result is `.unchecked`. A server that does
+  /// not guard restricted records returns `.unrestricted`.
   func restriction(of subjects: [Access.Subject]?) -> Restriction {
     guard call.isGuarded else { return .unrestricted }
     return subjects.map { Restriction($0.map { restrictions[$0] ?? .unchecked }) } ?? .unchecked
@@ -75,8 +76,10 @@ extension Restriction {
 }
 
 extension AuthenticatedCaller {
-  /// True if the caller uses this resource type in its work, as opposed to auditing it. A caller that may read all
-  /// keys, as an auditor may, qualifies only if it may also write the type.
+  /// True if the caller needs this resource type for patient care, as a dispatcher needs tasks, rather than for audit.
+  ///
+  /// This is inferred from its permissions. Permission to read the type is normally enough. But auditors are allowed to
+  /// read every key, so a caller with that permission must also be allowed to write the type.
   func works(on type: String, in nation: Nation) -> Bool {
     func may(_ act: AccessRules.Act) -> Bool { refusal(of: act, in: "\(nation)") == nil }
     let key = Key("r/\(type)/any")
@@ -116,8 +119,8 @@ extension RequestContext {
 
   /// Requires a reason for a change that may remove the protection of a restricted patient's data, and logs it.
   /// - Parameters:
-  ///   - successor: the patient who receives the data in a link or merge. Care depends on those, so they proceed even
-  ///     if the restriction could not be checked.
+  /// - successor: the patient who receives the data in a link or merge. Links and merges are needed for care, so they
+  ///   proceed even if the restriction could not be checked.
   ///   - reason: the operation's own reason, which is used if there is no break-glass reason.
   func authoriseLiftingRestriction(
     from subject: Access.Subject, to successor: Access.Subject? = nil, reason: String? = nil
@@ -129,7 +132,8 @@ extension RequestContext {
     let restriction = clearance.restriction(of: [subject])
     guard restriction != .unrestricted else { return }
     if let successor, clearance.restriction(of: [successor]).isRestricted { return }
-    // A merge copies a record's own restriction label to the surviving record, so it lifts nothing.
+    // No reason is needed to merge a record that is restricted only by its own label. The merge copies that label to
+    // the surviving record, so the data stays protected.
     if successor != nil, case .patient(let id, _) = subject, restriction == .restricted(by: [id]) { return }
     let reason = breakGlass ?? reason?.unlessBlank
     if reason == nil, restriction.isRestricted || successor == nil, var refusal = clearance.refusal(restriction) {

@@ -90,8 +90,8 @@ struct BoardView: Sendable {
     json.setMember("now", to: .integer(Clock.wall().milliseconds))
   }
 
-  /// Adds the reason, if any, why operations fail although the lists can be read. A view that could not be refreshed is
-  /// skipped, because it already shows a banner.
+  /// Adds a warning to the board if the nation's queues can be read but its operations fail, for example because of
+  /// full disks. Does nothing if the last refresh failed, because the board then already shows an error banner.
   mutating func addTrouble(of nation: Nation, from troubles: NationHealthCheck) async {
     guard json["problem"] == nil, let cause = await troubles.cause(in: nation) else { return }
     json.setMember("trouble", to: .string("Operations fail in \(nation): \(cause)."))

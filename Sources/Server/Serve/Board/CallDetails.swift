@@ -143,8 +143,8 @@ struct CallDetails: Sendable {
   private func stored(_ type: String, _ id: ResourceID, near nation: Nation?, in store: GuardedStore) async throws
     -> StoredVersion
   {
-    // An imported id names no nation. Try the likely nation first, so that the lookup does not fail merely because
-    // another nation is unreachable.
+    // Ids that Quartet generates say which nation stores the resource (`home`), but imported ids do not. For those, try
+    // the likely nation first, so that the lookup does not fail merely because another nation is unreachable.
     if id.home == nil, let near = nation.flatMap({ ResourceID(id.text, at: $0) }),
       let found = try await store.current(type, near, timeout: Self.patience)
     {
@@ -210,8 +210,9 @@ struct CallDetails: Sendable {
     do { found = try await search } catch { return ["patient": Self.missing(error), "allergies": Self.missing(error)] }
     let alerts = Set(records.flatMap(\.alerts) + found.alerts).subtracting([.merged])
     let others = found.warnings.filter { $0.code != .unchecked }
-    // The board hides a restricted patient even if the server does not guard restricted records. It also hides a
-    // patient whose record could not be read, because that may be restricted too.
+    // Hide a restricted patient's details unless the user gave a break-glass reason. The board does this even if the
+    // server's `guardsRestricted` setting is off. Also hide a patient whose record could not be read, because it might
+    // be restricted.
     let hasLabel = alerts.contains(.restricted) || others.contains { $0.code == .restricted }
     let hidden: JSONValue? = failure ?? mask ?? (hasLabel && call.breakGlass == nil ? Self.restricted : .none)
     var json: JSONValue = .object(present: [
@@ -360,7 +361,8 @@ struct CallDetails: Sendable {
       "at": .integer(version.at.milliseconds), "status": .text(task.status?.rawValue),
       "kind": .text(task.kind?.rawValue), "start": task.clockStart.map { .integer($0.milliseconds) },
       "priority": .text(task.priorityCode), "rank": task.rank.map { .integer($0) }, "service": .text(task.service),
-      // Omit the holder if the lease belongs to a hand-over and not to a dispatcher.
+      // `holder` is the dispatcher who has claimed the task. Omit it if the lease only locks the task during a
+      // hand-over to another nation.
       "holder": .text(task.lease.flatMap { $0.isHeld && !$0.isOfHandOver ? $0.holder : nil }), "lead": .text(task.lead),
       "unit_status": .text(task.unitStatus?.rawValue), "support": .array(task.support.map { .string($0) }),
       "moved_to": .text(task.movedTo?.text), "is_unsafe": .bool(task.danger != nil),

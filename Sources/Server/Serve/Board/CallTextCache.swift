@@ -41,9 +41,10 @@ struct CallTextCache: Sendable {
   /// read.
   private var complaints: [ResourceID: (text: String, keyspace: String, notes: Int, patient: ResourceID?)] = [:]
   private var particulars: [ResourceID: ContactAndNotes] = [:]
-  /// The waiting tasks as they were when their complaints were read.
+  /// Each waiting task's queue entry at the time its complaint was cached, used to detect that the task has changed.
   private var itemsRead: [ResourceID: QueueItem] = [:]
-  /// The reads that produced the texts, by keyspace. A viewer needs permission for them to see that keyspace's texts.
+  /// The keyspace reads from which the cached texts came, by keyspace. The cache is shared, so a viewer sees a
+  /// keyspace's texts only if it has permission to make the same reads itself.
   private var placeReads: [String: [Read]] = [:]
   private var complaintReads: [String: [Read]] = [:]
   private var telephoneReads: [String: [Read]] = [:]
@@ -95,7 +96,8 @@ struct CallTextCache: Sendable {
   ) async throws {
     var kept: [ResourceID: CachedLocation] = [:]
     for item in waiting.dropFirst(Self.freshPlacesMax) where places[item.task]?.item.map(item.hasChanged) == false {
-      // Always reread a location from another nation, because its "last known" mark can change at any time.
+      // Reuse only locations that are stored in this nation. One from another nation is labelled "last known" while
+      // that nation is unreachable, which can begin or end without any change to the task.
       if places[item.task]?.keyspaces == ["\(nation)"] { kept[item.task] = places[item.task] }
     }
     let wanted = waiting.map(\.task).filter { kept[$0] == nil } + units.map(\.task)
@@ -183,7 +185,8 @@ struct CallTextCache: Sendable {
     return found
   }
 
-  /// Returns nil for a restricted patient, and for a merged record, whose surviving record may be restricted.
+  /// Returns the call's telephone numbers and notes, or nil if the patient is restricted. Also returns nil if the
+  /// record was merged into another, because that other record might be restricted.
   private static func particulars(for call: R4.Encounter, of patient: StoredVersion) -> ContactAndNotes? {
     guard let alerts = R4.Patient(json: patient.json)?.alerts, !alerts.contains(.restricted), !alerts.contains(.merged),
       let home = patient.name.id.home

@@ -14,8 +14,9 @@ struct AuthenticatedCaller: Sendable {
   let rules: AccessRules
 
   func refusal(of act: AccessRules.Act, in keyspace: String) -> Problem? {
-    // Some access rules depend on which revisions a restore has written, and only the leader knows those. So accept any
-    // revision here. The leader makes that check, against this server's own role.
+    // The access rules allow a request's record to be overwritten if it is a placeholder that a restore wrote, which
+    // they recognise by its revision. This server does not know the restore's revisions, so it accepts any. The leader
+    // knows them, and makes the exact check when this server sends it the write under the server's own role.
     let anyRevision = Revision.zero...Revision(.max)
     let failure = rules.refusal(of: act, in: keyspace, by: caller, restoreRevisions: anyRevision)
     return failure.map { Problem(.forbidden, "unauthorised", $0.message) }

@@ -39,8 +39,8 @@ final class ReadTracker: Sendable {
   }
 
   let pass: AuthenticatedCaller?
-  /// True if reads are pinned to one revision per keyspace. It is false, for example, for writes, which need the newest
-  /// rows at each attempt.
+  /// True if all of the request's reads of a keyspace use the same revision, and so see one consistent snapshot. Write
+  /// requests, for example, turn this off, because each attempt must read the newest rows.
   let isPinning: Bool
   let facts: Mutex<RecordedState>
   let damage = CorruptRowLog()
@@ -57,14 +57,14 @@ final class ReadTracker: Sendable {
       GuardedKeyspace(store: $0.isOpen ? $0.store : $0, ledger: self, contacts: contacts)
     }
     var guarded = store.sharing(keyspaces, as: pass?.caller.principal)
-    // Turn off the library's fallback to stale rows of a partitioned nation, which a pinned read must not use.
-    // `GuardedKeyspace` detects the partition itself instead.
+    // `EncounterStore` normally falls back to stale rows if a nation is unreachable (`watchesAbsence`). Turn that off
+    // when all reads must be at one revision. `GuardedKeyspace` then detects an unreachable nation itself.
     if isPinning { guarded.watchesAbsence = false }
     return guarded.reportingDamage { [damage] in damage.note($0) }
   }
 
-  /// Runs `read`, and throws if a keyspace read was refused or a pinned one failed, even if the encounters library
-  /// ignored that. This prevents incomplete responses.
+  /// Runs `read`, and throws if any keyspace read inside it was denied, or failed while revisions were pinned.
+  /// `EncounterStore` ignores some such errors, so without this check the response could silently lack data.
   func whole<Value>(_ read: () async throws -> Value) async throws -> Value {
     let result: Result<Value, any Error>
     do { result = .success(try await read()) } catch { result = .failure(error) }
@@ -84,8 +84,8 @@ final class ReadTracker: Sendable {
 struct GuardedKeyspace: ChangeSource {
   let store: any KeyValueStore
   let ledger: ReadTracker
-  /// Used to detect that this keyspace's nation is partitioned. Nil turns the detection off, for example when reads are
-  /// deliberately stale, so that their age is no sign of a partition.
+  /// The server's recent contacts with the nations, used to detect that this keyspace's nation is unreachable. Nil
+  /// turns the detection off, for example for deliberately stale reads, where old data does not indicate a partition.
   let contacts: RecentContacts?
 
   var name: String { store.name }
@@ -93,8 +93,8 @@ struct GuardedKeyspace: ChangeSource {
   var isOpen: Bool { ledger.pass == nil && !ledger.isPinning }
 
   func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
-    // Any caller may read the archive horizon, which is needed to warn that archiving may have left a result
-    // incomplete.
+    // Skip the permission check for the archive horizon, the time before which calls might have been archived. Any
+    // caller's search can need it, to warn that archived entries might be missing from the result.
     if query != .rows([Keys.archiveHorizon], revision: .zero) { try require(.read(query)) }
     guard ledger.isPinning else { return try await store.read(query, options: options) }
     let pin = ledger.facts.withLock { $0.pins[name] }
@@ -134,8 +134,8 @@ struct GuardedKeyspace: ChangeSource {
   func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
     async throws(QuartetError) -> StaleReply<ReadResult.Value>
   {
-    // The library asks for stale rows of other nations for some lists. A pinned read must be complete and consistent,
-    // so make an ordinary read instead.
+    // For some lists, `EncounterStore` asks for stale reads of other nations. A request whose reads are pinned to one
+    // revision needs a complete and consistent result, so make an ordinary read instead.
     if ledger.isPinning {
       let reply = try await read(query, options: options)
       return StaleReply(reply.value, origin: reply.origin, age: .zero)
@@ -177,8 +177,9 @@ struct GuardedKeyspace: ChangeSource {
 }
 
 extension CommandBody {
-  /// The command without its writes to the index of callers' own ids, for the permission check. The server maintains
-  /// that index, and permission to write the resources in the same transaction covers it.
+  /// The part of the command that the caller needs permission for. It omits writes to the index that maps the ids of
+  /// callers' own systems (source ids) to stored ids. The server adds those writes itself, so the caller only needs
+  /// permission for the rest of the transaction.
   fileprivate var withoutSourceIDs: CommandBody {
     guard case .transaction(var transaction) = self else { return self }
     transaction.success.removeAll { if case .put(let key, _, _) = $0 { key.isOfSourceID } else { false } }

@@ -30,8 +30,8 @@ enum OperationExamples {
     "AllergyIntolerance": ["resourceType": "AllergyIntolerance", "code": ["text": "penicillin"], "patient": subject],
   ]
 
-  /// The default example values of required parameters, which `own` overrides per operation. A parameter with a fixed
-  /// list of codes defaults to the first.
+  /// The example values of required parameters, by name. The table `own` below overrides them for individual
+  /// operations. A parameter that has a fixed list of codes uses its first code by default.
   private static let usual: JSONValue = [
     "service": "england/RX6", "provider": "england/Y01", "nation": "england", "unit": "england/RX6/A1",
     "priority": "C2", "reason": "the caller has rung again", "holder": "desk 1", "lease": 1, "pharmacy": "FH542",

@@ -1,7 +1,8 @@
 import QuartetBase
 
-/// Decides which reads run, wait or are shed. Few run at once, so that they leave the server and the nodes time for
-/// operations. The others wait briefly, so that a burst is served.
+/// Decides which reads run, which wait, and which are rejected (shed). Only a few run at once, so that the server and
+/// the nodes keep capacity for clinical operations such as dispatching. Further reads wait briefly before they are
+/// shed, so that a short burst causes no errors.
 struct FairQueue<Job> {
   struct Decisions {
     var started: [Job] = []

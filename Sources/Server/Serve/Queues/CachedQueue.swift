@@ -14,7 +14,7 @@ final class CachedQueue: Sendable {
     private let host: String?
     private let preferences: [String]
 
-    /// Returns nil unless the request is a poll.
+    /// Returns nil unless the request searches a dispatch or callback queue.
     init?(_ request: HTTPRequest) {
       guard request.isPoll, let query = request.query else { return nil }
       self.query = query
@@ -78,8 +78,8 @@ final class CachedQueue: Sendable {
 
   var size: Int { response.body.count }
 
-  /// Maps a key to the key under which its changes are tracked. All rows of a service's queue share one, and so do a
-  /// resource's version row (`v/`) and body (`r/`).
+  /// Normalises a key for cache invalidation, so that related rows count as one dependency. A queue row (`q/…`) maps to
+  /// the prefix of its service's queue. A resource's version row (`v/…`) maps to the key of its body (`r/…`).
   static func dependency(of key: Key) -> Key {
     if key.bytes.starts(with: "v/".utf8) { return Key([UInt8(ascii: "r")] + key.bytes.dropFirst()) }
     guard key.bytes.starts(with: "q/".utf8) else { return key }

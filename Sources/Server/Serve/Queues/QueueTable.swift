@@ -11,12 +11,13 @@ struct QueueTable {
   private(set) var queues: [CachedQueue.CacheKey: CachedQueue] = [:]
   private var dependents: [Key: Set<CachedQueue.CacheKey>] = [:]
   private var bytes: Int = 0
-  /// The Raft term in which the queues were read. A new term empties the table, because revisions are comparable only
-  /// within one history, and only an equal term guarantees that.
+  /// The Raft term in which the queues were read. A change of term empties the table: another term might belong to a
+  /// different history of the keyspace, in which the same revision numbers stand for different data.
   private var term: UInt64 = 0
   /// Every cached queue is known to be current at this revision, or was read at a later one.
   private var checked: Revision = .zero
-  /// The oldest revision of the queues inserted since the last check began. That check may not cover their changes.
+  /// The lowest revision of any queue cached since the last `beginCheck()`. The check that began then might not read
+  /// all changes to those queues, so it cannot confirm that they are current.
   private var added: Revision = Revision(.max)
 
   mutating func insert(_ queue: CachedQueue, as name: CachedQueue.CacheKey) {

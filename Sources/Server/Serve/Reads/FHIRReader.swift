@@ -46,8 +46,9 @@ struct FHIRReader: Sendable {
     }
     let (corrected, warnings) = await correctingOrders(in: [found])
     var answer = Answer(json: show(corrected[0]), headers: found.headers)
-    // Omit the ETag if the order's patient was corrected for this response. The stored version's tag would let a caller
-    // keep a cached copy with the wrong patient.
+    // If a call was relinked to another patient, `correctingOrders` puts the new patient into its prescription or
+    // appointment, for this response only. Omit the ETag then: the stored version is unchanged, so its ETag would tell
+    // a caller that a cached copy with the wrong patient is still valid.
     if corrected[0].json != found.json { answer.headers = [:] }
     for warning in warnings { answer.json.tag(warning.code.name, "\(warning)") }
     return answer
@@ -75,7 +76,8 @@ struct FHIRReader: Sendable {
       ]
     }
     var answer = page.bundle("history", entries, of: Page.ResultCount(count: Int(current.name.version)), by: self)
-    // Report warnings as tags, because only a search result may contain an OperationOutcome entry.
+    // Put warnings in the Bundle's `meta.tag`, because a history, unlike a search result, cannot contain an
+    // OperationOutcome entry.
     for warning in R4.Encounter(json: current.json)?.archiveWarnings ?? [] {
       answer.json.tag(warning.code.name, "\(warning)")
     }
@@ -88,8 +90,8 @@ struct FHIRReader: Sendable {
   func everything(ofEncounter id: ResourceID, _ page: Page) async throws -> Answer {
     await warn(of: R4.Encounter(json: try await require(R4.Encounter.type, id))?.archiveWarnings ?? [])
     let withheld = try await store.withheldTypes(of: id, timeout: timeout)
-    // Clear the refusals that `withheldTypes` provoked, so that they do not fail the request. The response lists those
-    // types.
+    // `withheldTypes` finds the resource types that the caller may not read, and in doing so records a permission
+    // error. Clear that error, so that the request succeeds without those types. The response names them.
     if !withheld.isEmpty { ledger.facts.withLock { $0.refusal = nil } }
     var answer = try await bundle(
       of: try await store.namesOfEverything(of: id, without: withheld, timeout: timeout), page)
@@ -145,7 +147,8 @@ struct FHIRReader: Sendable {
     let warnings = await call.disclosing(found, isForCare: false)
     ledger.facts.withLock { facts in
       facts.warnings += warnings
-      // Do not fail the request if the caller may not search for related records. The `unchecked` warning reports that.
+      // An `unchecked` warning tells the caller that related records could not be searched, for example for lack of
+      // permission. So clear any recorded permission error, which would otherwise fail the whole request.
       if warnings.contains(where: { $0.code == .unchecked }) { facts.refusal = nil }
     }
   }
@@ -199,8 +202,8 @@ struct FHIRReader: Sendable {
     return located
   }
 
-  /// Reads the encounter or patient of `$everything`, and throws if it does not exist. It is not recorded as shown,
-  /// because it may not be on this page.
+  /// Reads the encounter or patient that a `$everything` request is about, and throws if it does not exist. This read
+  /// is taken off the list of resources shown to the caller, because the requested page might not include it.
   @discardableResult
   private func require(_ type: String, _ id: ResourceID) async throws -> JSONValue {
     let found: Answer = try await read(type, try await ask(about: type, id))

@@ -43,12 +43,12 @@ extension FHIRReader {
 }
 
 extension PatientsFound.Match {
-  /// The match score, from 0 to 100. Any contradicting detail halves it, because the record may be a twin's however
-  /// much else agrees.
+  /// The match score, from 0 to 100. It is halved if any detail differs, because a record that agrees in everything
+  /// else could belong to the patient's twin.
   fileprivate var percent: Int {
     if isSamePerson { return 100 }
-    // Each agreeing detail scores 20. A record found by patient number alone counts as three, the minimum for a match
-    // by details.
+    // Each agreeing detail, such as the date of birth, scores 20. `agreement` is nil for a record found by patient
+    // number alone. Score that like three agreeing details, the fewest that count as a match.
     let percent = 20 * (agreement ?? 3)
     return differences.isEmpty ? percent : percent / 2
   }

@@ -38,7 +38,8 @@ extension EncounterStore {
       return (old, person.identity, true)
     }
     let records = try await store.current(names, timeout: timeout)
-    // Throw instead of returning nil if a row was corrupt. It may be this patient's, who must not be registered twice.
+    // If nothing was found but a row was corrupt, throw. That row might be this patient's record, and returning nil
+    // would let the caller register the patient a second time.
     if records.isEmpty, let row = damage.rows.first { throw EncounterError(.damaged, row.warning) }
     guard let record = records.first, let person = people.first else { return nil }
     return (record, person.identity, false)

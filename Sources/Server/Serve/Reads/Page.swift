@@ -21,9 +21,11 @@ struct Page: Sendable {
   static let rowsMax: Int = 10_000
   /// Limits a search's cost, because each criterion may be tested against every resource in a patient's record.
   private static let criteriaMax: Int = 32
-  /// The query parameter for the cursor. Servers of release 0.4.0 ignore a parameter named `_`, so they can still
-  /// follow the link. They also copy it unchanged into the next link, where it is out of date. To detect that, a cursor
-  /// includes the offset that it is valid for.
+  /// The name of the query parameter that carries `cursor` in a `next` link.
+  ///
+  /// The name is `_` because servers of release 0.4.0, which have no cursors, ignore that parameter and so can still
+  /// serve the link. But they copy it unchanged into their own `next` link, where it is out of date. So the value also
+  /// holds the page offset that it is valid for, by which a newer server recognises a stale cursor.
   private static let cursorName: String = "_"
 
   /// The parameters that are not about paging.
@@ -37,8 +39,8 @@ struct Page: Sendable {
   private(set) var ignored: [String] = []
   private(set) var count: Int = 50
   private(set) var offset: Int = 0
-  /// The number of candidates that earlier pages of a ``SearchScan`` have consumed. If nil, the scan starts at the
-  /// first candidate and skips `offset` matches.
+  /// Where a ``SearchScan`` resumes: the number of candidate resources that earlier pages have examined, whether they
+  /// matched or not. If nil, the scan starts at the first candidate and skips `offset` matches.
   private(set) var cursor: Int?
   /// The time that earlier pages used as "now" to sort a callback queue. This page must use it too. Otherwise a
   /// callback that has since become due again would move to an earlier page, and the caller would miss it.

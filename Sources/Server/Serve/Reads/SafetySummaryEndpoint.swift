@@ -110,11 +110,11 @@ extension RequestContext {
 }
 
 extension FHIRReader {
-  /// Returns the entries of a pharmacy's list, each with its allergy status and any partial supply. Also adds a warning
-  /// for each allergy.
+  /// Returns the Bundle entries for a pharmacy's prescription items. Each states the patient's allergy status, and
+  /// whether part of the item has already been dispensed. Also adds a warning for each allergy.
   func pharmacyEntries(_ items: [StoredVersion]) async -> [JSONValue] {
-    // Omit these facts for an auditor if restricted records are guarded, because they would appear beside masked
-    // entries.
+    // If the server guards restricted records, omit the allergy and dispensing details for a caller who only audits.
+    // Such a caller gets restricted patients' entries masked, and the details would leak data about them.
     let isForCare: Bool = items.allSatisfy {
       call.pass?.works(on: $0.name.type, in: $0.name.id.home ?? .england) != false
     }

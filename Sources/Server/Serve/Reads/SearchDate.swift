@@ -73,16 +73,17 @@ struct SearchDate: Hashable, Sendable {
     return start..<start + length
   }
 
-  /// Replaces each digit with a zero.
+  /// Replaces each digit with a zero, so that the text's format can be compared: `2026-07` becomes `0000-00`.
   private static func shape(of text: Substring) -> String {
     let zero: UInt8 = UInt8(ascii: "0")
     return String(decoding: text.utf8.map { $0 &- zero < 10 ? zero : $0 }, as: UTF8.self)
   }
 
-  /// Returns the time that a date, Period or Timing covers. A Period without a start or an end is open there.
+  /// Returns the time range that a FHIR date, Period or Timing covers. If a Period lacks its start or its end, the
+  /// range is unbounded on that side.
   static func span(of member: JSONValue) -> Range<Int64>? {
     if let text = member.string { return SearchDate(text)?.span }
-    // R4 compares only the outer limits of a Timing.
+    // A Timing is a schedule of events. FHIR R4 searches treat it as one range, from its earliest time to its latest.
     var times: [Range<Int64>] = member.elements("event").compactMap(span)
     if let bounds = member["repeat"]?["boundsPeriod"].flatMap(span) { times.append(bounds) }
     if let first = times.map(\.lowerBound).min(), let last = times.map(\.upperBound).max() { return first..<last }

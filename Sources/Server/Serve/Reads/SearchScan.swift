@@ -6,8 +6,8 @@ import Synchronization
 /// It reads them in small batches, so that other requests can run in between, and keeps only the page's resources.
 struct SearchScan {
   private static let sliceLength: Int = 64
-  /// Lists up to this length are read in full, so that every page has `total` and names all resources that only
-  /// possibly belong to the patient.
+  /// A search with at most this many candidates reads them all for every page. Each page can then give `total`, and
+  /// name all the resources for which it is uncertain whether they belong to the patient.
   private static let shortListMax: Int = Page.countMax
 
   let page: Page

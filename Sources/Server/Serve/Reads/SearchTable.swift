@@ -5,8 +5,8 @@ import QuartetIdentifiers
 import QuartetJSON
 import Synchronization
 
-// The supported searches. Services' lists use custom parameters, such as `dispatch-queue`, because the standard
-// `status` or `owner` would imply searches that the indexes cannot answer.
+// The supported searches. A service's work lists are selected by custom parameters, such as `dispatch-queue`. With
+// FHIR's standard `status` and `owner`, callers would expect any value to work, which the indexes do not support.
 extension Search {
   static func all(of type: String) -> [Search] { byType[type] ?? [byID(of: type)] }
 

@@ -31,9 +31,9 @@ struct SearchToken: Hashable, Sendable {
     return tokens.filter { $0.system != nil || !$0.code.isEmpty }
   }
 
-  /// Resolves the escapes of a parameter that takes no list. Returns nil for a list.
+  /// Unescapes the value of a parameter that takes a single value. Returns nil if it is a comma-separated list.
   static func single(_ text: String) -> String? {
-    // A user's name such as `DOMAIN\user` is accepted unescaped.
+    // If the text has an invalid escape, take it literally, so that a user name such as `DOMAIN\user` works.
     guard let tokens = list(text) else { return text.contains(",") ? nil : text }
     guard tokens.count == 1 else { return nil }
     return [tokens[0].system, tokens[0].code].compactMap(\.self).joined(separator: "|")

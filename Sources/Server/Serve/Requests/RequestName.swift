@@ -8,8 +8,9 @@ import QuartetRights
 extension RequestContext {
   /// Returns the write's idempotency key from `X-Request-ID`, or nil if the caller gives none.
   ///
-  /// A value that is not a UUID may come from a counter that restarts. So it is hashed together with the caller,
-  /// method, path, expected version and body.
+  /// A value that is not a UUID might not be unique: it could come from a counter that restarts. So that a different
+  /// write is not mistaken for a retry, such a value is hashed with the caller, method, path, expected version and
+  /// body.
   func requestID() throws(Problem) -> Identifier? {
     guard let text = request.headers["x-request-id"], !text.isEmpty else { return nil }
     if let id = Identifier(text) {

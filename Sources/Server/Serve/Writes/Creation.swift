@@ -15,8 +15,9 @@ struct SubmittedResource: Sendable {
 
   var type: String { json["resourceType"]?.string ?? "" }
 
-  /// True if saving needs a lookup: the resource has a condition or a conditional reference, or names its patient by an
-  /// identifier or by an id that may be the caller's own.
+  /// True if stored data must be searched before the resource can be saved. That applies to a conditional create, to a
+  /// reference with a query (`TYPE?identifier=…`), and to a resource that names its patient by an identifier or by an
+  /// id that Quartet did not generate.
   var needsLookUp: Bool {
     if case .relative(_, let id) = ParsedFHIRReference(json[json.patientMember]?["reference"]?.string ?? ""),
       ResourceID(id)?.isMadeHere == false
@@ -102,7 +103,8 @@ extension FHIRWriter {
     let saved = try await save(writes, isTransaction: true)
     var entries: [JSONValue] = []
     for (place, name) in saved.names.enumerated() {
-      // Attach each warning to the first entry that it is about, or to the first entry of all if it is about none.
+      // Report each warning on the first entry whose resource it mentions. A warning that mentions none goes on the
+      // Bundle's first entry.
       let warnings = saved.warnings.filter { warning in
         name == (saved.names.first { warning.about.contains($0.reference) } ?? saved.names[0])
       }
@@ -134,8 +136,8 @@ extension FHIRWriter {
     ])
   }
 
-  /// True if this request, possibly in an earlier attempt, created the record. It is then the right match for a retry,
-  /// even if it has been amended since.
+  /// True if the record's first version was written under this request's id, possibly by an earlier attempt. A retried
+  /// conditional create can then accept the record as its match, even if the record has been amended since.
   func didCreate(_ record: VersionedID) async throws -> Bool {
     do {
       return try await store.history(record.type, record.id, timeout: call.timeout).last?.request == request.id
@@ -146,7 +148,7 @@ extension FHIRWriter {
 
   // MARK: Saving
 
-  /// The result of a plain write or transaction, with one name for each entry.
+  /// The result of a POST, PUT or transaction. `names` holds the id and version of each entry's resource.
   struct SaveResult {
     var names: [VersionedID]
     var isNew: [Bool]
@@ -190,9 +192,9 @@ extension FHIRWriter {
           "Bundle.entry[\(place)]", "entry \(place) refers to an entry that the bundle does not have")
       }
     }
-    // `save` handles only one patient, and whether two references mean the same one is known only after a lookup. So
-    // try it first, and fall back to `receive`. A retry of a request that fell back fails with `requestReused`, and
-    // falls back too.
+    // `save` handles only transactions about one patient, whereas `receive` handles several. The number of patients is
+    // known only once the references are resolved, so try `save` first and fall back to `receive`. Fall back on
+    // `requestReused` too, which `save` throws for a retry of a request that `receive` has carried out.
     do { return try await save(submissions) } catch let error as EncounterError
       where writes.count > 1 && (error.path == SaveResources.severalPatients.path || error.code == .requestReused)
     {
@@ -214,8 +216,9 @@ extension FHIRWriter {
       guard found < submissions.count else {
         return SaveResult(existing: resolver.existing, warnings: resolver.warnings)
       }
-      // The last attempt failed as a duplicate. If a concurrent request created a match, this lookup has found more
-      // resources than before, and a retry makes progress. Otherwise give up.
+      // `refusal` is set if the previous attempt failed as a duplicate. Try again only if this lookup found more
+      // existing resources than the previous one, as it does when a concurrent request has just created one. Otherwise
+      // the same failure would repeat.
       if let refusal, refusal.found >= found { throw try await explained(refusal.error, of: submissions) }
       do {
         var performed = try await Self.refusingMissingReferences { try await perform(try await resolver.entries()) }
@@ -229,8 +232,11 @@ extension FHIRWriter {
     }
   }
 
-  /// Returns the earlier result if this request is a retry that needs lookups, or else nil. Fresh lookups must not
-  /// decide its result, because a patient number may by now lead to another record, even in another nation.
+  /// If this request was already applied, returns its original result. Returns nil if it was not, or if none of its
+  /// resources needs a lookup.
+  ///
+  /// A retry cannot rely on repeating the lookups, because a patient number might by now lead to a different record,
+  /// even in another nation.
   private func repeated(_ submissions: [SubmittedResource]) async throws -> SaveResult? {
     guard submissions.contains(where: \.needsLookUp), let nation = try await nationOfEarlierAttempt() else {
       return nil
@@ -246,8 +252,10 @@ extension FHIRWriter {
     return SaveResult(performed, isNew: submissions.map { _ in true })
   }
 
-  /// Turns a duplicate error into a retryable one if no patient with the number exists yet. A number is claimed before
-  /// its record is stored, so a concurrent request may be between those two steps.
+  /// Returns the error to report for a create that failed as a duplicate.
+  ///
+  /// Registering a patient first claims the patient number, and then stores the record. So if no record has the number
+  /// yet, a concurrent request might be between those steps, and the caller is told to retry.
   private func explained(_ refusal: EncounterError, of submissions: [SubmittedResource]) async throws -> any Error {
     guard let patient = submissions.first(where: { $0.type == R4.Patient.type && $0.condition != nil }) else {
       return refusal
@@ -269,11 +277,13 @@ extension FHIRWriter {
     return try await store.perform(saving, as: request)
   }
 
-  /// Chooses the nation in which to store the entries: that of a `home` tag or a new patient's number, then that of the
-  /// referenced encounter, then that of the referenced patient, and otherwise England.
+  /// Chooses the nation in which to store the entries. The first of these that gives a nation decides: a `home` tag on
+  /// a resource, a new patient's national number, the referenced encounter, the referenced patient. The default is
+  /// England.
   private func home(of entries: [SaveResources.Entry]) async throws -> Nation {
     let contentHome = HomeNationDetector(nhs: .england)
-    // Look at the other resources before a new Patient, because a `home` tag takes precedence over a patient's number.
+    // Put a new Patient last, so that a `home` tag on another resource wins over the nation that the patient's number
+    // implies.
     let ordered = entries.filter { R4.Patient(json: $0.json) == nil } + entries.filter { $0.existing == nil }
     if let nation = ordered.lazy.compactMap({ contentHome.statedHome(of: $0.json) }).first { return nation }
     for (member, type) in [

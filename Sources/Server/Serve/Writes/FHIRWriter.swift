@@ -13,8 +13,10 @@ struct FHIRWriter: Sendable {
 
   static let updatedTypes: [String] = [R4.Patient.type, R4.Encounter.type] + SaveResources.findingTypes
 
-  /// Resolves an id to the stored id with its home nation. An imported id may exist in several nations, so this fails
-  /// if one does not answer. Otherwise a retry could reach a different nation's resource.
+  /// Returns the resource's stored id, including the nation that stores it.
+  ///
+  /// An imported id can exist in several nations, so this throws if a nation does not answer. If it skipped that
+  /// nation, a request and its retry could write to two different resources.
   func locate(_ type: String, _ id: ResourceID) async throws -> ResourceID {
     let id = try await call.storedID(type, id)
     let ledger = ReadTracker(call.pass, pins: [:])
@@ -37,8 +39,8 @@ struct FHIRWriter: Sendable {
       do {
         revision.resolved = try await ReferenceResolver(writer: self, [SubmittedResource(json)]).entries()[0].resolved
       } catch {
-        // Tolerate references that do not resolve, because older releases stored conditional references without a
-        // match. `ReviseFinding` does not change the subject anyway.
+        // Ignore a reference that cannot be resolved. Older releases stored such references, and those resources must
+        // remain editable. This cannot move the finding to another patient, because `ReviseFinding` keeps the subject.
         guard Problem(error).status == .unprocessableContent else { throw error }
       }
       return try await store.perform(revision, as: try writer.versioned(by: given))
@@ -54,15 +56,17 @@ struct FHIRWriter: Sendable {
     return matches.contains(where: \.isByStoreID) ? id : matches.first { $0.record.text == given["id"]?.string }?.record
   }
 
-  /// Evaluates `If-None-Match`, and an `If-Match` with `*` or several tags, against the current version. For such an
-  /// `If-Match`, the returned writer expects that version.
+  /// Checks the preconditions that are not a single expected version: `If-None-Match`, and `If-Match` with `*` or
+  /// several ETags. Throws if the resource's current version fails them. After such an `If-Match`, the returned writer
+  /// requires the version that was checked, so that a concurrent change fails the write.
   /// - Parameter resource: the submitted resource. With `If-Match: *`, its `meta.versionId`, if any, still applies.
   func expecting(_ type: String, _ id: ResourceID, stating resource: JSONValue = [:]) async throws -> FHIRWriter {
     let wanted = try EntityTags("if-match", of: call.request)
     let unwanted = try EntityTags("if-none-match", of: call.request)
     guard unwanted != nil || wanted != nil && wanted?.single == nil else { return self }
     var version = try await store.newest(type, id, timeout: call.timeout).name.version
-    // If this request was already applied, evaluate the conditions against the version that it replaced.
+    // A retry of an applied request would fail its preconditions against the version that it wrote itself. So check
+    // them against the version before that one.
     if !request.isNew,
       let made = try await store.history(type, id, timeout: call.timeout).first(where: { $0.request == request.id })
     {
@@ -118,8 +122,9 @@ struct FHIRWriter: Sendable {
     return try await store.perform(AmendPatient(id, to: patient), as: request)
   }
 
-  /// Handles a PUT of an Encounter, which may change only the complaint (`reasonCode`) unless the caller owns the
-  /// resource. Other changes to a call have their own rules, and so their own operations.
+  /// Handles a PUT of an Encounter. It is only allowed to change the patient's complaint (`reasonCode`), unless this
+  /// caller sent the resource and nobody else has changed it. Other changes need operations such as `$closeEncounter`,
+  /// which enforce the rules for that change.
   private func amendComplaint(of id: ResourceID, to json: JSONValue, _ given: JSONValue) async throws -> HTTPResponse {
     let request = try versioned(by: given)
     guard

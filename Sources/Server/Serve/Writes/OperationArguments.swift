@@ -94,8 +94,8 @@ struct OperationArguments: Sendable {
   var nation: Nation { get throws { try one("nation") { $0.string.flatMap { Nation($0) } } } }
   var due: Instant { get throws { try one("due") { $0.string.flatMap { Instant($0) } } } }
 
-  /// Parses the parameter `priority`, using the first of `nations` that has the code, or else as a non-ambulance
-  /// urgency.
+  /// Parses the parameter `priority`. Each nation has its own ambulance categories, such as England's C2, so the code
+  /// is looked up in each of `nations` in turn. If none has it, it is parsed as an urgency that needs no ambulance.
   func priority(in nations: Nation?...) throws -> Priority {
     try one("priority") { json in
       guard let code = json.string else { return nil }

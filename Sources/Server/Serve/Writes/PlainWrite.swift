@@ -21,8 +21,12 @@ struct PlainWrite: Sendable {
     return [.bool(isPut), .string(id?.text ?? ""), .array(query), .string(fullURL ?? ""), resource]
   }
 
-  /// True if ``SaveResources`` can handle this write, which must be a POST of a patient, encounter or clinical finding.
-  /// That operation opens calls, and matches conditions against the patient's whole record.
+  /// True if the operation ``SaveResources`` can store this write. It must be a POST of a Patient, an Encounter or a
+  /// clinical finding such as an Observation. If it is a conditional create, its query (`condition`) must be one that
+  /// `SaveResources` supports.
+  ///
+  /// Other writes go through the more general `ReceiveResources`. `SaveResources` is preferred because it opens a
+  /// posted Encounter as a call, and searches the patient's whole record for a conditional create's match.
   var canUseSaveResources: Bool {
     !isPut && SaveResources.types.contains(type)
       && (condition.isEmpty || SaveResources.Condition(condition, for: type) != nil)

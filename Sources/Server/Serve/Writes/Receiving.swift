@@ -88,8 +88,8 @@ extension FHIRWriter {
     return try planner.operation(for: writes.map(\.arguments), secrets: store.secrets)
   }
 
-  /// Searches the patient's record for identifier conditions that had no match in the index of the caller's own
-  /// identifiers. Updates `entries`, and returns true if any now has a match.
+  /// Makes a second search for conditional writes (`identifier=SYSTEM|VALUE`) that matched nothing that this caller has
+  /// stored. It looks in the patient's whole record, updates `entries`, and returns true if it found any match.
   private func matchInRecords(_ entries: inout [FHIRTransactionEntry], _ planned: ReceiveResources) async throws -> Bool
   {
     let new: Set<ResourceID> = Set(planned.entries.filter { $0.action == .create }.map(\.record))
@@ -169,8 +169,9 @@ extension FHIRWriter {
     return (entry, doubts)
   }
 
-  /// Returns the caller's own id or identifier under which to look the resource up. Returns nil for an unconditional
-  /// POST, and for a condition on a national number, because every patient is looked up by that anyway.
+  /// Returns the id or identifier by which the caller's own system knows the resource, used to find a stored copy.
+  /// Returns nil for an unconditional POST. Also returns nil if the write's query is an NHS, CHI or H&C number, because
+  /// patients are looked up by those numbers anyway.
   private func name(of write: PlainWrite) throws(Problem) -> SourceID? {
     if let id = write.id { return call.sender.name(write.type, id: id.text) }
     guard !write.condition.isEmpty else { return nil }

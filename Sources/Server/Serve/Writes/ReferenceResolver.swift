@@ -48,8 +48,8 @@ struct ReferenceResolver: Sendable {
     }
     for (place, submission) in submissions.enumerated() where submission.type != R4.Patient.type {
       guard let condition = submission.condition else { continue }
-      // Require the same patient, so that a match in one patient's record is never returned for another patient's
-      // resource.
+      // `match` searches the record of one patient (`patient`). So reject a submission about anybody else, which could
+      // otherwise be matched with the wrong patient's resource.
       guard try await namedPatient(of: submission) == patient else { throw SaveResources.severalPatients }
       let isWithdrawn = submission.json.isEnteredInError
       guard let id = try await match(submission.type, condition, alsoWithdrawn: isWithdrawn) else { continue }
@@ -95,7 +95,8 @@ struct ReferenceResolver: Sendable {
     guard case .number(let number) = submission.condition,
       let (record, identity, isStale) = try await writer.store.person(with: number, timeout: timeout)
     else { return nil }
-    // Skip the identity check if the stored record is identical to the submitted one, however few details it has.
+    // A stored record has this patient number, so check that it describes the same person. Skip the check if it is
+    // identical to the submitted record, even if both have too few details to prove an identity.
     var stored = record.json
     stored.setMember("id", to: nil)
     let isSame = stored.withSortedMembers == submission.json.withSortedMembers
@@ -180,8 +181,8 @@ struct ReferenceResolver: Sendable {
     switch ParsedFHIRReference(String(text.trimmingPrefix(writer.call.base + "/"))) {
     case .relative(let type, let id) where ResourceID(id)?.isMadeHere == false: return sender.name(type, id: id)
     case .conditional(let type, let query):
-      // Skip conditions that are resolved elsewhere: patient numbers are looked up across all callers, and other
-      // identifiers of `SaveResources.types` are searched for in the patient's record.
+      // Return nil for conditional references that are resolved in other ways. A national patient number is looked up
+      // among all patients. An identifier of an encounter or finding is searched for in the patient's record.
       let condition = (try? FHIRWriter.condition(query)) ?? []
       guard !SaveResources.types.contains(type) || SaveResources.Condition(condition, for: type) == nil,
         case .identifier(let system?, let value) = SaveResources.Condition(condition)
@@ -193,8 +194,8 @@ struct ReferenceResolver: Sendable {
 
   private func ownTarget(of reference: JSONValue) throws(Problem) -> String? {
     guard let name = ownName(in: reference), let lookup = own[name] else { return nil }
-    // Leave an ambiguous reference to any other type unresolved instead of throwing. A practitioner who was sent twice
-    // must not prevent a clinical finding from being stored.
+    // An ambiguous reference to a patient, encounter or finding (`SaveResources.types`) throws below. For other types,
+    // leave it unresolved: a Practitioner that was sent twice must not prevent a finding from being stored.
     guard lookup.matches.count == 1 || SaveResources.types.contains(name.type) else { return nil }
     return try lookup.ownMatch(of: name.type).map { "\(name.type)/\($0.survivor)" }
   }
@@ -215,8 +216,8 @@ struct ReferenceResolver: Sendable {
     if case .conditional(let type, let query) = ParsedFHIRReference(text), !SaveResources.types.contains(type),
       try ownTarget(of: json) == nil
     {
-      // No resource of this caller matches, so turn the conditional reference into an equivalent reference by
-      // identifier.
+      // The caller has stored no resource that this conditional reference resolves to. So rewrite
+      // `TYPE?identifier=SYSTEM|VALUE` as a Reference with `type` and `identifier`, which needs no stored target.
       guard json["identifier"] == nil, !query.contains(","),
         let (system, value) = ParsedFHIRReference.identifier(of: query)
       else { return resolved }
@@ -237,8 +238,8 @@ struct ReferenceResolver: Sendable {
       if case .absolute(let base, _, _) = ParsedFHIRReference(submission.fullURL ?? "") {
         absolute = "\(base)/\(type)/\(id)"
       }
-      // Match other entries by resource id too, because many systems refer to them that way regardless of their
-      // `fullUrl`.
+      // `TYPE/ID` can refer to another entry of the same Bundle. Look for that entry by its `fullUrl`, and then by its
+      // resource's id, because many systems use the id whatever the entry's `fullUrl` is.
       let isForeign = ResourceID(id)?.isMadeHere == false && submissions.count > 1
       let place =
         submissions.firstIndex { absolute != nil && $0.fullURL == absolute }
@@ -250,7 +251,8 @@ struct ReferenceResolver: Sendable {
       return isOwn ? try ownTarget(of: stated) ?? String(text.dropFirst(base.count + 1)) : text
     case .conditional(let type, let query):
       if let own = try ownTarget(of: stated) { return own }
-      // Leave an unsupported condition as it is. `SaveResources` rejects it if it is the subject or the encounter.
+      // If the reference's query is not supported, return the reference unchanged. `SaveResources` later rejects such a
+      // reference in a resource's subject or encounter field.
       guard let condition = SaveResources.Condition((try? FHIRWriter.condition(query)) ?? [], for: type) else {
         return text
       }
