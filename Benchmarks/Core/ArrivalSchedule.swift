@@ -15,7 +15,7 @@ public struct ArrivalSchedule: Hashable, Sendable {
   ///   - surge: how many times the rate it becomes; at least 1.
   ///   - growth: within which time.
   public init(start: Moment, rate: Double, surge: Double = 1, within growth: Interval = .zero) {
-    precondition(rate > 0 && surge >= 1, "a rate of \(rate) that becomes \(surge) times as much")
+    precondition(rate > 0 && surge >= 1, "the rate (\(rate)) must be positive, and the surge (\(surge)) at least 1")
     self.start = start
     self.rate = rate
     finalRate = rate * surge

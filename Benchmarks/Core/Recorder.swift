@@ -39,7 +39,7 @@ public struct Recorder: Sendable {
     public var start: Moment
     public var end: Moment
     public init(start: Moment, end: Moment) {
-      precondition(start < end, "a window from \(start) to \(end)")
+      precondition(start < end, "the window's start (\(start)) must be before its end (\(end))")
       self.start = start
       self.end = end
     }
@@ -90,7 +90,7 @@ public struct Recorder: Sendable {
   }
 
   public mutating func add(_ other: Recorder) {
-    precondition(window == other.window, "recorders of two windows")
+    precondition(window == other.window, "cannot merge recorders with different time windows")
     for (kind, histogram) in other.latency { latency[kind, default: Histogram()].add(histogram) }
     for (kind, histogram) in other.serviceTime { serviceTime[kind, default: Histogram()].add(histogram) }
     for (kind, reasons) in other.failures { failures[kind, default: [:]].merge(reasons, uniquingKeysWith: +) }

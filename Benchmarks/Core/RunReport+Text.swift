@@ -47,7 +47,7 @@ extension RunReport {
   var conditions: [String] {
     var parts: [String] = [options.offeredRate == nil ? loadSummary : "open loop at \(loadSummary)"]
     if options.surge > 1 { parts.append("growing \(shortNumber(options.surge))-fold") }
-    if options.isWinter { parts.append("the hour from \(options.hour):00, \(options.keys) encounters open") }
+    if options.isWinter { parts.append("simulating the hour from \(options.hour):00, \(options.keys) encounters open") }
     if Workload(options.workload) != nil { parts.append("values of \(options.valueSize) B, \(options.keys) keys") }
     parts.append((isInterrupted ? "\(fixed(recorder.window.length.seconds, 1)) of " : "") + "\(options.seconds) s")
     return [systemSummary, parts.joined(separator: ", ")] + clusterLines
@@ -76,7 +76,7 @@ extension RunReport {
     let gap: (start: Interval, length: Interval) = recorder.longestGap
     let gapLine: String =
       "longest gap without a success \(gap.length.milliseconds) ms, at \(fixed(gap.start.seconds, 1)) s"
-      + (options.isWinter || options.keyspaces > 1 ? "; for a pause in just one nation, see the max latency" : "")
+      + (options.isWinter || options.keyspaces > 1 ? "; a pause in just one nation shows only in the max latency" : "")
     let late: Int = recorder.allLatencies.count - recorder.total
     let lateLines: [String] =
       late * 20 > recorder.total

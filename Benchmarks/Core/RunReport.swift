@@ -123,7 +123,7 @@ public struct RunReport: Sendable {
     if let generatorLimit { list.append(generatorLimit.explanation) }
     if hasStartedLate {
       list.append(
-        "the latencies include waiting in the load generator (p99 \(duration(recorder.lateness.percentile(99)))), "
+        "the latencies include waiting in the load generator (p99 \(duration(recorder.lateness.percentile(99)))): operations had to wait "
           + "for one of its \(counted(options.clients, "client")) or for processor time")
     }
     if recorder.total == 0 { list.append("no operation succeeded") }

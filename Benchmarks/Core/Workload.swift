@@ -30,8 +30,8 @@ public struct Workload: Hashable, Sendable {
   /// One line of help for each of ``names``, and for the workloads that have drivers of their own.
   public static let summaries: [(name: String, meaning: String)] = [
     ("winter-weekend", "The four nations' peak hour: 35 writes, 27 reads and 287 queue polls a second."),
-    ("", "Over FHIR these are ambulance calls. Otherwise they are plain keys of that size."),
-    ("calls", "Whole ambulance calls through the library. Needs call-handling and dispatch."),
+    ("", "Over FHIR it runs ambulance calls. Otherwise it imitates them with plain keys."),
+    ("calls", "Ambulance calls through the library. Needs the roles call-handling and dispatch."),
     ("put", "Write one key."),
     ("get", "Read one key, linearizably."),
     ("get-stale", "Read one key from one node, up to 10 s old."),
@@ -150,7 +150,7 @@ public struct Zipf: Hashable, Sendable {
   private let eta: Double
 
   public init(_ count: Int) {
-    precondition(count > 0, "no ranks below \(count)")
+    precondition(count > 0, "the number of keys must be positive, not \(count)")
     self.count = count
     zeta = Self.zeta(count)
     eta = (1 - pow(2 / Double(count), 1 - Self.exponent)) / (1 - Self.zeta(2) / zeta)

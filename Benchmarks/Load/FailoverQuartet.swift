@@ -19,7 +19,7 @@ final class QuartetSubject: FailoverSubject {
   private let running = Mutex<Task<Void, any Error>?>(nil)
 
   init(_ options: RunOptions) async throws {
-    guard let workload = Workload(options.workload) else { preconditionFailure("options that were not checked") }
+    guard let workload = Workload(options.workload) else { preconditionFailure("the workload's name was not validated") }
     let root = try Run.dataRoot(options)
     fileSystem = root.fileSystem
     self.options = options

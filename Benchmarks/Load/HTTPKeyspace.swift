@@ -94,7 +94,7 @@ struct HTTPKeyspace: KeyValueStore {
   }
 
   func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
-    precondition(options.request == .zero, "a write over HTTP with a name of its own")
+    precondition(options.request == .zero, "the HTTP benchmark does not support a caller's own request id")
     guard case .transaction(let transaction) = command, let request = GatewayRequest(transaction, in: name) else {
       throw unsupported("writes other than transactions with numeric comparisons")
     }

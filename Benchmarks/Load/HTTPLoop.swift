@@ -128,7 +128,7 @@ final class HTTPLoop: ReactorHandler {
   // MARK: Sockets
 
   func accepted(_ connection: ConnectionID, on listener: ListenerID, from peer: Address) {
-    preconditionFailure("a client listens nowhere")
+    preconditionFailure("the HTTP client has no listener, so it cannot accept a connection")
   }
 
   func connected(_ connection: ConnectionID) {

@@ -63,7 +63,7 @@ struct StrainRun {
         try await onItsOwnThread { [cluster] in try cluster.setBackups(running: true) }
         report.strained.append(try await window(name))
       case .largeStore, .oldQueue, .stolenKey, .recordedReads, .upkeep, .archive, .archiveGrowth, .reconnect:
-        preconditionFailure("this strain has windows of its own")
+        preconditionFailure("this scenario must be measured by its own function")
       }
     }
     if strain == .watchers { try await measureDelays() }

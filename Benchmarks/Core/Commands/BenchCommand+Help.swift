@@ -5,8 +5,8 @@ extension BenchCommand {
     "quartet-bench", "Load tests and benchmarks for Quartet",
     discussion: """
       To learn whether a deployed cluster can handle winter load, start with 'capacity'. Then use 'run' with \
-      --fault-command to see what the loss of a supplier costs. Without --cluster or --fhir, both start a cluster on \
-      this machine. Ctrl-C prints the figures so far.
+      --fault-command to measure the effect of losing a supplier's nodes. Without --cluster or --fhir, both commands \
+      start a temporary cluster on this machine. Ctrl-C ends a run early and prints the results so far.
 
       Exit codes:
 
@@ -32,12 +32,20 @@ extension BenchCommand {
   private static let overFHIR: String = "--fhir https://fhir-1.example.org --token-file token --synthetic-calls"
 
   private static let thresholds: String = """
-    A threshold compares a figure with a limit, as in p99<250ms, using <, <=, =, >= or >. The figures are p50, p99, \
-    p99.9 or any other percentile, max, gap (the longest time in which no nation had a success), rate (successes a \
-    second) and failed (a count, or a percentage such as 0.1%). To restrict a threshold to some operations, add a \
-    prefix, as in writes.p99, reads.p99 or dispatch.p99. \
-    Latency counts from an operation's scheduled start, and covers successes only. So failed=0 applies unless \
-    you set another limit on failed.
+    Use --require to set the thresholds that a run must meet, such as p99<250ms. Each compares one of these figures \
+    with a limit, using <, <=, =, >= or >:
+
+    \(list([
+    ("p99", "A latency percentile. Any other works too, such as p50 or p99.9."),
+    ("max", "The highest latency."),
+    ("gap", "The longest time in which no operation succeeded in any nation."),
+    ("rate", "Successful operations a second."),
+    ("failed", "Failed operations, as a count or a percentage such as 0.1%."),
+    ]))
+
+    To restrict a threshold to some operations, add a prefix, as in writes.p99, reads.p99 or dispatch.p99. \
+    Latency is measured from an operation's scheduled start. Failed operations do not count towards latency, so a \
+    run must also meet failed=0, unless you set your own limit on failures.
     """
 
   private static let access: String = """
@@ -67,9 +75,11 @@ extension BenchCommand {
       CommandSpec(
         rawValue, "Measure one workload, optionally with a fault",
         discussion: """
-          It starts a cluster on this machine, unless --cluster or --fhir names a running one. Each client waits for \
-          its last answer (a closed loop), unless --rate or winter-weekend sets a schedule (an open loop). \
-          Unless you set a latency threshold, winter-weekend has max<5s, and the other workloads have none.
+          This command starts a cluster on this machine, unless --cluster or --fhir names a running one.
+
+          By default, each client sends its next request when the previous one is answered (a closed loop). With \
+          --rate or the workload winter-weekend, requests start on a schedule instead (an open loop). Only \
+          winter-weekend has a default latency threshold, which is max<5s.
 
           \(Self.thresholds)
 
@@ -92,12 +102,15 @@ extension BenchCommand {
       CommandSpec(
         rawValue, "Raise the load in steps, and report the last rate that met the thresholds",
         discussion: """
-          It starts a cluster on this machine, unless --cluster or --fhir names a running one. The last step overloads \
-          that cluster, unless --up-to ends the search earlier. The first step is --scale 1, the national peak, or \
-          --rate 500. If it fails, the exit code is 1. To measure without a supplier, stop its nodes first.
+          This command starts a cluster on this machine, unless --cluster or --fhir names a running one. It raises the \
+          load until a step fails, so it will overload the cluster unless you cap the load with --up-to. To measure \
+          the capacity during a supplier's outage, stop that supplier's nodes first.
 
-          Each step must serve 90 % of its rate. Unless you set a latency threshold, it must also meet p99<250ms, and for \
-          winter-weekend writes.p99<250ms and max<5s.
+          By default, the workload winter-weekend starts at the national peak load (--scale 1), and other workloads at \
+          500 operations a second (--rate 500). If even the first step fails, the exit code is 1.
+
+          A step passes if the cluster serves at least 90 % of the offered rate and meets the thresholds. The default \
+          latency threshold is p99<250ms. For winter-weekend, the defaults also include writes.p99<250ms and max<5s.
 
           \(Self.thresholds)
 
@@ -108,10 +121,10 @@ extension BenchCommand {
         examples: [
           .init(
             "quartet-bench capacity \(Self.overFHIR) \\\n    --report winter.html",
-            "Can this cluster handle the winter peak?"),
+            "Test whether a running cluster can handle the winter peak, and write an HTML report."),
           .init(
             "quartet-bench capacity --cluster cluster.json --workload put --step 500 --clean",
-            "Puts, in steps of 500 a second."),
+            "Raise the load by 500 puts a second at each step, and remove the keys afterwards."),
         ])
     case .clean:
       CommandSpec(
@@ -137,14 +150,16 @@ extension BenchCommand {
             "BEFORE", "The --json output of run, versus or capacity. For capacity, the last passing step is used."),
           ArgumentSpec("AFTER", "The report to compare it with."),
         ],
-        examples: [.init("quartet-bench compare before.json after.json", "What has an upgrade changed?")])
+        examples: [.init("quartet-bench compare before.json after.json", "Compare runs before and after an upgrade.")])
     case .versus:
       CommandSpec(
         rawValue, "Compare Quartet with etcd or PostgreSQL on this machine",
         discussion: """
-          The systems take turns, and each pair of runs gives a ratio. Run it from a clone's build directory. It \
-          installs the other system from Debian. Etcd has no suppliers, so --kill supplier kills its leader and as \
-          many members as Quartet loses.
+          This command runs the same workload on Quartet and on the other system in turn, and reports the ratios of \
+          their results. Run it from the build directory of a source checkout. It installs the other system from Debian.
+
+          Etcd does not group its members by supplier. So for etcd, --kill supplier kills the leader and, in a cluster \
+          of more than three, one other member.
 
           \(Self.workloads(without: ["calls", "winter-weekend"]))
           """,
@@ -157,10 +172,15 @@ extension BenchCommand {
       CommandSpec(
         rawValue, "Measure write pauses when a local cluster's leader is killed or transferred",
         discussion: """
-          The load is puts. After a kill, the goals are a pause of at most 800 ms, and a wait of at most 1 s for \
-          requests in flight. A leadership transfer may pause writes for 50 ms.
+          Clients write keys throughout the run. When the leader is killed, the goals are that writes pause for at \
+          most 800 ms, and that requests in flight wait at most 1 s. For a planned leadership transfer, the goal is a \
+          pause of at most 50 ms.
           """,
-        examples: [.init("quartet-bench failover --kills 3 --transfers 7", "A short run.")])
+        examples: [
+          .init(
+            "quartet-bench failover --kills 3 --transfers 7",
+            "Kill the leader 3 times, and transfer leadership 7 times.")
+        ])
     case .faults:
       CommandSpec(
         rawValue, "Measure write pauses during a supplier's partial failure, compared with etcd",
@@ -168,7 +188,7 @@ extension BenchCommand {
           Each run starts five TLS nodes in separate network namespaces, and takes 10 to 15 s. It needs root, and the \
           programs ip, nft, nsenter, strace and etcd. The exit code is 1 if Quartet lost or duplicated a write.
 
-          Faults:
+          Faults (A is the faulty supplier, and B and C are the other two):
 
           \(Self.list(Fault.allCases.map { ($0.rawValue, $0.title) }))
 
@@ -186,10 +206,10 @@ extension BenchCommand {
         rawValue, "Compare a local cluster's performance with and without a fault or extra load",
         discussion: "Scenarios:\n\n" + Self.list(Strain.allCases.map { ($0.rawValue, $0.summary) }),
         arguments: [ArgumentSpec("SCENARIO", "One of the above.", .one, .word(Strain.allCases.map(\.rawValue)))],
-        examples: [.init("quartet-bench strain backup --nodes 3", "What do backups cost?")])
+        examples: [.init("quartet-bench strain backup --nodes 3", "Measure how much backups slow down three nodes.")])
     case .floor:
       CommandSpec(
-        rawValue, "Measure this machine's fsync, SQLite and loopback",
+        rawValue, "Measure this machine's raw speed of fsync, SQLite and loopback TCP",
         examples: [.init("quartet-bench floor --data /var/tmp/floor", "Measure the disk that holds this directory.")])
     case .micro:
       CommandSpec(

@@ -10,7 +10,9 @@ enum BenchOptions {
     .init("--roles", nil, "Like --tls, but the clients authenticate as a service, so their permissions are checked."),
     .init("--encrypt", nil, "Start the cluster with encryption of clinical data."),
     .init("--nodes", "3|5|7", "The number of nodes to start. Default 5. PostgreSQL always has 3."),
-    .init("--workload", "NAME", "What the clients do. Default put, or winter-weekend over FHIR and for capacity."),
+    .init(
+      "--workload", "NAME",
+      "The workload to run. Default put. Over FHIR, and for 'capacity', the default is winter-weekend."),
     .init(
       "--clients", "N",
       "The maximum number of operations in flight. Default 64, or 1,000 with --fhir. "
@@ -21,25 +23,31 @@ enum BenchOptions {
         + "each connected to every node. The report shows the number used."),
     .init("--keyspaces", "1-4", "The number of nations that a key-value workload is spread over. Default 1."),
     .init("--seconds", "TIME", "How long to measure, as 30, 30s or 5m. Default 10s, or 20s for each capacity step."),
-    .init("--warm-up", "TIME", "Unmeasured load before the run. Default 2s, or 20s for capacity over FHIR."),
+    .init(
+      "--warm-up", "TIME", "How long to run the load before measuring. Default 2s, or 20s for 'capacity' over FHIR."),
     .init("--value-size", "BYTES", "The size of each value. Default 256."),
     .init(
       "--keys", "N",
-      "The number of keys, or of calls that winter-weekend keeps open. Default 10,000, or 1,000 with --synthetic-calls."
+      "The number of keys to use. For winter-weekend, it is the number of calls that are kept open. "
+        + "Default 10,000, or 1,000 with --synthetic-calls."
     ),
     .init("--seed", "N", "The random seed of the operations. Default 1."),
     .init("--rate", "PER-SECOND", "Open loop: start this many operations a second, however slow the answers are."),
     .init(
       "--timeout", "TIME", "Time limit per operation, with retries. A bare number is milliseconds. Default 30s."),
-    .init("--scale", "N", "winter-weekend: a multiple of the national load. Default 1."),
-    .init("--hour", "0-23", "winter-weekend: the hour of the day. Default 10, the peak."),
+    .init("--scale", "N", "winter-weekend: run N times the national load. Default 1."),
+    .init("--hour", "0-23", "winter-weekend: the hour of the day whose load is simulated. Default 10, the peak."),
     .init(
       "--backlog", "CLIENTS", "winter-weekend: extra clients that enter a backlog of paper records as fast as they can."
     ),
     .init(
       "--surge", "N",
-      "winter-weekend: grow the load N-fold during the first half of the run. Use 4 for 18:00 on a weekday."),
-    .init("--hot", nil, "winter-weekend: 50 dispatchers also claim from one queue, and 200 callers race for 20 slots."),
+      "winter-weekend: grow the load N-fold during the first half of the run. "
+        + "A value of 4 simulates the surge at 18:00 on a weekday."),
+    .init(
+      "--hot", nil,
+      "winter-weekend: add contention. 50 dispatchers claim tasks from the same queue, "
+        + "and 200 callers compete for 20 appointment slots."),
     .init("--standbys", "any-1|first-2", "PostgreSQL: how many standbys must confirm a commit. Default first-2."),
     .init("--rounds", "N", "How many times to repeat the comparison. Default 3."),
     .init("--kills", "N", "How many times to kill the leader. Default 30."),
@@ -50,8 +58,9 @@ enum BenchOptions {
     .init("--report", "FILE", "Write an HTML report with charts."),
     .init(
       "--kill", "WHAT",
-      "Send SIGKILL to England's leader, another node, or the leader's supplier or nation. The values are leader, "
-        + "node, supplier and nation. Only for a cluster that is started here or by 'quartet dev'."),
+      "Kill nodes with SIGKILL during the run. WHAT is 'leader' (England's leader), 'node' (one other node), or "
+        + "'supplier' or 'nation' (all nodes of the leader's supplier or nation). "
+        + "The cluster must have been started by this command or by 'quartet dev'."),
     .init("--syncs", nil, "Count the local servers' fsyncs. Needs root and a source checkout, and installs perf."),
     .init(
       "--thresholds", "FILE", "The baseline to compare with. Default Benchmarks/thresholds.json in the source checkout."
@@ -66,29 +75,33 @@ enum BenchOptions {
         "--index-keys", "FILE", "The cluster's key file, needed by the 'calls' workload. Default: $QUARTET_INDEX_KEYS."),
       OptionSpec(
         "--fhir", "URL",
-        "A FHIR server of the running cluster. Repeat it for each one. Without --cluster, the cluster file is the "
-          + "one that 'quartet' would use."
+        "Send the load to this FHIR server of a running cluster. Repeat the option for each server. "
+          + "The cluster file is needed too: give --cluster, or it is found in the same way as by 'quartet'."
       ).repeatable,
       .init(
         "--token-file", "FILE",
-        "Bearer tokens for FHIR with the roles call-handling and dispatch, one per line. Each is a caller with its own "
-          + "quotas. Default: your certificate."),
+        "A file of bearer tokens for FHIR, one per line. Each needs the roles call-handling and dispatch, and has its "
+          + "own quotas. Without this option, requests authenticate with your certificate."),
       .init("--fhir-ca", "FILE", "The CA of the FHIR servers' certificates. Default: the system's."),
       .init(
         "--queues", "N",
         "Over FHIR: the number of dispatch queues per nation. Fewer queues make each one longer. Default 200."),
       .init(
-        "--synthetic-calls", nil, "Allow synthetic calls in a cluster with its own key file. They are never removed."),
-      .init("--clean", nil, "Remove this run's plain keys at the end. Calls are never removed."),
+        "--synthetic-calls", nil,
+        "Allow synthetic ambulance calls in a cluster that has its own key file, and so might hold real patients. "
+          + "The calls are never removed."),
+      .init("--clean", nil, "Remove this run's keys under bench/ at the end. Synthetic calls are never removed."),
       OptionSpec("--require", "LIST", "Thresholds that set the exit code, such as 'p99<250ms,failed=0'.").repeatable,
       .init(
         "--fault-command", "COMMAND",
         "A command that injects a fault, run with 'bash -e'. You must undo the fault yourself. "
           + "The report quotes the command, so it must not contain secrets."),
-      .init("--fault-at", "TIME", "When the fault begins, after the warm-up. Default: halfway."),
+      .init("--fault-at", "TIME", "How long after the warm-up the fault begins. Default: halfway through the run."),
       .init("--chart", "FILE", "Write an SVG chart of the successes in each tenth of a second around the fault."),
       .init(
-        "--step", "N", "Add this to --scale or --rate for each step. Default: 1, 1.5, 2, 3, 4, 6… times the first."),
+        "--step", "N",
+        "Increase --scale or --rate by N at each step. "
+          + "By default, the steps run 1, 1.5, 2, 3, 4, 6… times the starting load."),
       .init("--up-to", "N", "The highest --scale or --rate to try."),
     ]
 }

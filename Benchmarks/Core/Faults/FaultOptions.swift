@@ -19,7 +19,9 @@ public struct FaultOptions: Hashable, Sendable {
     .init("--faults", "NAME,…", "The faults to run. Default all."),
     .init("--systems", "NAME,…", "The systems to measure. Default all."),
     .init(
-      "--suppliers", "A,B,C", "The suppliers at which to inject each fault. Default all. Double faults always run at A."
+      "--suppliers", "A,B,C",
+      "The suppliers at which to inject each fault. Default all. "
+        + "Faults that combine two failures are always injected at A."
     ),
     .init("--runs", "N", "Runs for each fault, supplier and system. Default 1."),
     .init("--seconds", "TIME", "How long each fault lasts. It is extended while a write is still waiting. Default 6s."),

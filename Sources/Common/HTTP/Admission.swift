@@ -94,7 +94,7 @@ package final class Admission: Sendable {
     /// Counts bytes that the request has come to hold; false when all together hold too much and it should end.
     package func charge(_ more: Int) -> Bool {
       bytes.withLock { bytes in
-        guard let before = bytes else { preconditionFailure("\(more) bytes for a request that has left") }
+        guard let before = bytes else { preconditionFailure("cannot charge \(more) bytes to a request that has finished") }
         bytes = before + more
         return admission.add(more, for: caller)
       }

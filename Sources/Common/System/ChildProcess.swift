@@ -146,7 +146,7 @@ package enum ChildProcess {
     defer { for copy in copies { free(copy) } }
     let list: [UnsafeMutablePointer<CChar>?] = copies + [nil]
     return list.withUnsafeBufferPointer { buffer in
-      guard let base = buffer.baseAddress else { preconditionFailure("a list that ends with nil is not empty") }
+      guard let base = buffer.baseAddress else { preconditionFailure("the list of C strings is unexpectedly empty") }
       return body(base)
     }
   }

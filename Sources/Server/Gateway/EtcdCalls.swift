@@ -38,7 +38,7 @@ struct EtcdCalls: Sendable {
       let row = try await page(query, serializable: false, notBefore: .zero).result.items.first
       // Every copy of a named request must have the same body, so its conditions cannot depend on what is read.
       guard headers.request.isZero else {
-        guard row?.lease == nil else { throw .unimplemented("'ignore_lease' on a leased key cannot be used with X-Request-ID: name the lease") }
+        guard row?.lease == nil else { throw .unimplemented("'ignore_lease' on a leased key cannot be used with X-Request-ID: give the lease's id in 'lease' instead") }
         return try await single(request.operation, transaction)
       }
       guard let row else { throw Self.missingKey }

@@ -82,7 +82,7 @@ struct GatewayError: Error, Hashable, Sendable {
   }
 
   static func unknownRevocations() -> GatewayError {
-    GatewayError(.unavailable, reason: "unavailable", "this node does not know yet which certificates are revoked")
+    GatewayError(.unavailable, reason: "unavailable", "this node does not know yet which certificates are revoked: retry shortly, or use another node")
   }
 
   static func badToken(_ reason: String) -> GatewayError {

@@ -52,7 +52,7 @@ struct RangeGathering {
   /// - Throws: when the range is larger than the bounds allow, and the answer would not be what was asked for without
   ///   the rest: etcd's clients look at `more` only where they set a limit.
   mutating func add(_ page: RangePage) throws(GatewayError) {
-    precondition(!isDone, "a page after the last one")
+    precondition(!isDone, "a page was added after the range was complete")
     if first == nil {
       first = page
       first?.result.items = []

@@ -26,8 +26,8 @@ extension NodeLog {
     case .snapshotNotNeeded(let group): info("\(name(group)) has caught up from the log, and discards the incoming snapshot")
     // Of interest where it is counted.
     case .leaseRanOut, .fateTold: break
-    case .allReplicasHandedOver: info("no longer leads any keyspace")
-    case .membershipRefused(let group, let refusal): warning("\(name(group)): membership is not changed: \(refusal)")
+    case .allReplicasHandedOver: info("this node no longer leads any keyspace")
+    case .membershipRefused(let group, let refusal): warning("\(name(group)): a membership change was refused: \(refusal)")
     case .membersProposed(let group, let next):
       let members = next.members.map { "\($0.node) (\($0.role), replica \($0.replica))" }
       info("\(name(group)) is changing its members to \(members.joined(separator: ", "))")
@@ -41,7 +41,7 @@ extension NodeLog {
       case .endOfDrill: info("reconnecting to the nodes of \(cut.subject): the drill is over")
       }
     case .cutEnded(let cut, let keyspace):
-      let reason = keyspace.map { "'\($0)' has no majority without it" } ?? "the deliberate partition has reached its time limit"
+      let reason = keyspace.map { "'\($0)' has no majority without the disconnected nodes" } ?? "the deliberate partition has reached its time limit"
       warning("reconnecting to \(cut.subject): \(reason)")
     case .putBack:
       warning(

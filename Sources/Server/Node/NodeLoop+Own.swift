@@ -18,7 +18,7 @@ extension NodeLoop {
       answer(token, .status(status))
     case .identity: answer(token, .identity(identity))
     case .genesis(let bytes): found(token, bytes)
-    default: preconditionFailure("a request for the replicas")
+    default: preconditionFailure("this request must be handled by the replicas")
     }
   }
 
@@ -83,8 +83,8 @@ extension NodeLoop {
       guard member.store == record.store else {
         refuse(
           token, .invalidArgument,
-          "the genesis record binds node \(node) to data directory \(member.store), but this one is \(record.store): it was "
-            + "wiped or replaced, and joins only as a new member")
+          "the genesis record binds node \(node) to data directory \(member.store), but its directory has the id \(record.store): "
+          + "the directory was wiped or replaced, so the node can join only as a new member")
         return
       }
     }

@@ -82,7 +82,7 @@ extension NodeLoop {
     let holder = reactor.identity(of: connection)?.name.principal
     let isAdmitted = relays.admit(connection, of: holder, maxConnections: context.configuration.service.maxConnections)
     if !isAdmitted {
-      context.log.warning("refused a relayed connection: the relay limit, a fraction of max-connections, is reached")
+      context.log.warning("refused a relayed connection: too many are open; raise max-connections to allow more")
     }
     return isAdmitted
   }

@@ -15,7 +15,7 @@ enum NodeWarnings {
   /// Warns of a plaintext HTTP listener that other machines can reach. Returns nil for a loopback address.
   static func plaintext(_ http: Address) -> String? {
     guard !http.isLoopback else { return nil }
-    return "HTTP has no TLS: except on loopback, \(http) serves only /livez, /readyz and /metrics"
+    return "HTTP has no TLS, so \(http) serves only /livez, /readyz and /metrics, except to clients on loopback"
   }
 
   /// Warns if settings without TLS list a node on another machine. Host names are skipped here, and checked when they

@@ -46,7 +46,7 @@ struct RangeTurns {
         switch question.body {
         case .read(let name, let request): (keyspace, isStale) = (name, request.consistency != .linearizable)
         case .changes(let name, _, let consistency): (keyspace, isStale) = (name, consistency != .linearizable)
-        default: preconditionFailure("no read stands in line")
+        default: preconditionFailure("only read requests can be queued")
         }
       }
     }

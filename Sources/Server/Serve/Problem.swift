@@ -34,7 +34,9 @@ struct Problem: Error, Sendable {
 
   static func noVersion(of id: ResourceID?) -> Problem {
     let advice = "an update must give the version that you last read, in 'If-Match' or meta.versionId"
-    let clash = ". An imported resource has this id: if you mean one of your own, give your ids a prefix"
+    let clash =
+      ". An imported resource has this id: if you meant a different resource from your own system, "
+      + "give your ids a prefix so that they do not clash"
     return Problem(.preconditionRequired, "no-version", advice + (id?.isMadeHere == false ? clash : ""))
   }
 

@@ -40,7 +40,7 @@ struct SyncCheck: Sendable {
     let options = ReadOptions(timeout: deadline.remaining, node: node)
     do {
       let reply = try await stores.store(keyspace).read(.range(query), options: options)
-      return reply.origin.node == node ? nil : "another node answered"
+      return reply.origin.node == node ? nil : "another node answered the test read, so this node might not be up to date"
     } catch {
       return "\(error.code.name): \(error.message)"
     }

@@ -44,11 +44,11 @@ struct NodeOutageReporter {
     }
     reviewWrites(status, at: now)
     tracker.observe(
-      .service, problem: status.notServing.isEmpty ? nil : "does not serve: \(status.notServing)",
-      recovery: "resumed serving", at: now)
+      .service, problem: status.notServing.isEmpty ? nil : "this node does not serve: \(status.notServing)",
+      recovery: "this node resumed serving", at: now)
     tracker.observe(
       .readiness, problem: isReady ? nil : "this node is not ready: see its /readyz endpoint for the reason",
-      recovery: "is ready again", at: now)
+      recovery: "this node is ready again", at: now)
     return tracker.takeLines()
   }
 
@@ -74,7 +74,8 @@ struct NodeOutageReporter {
     // An unresponsive peer is detected seconds late, so backdate the outage to the last message from these peers.
     let start: Moment? = lostPeers.map { $0.silentSince ?? now }.max()
     tracker.observe(
-      .quorum, problem: affected.isEmpty ? nil : problem, recovery: "has a quorum again", since: start, at: now)
+      .quorum, problem: affected.isEmpty ? nil : problem, recovery: "this node has a quorum again", since: start,
+      at: now)
   }
 
   /// Tracks leaders that refuse writes, for example because of full disks. A missing leader is logged separately.

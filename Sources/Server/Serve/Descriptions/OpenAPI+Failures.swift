@@ -39,7 +39,7 @@ extension OpenAPI {
     ("conflict", [409, 412], "A competing request came first, or the expected version differs (412). Read again."),
     ("duplicate", [409, 412], "The resource already exists, or an identifier is ambiguous (412)."),
     ("anothers-record", [409], "The stored record belongs to another person."),
-    ("archived", [409], "The call is archived. An administrator can have it recalled."),
+    ("archived", [409], "The call is archived. Ask an administrator to recall it from the archive."),
     ("not-owner", [409], "A PUT may replace a resource only if you sent it and nobody else has changed it."),
     ("deceased", [409], "The patient is recorded as dead. If that is wrong, set `despiteDeath`."),
     ("invalid-transition", [409], "The resource's status forbids the operation."),
@@ -49,8 +49,8 @@ extension OpenAPI {
     (
       "undone", [409], "A restore undid this request. An ambulance that the request dispatched may still be on its way."
     ),
-    ("entered-in-error", [410], "Only the resource's history remains readable."),
-    ("compacted", [410], "The page has expired. Restart the search."),
+    ("entered-in-error", [410], "The resource was marked as entered in error. Only its history can be read."),
+    ("compacted", [410], "The paging link has expired. Restart the search from its first page."),
     ("foreign-host", [421], "`Host` does not name this server."),
     ("invalid", [422], "A value is invalid. The issue's `expression` names the field."),
     ("ahead-of-time", [422], "A paper form's time is over ten minutes ahead of cluster time."),

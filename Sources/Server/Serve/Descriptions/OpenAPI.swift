@@ -293,7 +293,8 @@ enum OpenAPI {
     return lists.map { name, priorities in
       var schema = choice(priorities.map(\.code))
       let ranks = priorities.map { "\($0)" }.joined(separator: ", ")
-      schema.setMember("description", to: .string("Queues are ordered by the rank, lowest first: \(ranks)."))
+      schema.setMember(
+        "description", to: .string("Each priority has a rank, and queues list the lowest rank first: \(ranks)."))
       return JSONMember("priority-\(name)", schema)
     }
   }()

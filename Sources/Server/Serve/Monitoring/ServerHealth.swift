@@ -62,7 +62,8 @@ final class ServerHealth: Sendable {
     latest.withLock { $0 = report }
     return tracker.withLock { tracker in
       tracker.observe(
-        .readiness, problem: report.problem.map { "this server is not ready: \($0)" }, recovery: "is ready again",
+        .readiness, problem: report.problem.map { "this server is not ready: \($0)" },
+        recovery: "this server is ready again",
         at: now)
       // Track individual nations only while the server is ready. Otherwise their state is unknown.
       for nation in Nation.allCases where report.problem == nil {

@@ -18,14 +18,14 @@ enum SafetySummaryEndpoint {
   static let outputs: [Parameter] = [
     Parameter("patient", "Reference").optional, allergyStatus,
     list("allergy", "An active allergy. Those of high criticality come first."),
-    list("possibleAllergy", "An active allergy on a record that may be the patient's."),
+    list("possibleAllergy", "An active allergy from another record that might belong to the same person."),
     list("allergyHistory", "An ended allergy, or a recorded 'no known allergy'."),
-    Parameter("alert", "code", "deceased, restricted or inactive").times(0, .max),
+    Parameter("alert", "code", "An alert on the patient's record: deceased, restricted or inactive.").times(0, .max),
     list("flag", "An active Flag."),
     Parameter("danger", "string", "The danger at the scene of this call.").optional,
-    list("medicine", "An open or recently dispensed item, or an active medication statement."),
-    list("recentCall", "Another recent call, with its complaint and danger."),
-    list("possibleRecord", "A record that may be the patient's."),
+    list("medicine", "An open or recently dispensed prescription item, or an active medication statement."),
+    list("recentCall", "Another recent call, with its complaint and any danger at its scene."),
+    list("possibleRecord", "Another patient record that might belong to the same person."),
     Parameter(
       "unread", "Coding",
       "A part that may be incomplete: allergies, alerts, medicines or calls. Show the `display` text to the user."

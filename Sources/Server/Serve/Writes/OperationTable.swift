@@ -51,7 +51,7 @@ extension Operation {
       return taking
     },
     Operation(
-      on: "Encounter", "Corrects a live call, which keeps its place in the queue.",
+      on: "Encounter", "Corrects the details of an open call, without changing its place in the queue.",
       [
         Parameter("complaint").optional, Parameter("location", "Location").optional, Parameter("telephone").optional,
         Parameter("note").optional,
@@ -76,7 +76,8 @@ extension Operation {
         $0.id, $0.given.resource("response"), replacing: $0.optionalReference("replacing", to: "QuestionnaireResponse"))
     },
     Operation(
-      on: "Encounter", "Records the triage result, and raises less urgent open tasks to its priority.",
+      on: "Encounter",
+      "Records the triage result and priority. Open tasks that are less urgent are upgraded to that priority.",
       [Parameter("disposition", "Coding"), priority, Parameter("plan", "CarePlan").optional]
     ) {
       try SetDisposition(
@@ -137,7 +138,8 @@ extension Operation {
       return try LinkPatient(encounter: order.id, patient: patient, reason: reason)
     },
     Operation(
-      on: "Encounter", "Completes $linkPatient: updates the call's remaining resources to refer to the linked patient.",
+      on: "Encounter",
+      "Finishes an incomplete $linkPatient, by making the call's remaining resources refer to the linked patient.",
       []
     ) {
       try FinishLink(of: $0.id)
@@ -384,7 +386,7 @@ extension Operation {
       claim.seconds = try $0.given.seconds ?? claim.seconds
       return claim
     },
-    Operation(on: "Communication", "Records that the receiver has the message.", [lease]) {
+    Operation(on: "Communication", "Records that the message was delivered.", [lease]) {
       try AcknowledgeMessage($0.id, lease: $0.given.lease)
     },
     Operation(on: "Communication", "Returns a message to the outbox for another attempt.", [lease, due]) {

@@ -110,8 +110,9 @@ extension Disposed: OperationOutput {
       Parameter("rank", "integer"),
       Parameter(
         "wasRaised", "boolean",
-        "True if the priority was raised to that of a callback, because the patient is a repeat caller."),
-      Parameter("raisedTask", "Reference", "An open task that was raised to this priority.").times(0, .max),
+        "True if the call was made more urgent than requested. "
+          + "A repeat caller gets at least the priority of a callback from a clinician."),
+      Parameter("raisedTask", "Reference", "An open task that was upgraded to the call's new priority.").times(0, .max),
     ]
   }
 
@@ -124,8 +125,8 @@ extension Opened: OperationOutput {
       Parameter("patient", "Reference"),
       Parameter(
         "repeatCaller", "code",
-        "`yes` if the patient has at least two earlier calls within 96 hours. "
-          + "`partial` if those calls may be about somebody else: ask the caller. Otherwise `no`."
+        "Whether the patient has had at least two earlier calls within 96 hours: `yes`, `no` or `partial`. "
+          + "`partial` means that such calls were found but might be about somebody else, so ask the caller."
       ),
       Parameter("earlier", "Reference").times(0, .max),
       Parameter(
