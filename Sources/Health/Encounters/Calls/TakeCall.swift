@@ -71,7 +71,7 @@ public struct TakeCall: EncounterOperation {
         "these records may be the patient's: "
         + "check the details, and \(certain == nil ? "link the call" : "merge the records") if they match"
         + (found.isNumberOnOtherRecord
-          ? ". One of them has the patient number that was given: if that is someone else, ask for the number again"
+          ? ". One of them has the same number as this patient: if it is another person's, ask for the number again"
           : "")
       view.warnings.append(EncounterWarning(.possibleRecord, text, about: others.map { "\(R4.Patient.type)/\($0)" }))
     }
