@@ -119,8 +119,8 @@ extension RequestContext {
 
   /// Requires a reason for a change that may remove the protection of a restricted patient's data, and logs it.
   /// - Parameters:
-  /// - successor: the patient who receives the data in a link or merge. Links and merges are needed for care, so they
-  ///   proceed even if the restriction could not be checked.
+  ///   - successor: the patient who receives the data in a link or merge. Links and merges are needed for care, so they
+  ///     proceed even if the restriction could not be checked.
   ///   - reason: the operation's own reason, which is used if there is no break-glass reason.
   func authoriseLiftingRestriction(
     from subject: Access.Subject, to successor: Access.Subject? = nil, reason: String? = nil
