@@ -36,11 +36,11 @@ extension BenchCommand {
     with a limit, using <, <=, =, >= or >:
 
     \(list([
-    ("p99", "A latency percentile. Any other works too, such as p50 or p99.9."),
-    ("max", "The highest latency."),
-    ("gap", "The longest time in which no operation succeeded in any nation."),
-    ("rate", "Successful operations a second."),
-    ("failed", "Failed operations, as a count or a percentage such as 0.1%."),
+      ("p99", "A latency percentile. Any other works too, such as p50 or p99.9."),
+      ("max", "The highest latency."),
+      ("gap", "The longest time in which no operation succeeded in any nation."),
+      ("rate", "Successful operations a second."),
+      ("failed", "Failed operations, as a count or a percentage such as 0.1%."),
     ]))
 
     To restrict a threshold to some operations, add a prefix, as in writes.p99, reads.p99 or dispatch.p99. \

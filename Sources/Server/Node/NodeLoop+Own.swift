@@ -84,7 +84,7 @@ extension NodeLoop {
         refuse(
           token, .invalidArgument,
           "the genesis record binds node \(node) to data directory \(member.store), but its directory has the id \(record.store): "
-          + "the directory was wiped or replaced, so the node can join only as a new member")
+            + "the directory was wiped or replaced, so the node can join only as a new member")
         return
       }
     }
