@@ -34,7 +34,7 @@ extension ClusterScenarios {
     private func deleteAndRevert(_ lab: LabCluster) async throws {
       for key in ["apple", "mango", "zebra"] { try await run("kv put \(key) 1", lab) }
       #expect(try await run("kv delete apple zebra --plan", lab).text == "apple\nmango\n")
-      let deletion = "kv delete apple zebra --request-id 8f14e45fceea467fa0d66f1a2b3c4d5e"
+      let deletion = "kv delete apple zebra --cluster \(lab.clusterFile) --request-id 8f14e45fceea467fa0d66f1a2b3c4d5e"
       let message = try await run(deletion, lab).errors
       #expect(message.contains("deleted 2 keys") && message.contains("patients' records"))
       #expect(try await !run("kv delete zeb --prefix --plan", lab).errors.contains("patients' records"))
@@ -43,6 +43,7 @@ extension ClusterScenarios {
       try await run("kv put zebra 2", lab)
       #expect(try await run(deletion, lab).errors == message)
       let revert = try #require(message.firstMatch(of: /quartet (kv revert .*)/)).1
+      #expect(revert.hasSuffix("--cluster \(lab.clusterFile)"))
       try await run("\(revert) --yes", lab)
       #expect(try await run("kv range", lab).text == "apple\t1\nmango\t1\nzebra\t2\n")
     }

@@ -31,7 +31,10 @@ extension ClientMachine {
     guard let slot = call.slot, routes[slot].leaderlessAt != nil else { return nil }
     let responsive: [KnownNode] = nodes.filter { $0.isUsable && !$0.isSilent }
     guard !responsive.isEmpty, responsive.allSatisfy({ $0.leaderless.contains(slot) }) else { return nil }
+    // Nodes that do not respond at all may have a quorum among themselves, on the other side of a partition.
+    let mayBePartitioned: Bool = nodes.contains { !$0.isRetired && $0.isSilent }
     return "\(routes[slot].keyspace) has no quorum (waited \(Self.rounded(call.timeout)))"
+      + (mayBePartitioned ? ", or this machine is cut off from it" : "")
   }
 
   /// Rounds to a tenth of a second, because a call gets only what is left of its caller's timeout, such as 9,999 ms.

@@ -1,4 +1,4 @@
-public import QuartetBase
+package import QuartetBase
 import QuartetRaft
 
 /// | bytes | what |
@@ -115,7 +115,10 @@ extension PeerRefusal: CustomStringConvertible {
   public var description: String { text(refused: "the refused node", by: "the refusing node") }
 
   /// The reason with the names of the two, and what can be done about it.
-  public func text(refused: String, by refuser: String, keyspace: (GroupID) -> String = { "\($0)" }) -> String {
+  public func text(refused: String, by refuser: String) -> String { text(refused: refused, by: refuser) { "\($0)" } }
+
+  /// - Parameter keyspace: returns the name of a group's keyspace.
+  package func text(refused: String, by refuser: String, keyspace: (GroupID) -> String) -> String {
     switch self {
     case .version(let versions):
       "no protocol version in common: \(refuser) speaks \(versions.lowerBound) through \(versions.upperBound); "

@@ -3,11 +3,13 @@ import QuartetEncounters
 
 struct CallCentre {
   let store: EncounterStore<Keyspace>
+  let accesses: AccessLog<Keyspace>
   let agent = Agent(user: "555086689106", role: "call handler", organisation: "X26", software: "example 1")
   let show: @Sendable (String) -> Void
 
   init(_ quartet: QuartetClient, show: @escaping @Sendable (String) -> Void) {
     store = EncounterStore(quartet, secrets: .development)  // for real patients, see "Index keys"
+    accesses = AccessLog(store)
     self.show = show
   }
 
@@ -35,8 +37,16 @@ extension CallCentre {
   func showSafety(of call: ResourceID) async throws {
     let safety = try await store.safetySummary(of: call)
     show(safety.allergyStatus.text)
-    for allergy in safety.allergies { show(allergy.text) }
-    for gap in safety.gaps { show("not read: \(gap)") }
+    for allergy in safety.allergies { show("allergy (\(allergy.status)): \(allergy.text)") }
+    for gap in safety.gaps { show(gap.description) }
+    for alert in safety.alerts { show("alert: \(alert)") }
+    if let danger = safety.danger { show("danger at the scene: \(danger)") }
+    for entry in safety.flags + safety.medicines + safety.calls {
+      show(entry.text + (entry.danger.map { " (danger: \($0))" } ?? ""))
+    }
+    for record in safety.records {
+      accesses.note(Access(to: .patient(record, near: .england), by: agent, shown: "safety summary"))
+    }
   }
 }
 
@@ -101,5 +111,6 @@ func handleCall(nodes: [String], file: URL, show: @escaping @Sendable (String) -
   try await centre.identify(call, as: PatientNumber("999 123 4004"))
   let outcome = Coding(system: "http://snomed.info/sct", code: "182992009", display: "Treatment completed")
   try await centre.run(CloseEncounter(call, outcome: outcome, message: .send(to: ["A83008"])))
+  try await centre.accesses.flush(timeout: .seconds(5))
   return items
 }

@@ -148,7 +148,7 @@ struct EtcdWatchTests {
   func refused() async {
     let one = create("a", from: 0, id: 3)
     let bodies: [(body: String, code: Int, words: String)] = [
-      (one + one, 400, "'watch_id' 3"), (one + "{", 400, "not valid JSON"), (one + "7", 400, "JSON object"),
+      (one + one, 400, "'watch_id': 3"), (one + "{", 400, "not valid JSON"), (one + "7", 400, "JSON object"),
       (one + #"{"progress_request":{}}"#, 501, "progress_notify"),
       (String(repeating: create("a", from: 0), count: 129), 400, "more than 128 messages"),
     ]

@@ -152,8 +152,9 @@ public enum ValueKind: Hashable, Sendable {
     // Repeat the input in the error only if it mixes letters and digits, like the organisation code X26. Other input
     // could be patient data typed in the wrong place: a name (only letters) or an NHS number (only digits).
     let isLettersAndDigits: Bool = text.contains(where: \.isLetter) && text.contains(where: \.isNumber)
-    if isLettersAndDigits, text.count <= 6, let example = Service(.england, text.uppercased()) {
-      throw Problem("needs its nation, as in \(example)", subject: "'\(example.code)'")
+    let isWholePostcode: Bool = text.count > 4 && (try? postcode(text))?.contains(" ") == true
+    if isLettersAndDigits, !isWholePostcode, text.count <= 6, let example = Service(.england, text.uppercased()) {
+      throw Problem("needs its nation, as in \(example) or wales/\(example.code)", subject: "'\(example.code)'")
     }
     guard parts.count == 2, let name = word(parts[0], of: Nation.allCases.map(\.description)),
       let nation = Nation(name),

@@ -26,11 +26,12 @@ struct KVWrites {
   private func write<Result>(
     _ options: WriteOptions, _ body: (Keyspace) async throws -> Result
   ) async throws -> Result {
-    invocation.printIfInterrupted(request: options.request)
+    invocation.printIfInterrupted(request: options.request, keptFor: options.keepFor)
     do { return try await invocation.withKeyspace(body) } catch {
       var failure = CommandFailure(error)
       if failure.exit == .unknown {
         failure.message += "\nTo find out whether it was applied: quartet kv outcome \(options.request) --keyspace \(invocation.keyspaceName)"
+          + invocation.connectionOptions
       }
       throw failure
     }
@@ -100,7 +101,7 @@ struct KVWrites {
       try await store.delete(range, wantsPrevious: invocation.has("--prev"), options: options)
     }
     let isRange = range != KeyRange(only: start) && reply.value.count > 0
-    let revert = isRange ? Self.revertCommand(for: reply.origin) : nil
+    let revert = isRange ? revertCommand(for: reply.origin) : nil
     if invocation.isJSON {
       let output = RowOutput(form: .automatic)
       console.json(
@@ -122,9 +123,10 @@ struct KVWrites {
   }
 
   /// The command that undoes the write of one revision. Nil in `system`, which cannot be reverted.
-  private static func revertCommand(for write: Origin) -> String? {
+  private func revertCommand(for write: Origin) -> String? {
     guard write.keyspace != "system" else { return nil }
     return "quartet kv revert --keyspace \(write.keyspace) --after \(write.revision.rawValue - 1) --through \(write.revision)"
+      + invocation.connectionOptions
   }
 
   func transaction() async throws -> ExitCode {
