@@ -52,7 +52,7 @@ private let identity = """
       ("[raft]\nelection-max = 449ms", "line 6: election-max is under one and a half times election-min", "450ms"),
       ("[raft]\nmax-drift = 49ms", "line 6: max-drift is under a sixth of election-min", "at least 50ms"),
       ("[raft]\nmax-drift = 76ms", "line 6: max-drift is over a quarter of election-min", "at most 75ms"),
-      ("[storage]\nwal-cap = 7MiB", "line 6: wal-cap is under two checkpoints", "write at least 8000KiB"),
+      ("[storage]\nwal-cap = 7MiB", "line 6: wal-cap is under twice the size set by checkpoint-pages", "write at least 8000KiB"),
       ("[service]\nhttp-request-max = 29s", "line 5: http-idle must not exceed http-request-max", "at most 29s"),
     ])
   func relations(text: String, told: String, mend: String) throws {
