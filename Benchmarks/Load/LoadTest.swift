@@ -146,14 +146,14 @@ struct LoadTest: Sendable {
   /// What would stay in the cluster without any clean-up.
   var leftovers: Leftovers {
     var leftovers = Leftovers()
-    leftovers.calls = (driver as? any ClinicalLoad)?.ledger.counts
+    leftovers.calls = (driver as? any ClinicalWorkload)?.ledger.counts
     leftovers.calls?.stay = !cluster.isOwn
     if !options.isClinical, !cluster.isOwn { leftovers.keyPrefix = driver.prefix }
     return leftovers
   }
 
   private func cleanUp() async -> Leftovers {
-    if let clinical = driver as? any ClinicalLoad { return await closeAndCount(clinical) }
+    if let clinical = driver as? any ClinicalWorkload { return await closeAndCount(clinical) }
     var leftovers: Leftovers = leftovers
     guard options.cleans, let prefix = leftovers.keyPrefix else { return leftovers }
     System.say("removing this run's keys")
@@ -167,7 +167,7 @@ struct LoadTest: Sendable {
     return leftovers
   }
 
-  private func closeAndCount(_ load: any ClinicalLoad) async -> Leftovers {
+  private func closeAndCount(_ load: any ClinicalWorkload) async -> Leftovers {
     var problems: [String] = []
     if !cluster.isOwn {
       // This cluster outlives the test, so close the synthetic ambulance calls. Left open, they would never be

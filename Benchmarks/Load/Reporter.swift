@@ -37,13 +37,13 @@ extension StrainReport: Report {
 ///
 /// Commands pass partial results to ``keep(_:)`` as they run, so that those can be printed after a signal or an error.
 enum Reporter {
-  private struct Destination {
+  private struct OutputOptions {
     var isJSON: Bool = false
     var page: String?
     var chart: String?
   }
 
-  private static let destination: Mutex<Destination> = Mutex(Destination())
+  private static let destination: Mutex<OutputOptions> = Mutex(OutputOptions())
   private static let state: Mutex<(soFar: (any Report)?, isPrinted: Bool)> = Mutex((nil, false))
 
   /// Sets the output destinations. Throws if a file is not writable, so that the user learns it before a long run.
@@ -55,7 +55,7 @@ enum Reporter {
       }
     }
     destination.withLock {
-      $0 = Destination(isJSON: isJSON, page: drawsPage ? options.report : nil, chart: options.chart)
+      $0 = OutputOptions(isJSON: isJSON, page: drawsPage ? options.report : nil, chart: options.chart)
     }
   }
 
@@ -96,7 +96,7 @@ enum Reporter {
   }
 
   static func draw(_ reports: [JSONValue]) throws {
-    let destination: Destination = destination.withLock { $0 }
+    let destination: OutputOptions = destination.withLock { $0 }
     if let path = destination.page { try System.write(try ReportPage(reports).html, to: path) }
     guard let path = destination.chart else { return }
     guard let chart = try ReportPage(reports).faultChart else {

@@ -21,7 +21,7 @@ final class UnfinishedBodies: Sendable {
   init(at gateways: [String], as files: TLSFiles) throws {
     let addresses = try gateways.map { try Address(parsing: $0) }
     unfilled = Mutex(Set(addresses))
-    let handler = try Handler(self, addresses, TLSOptions(try TLSCredentials(files)))
+    let handler = try ConnectionHandler(self, addresses, TLSOptions(try TLSCredentials(files)))
     let worker = try WorkerThread(name: "unfinished-bodies") { handler.reactor.run(handler) }
     thread.withLock { $0 = worker }
   }
@@ -31,7 +31,7 @@ final class UnfinishedBodies: Sendable {
     thread.withLock { $0.take() }?.join()
   }
 
-  private final class Handler: ReactorHandler {
+  private final class ConnectionHandler: ReactorHandler {
     let reactor: Reactor
     private let owner: UnfinishedBodies
     private let gateways: [Address]

@@ -2,7 +2,7 @@ import QuartetBase
 import QuartetCLI
 
 /// Parses the values of command-line options, in the same formats as `quartet`. Each error names the option.
-enum OptionValue {
+enum OptionValueParser {
   static func word(_ name: String, _ value: String, of words: [String]) throws(UsageError) -> String {
     try read(name, value, as: .word(words))
   }

@@ -40,31 +40,32 @@ extension RunOptions {
 
   private mutating func set(_ name: String, _ value: String) throws(UsageError) {
     switch name {
-    case "--target": target = try OptionValue.choice(name, value)
-    case "--protocol": transport = try OptionValue.choice(name, value)
-    case "--standbys": standbys = try OptionValue.choice(name, value)
-    case "--kill": kill = try OptionValue.choice(name, value) as KillKind
-    case "--nodes": nodes = try OptionValue.number(name, value, in: 3...7)
-    case "--workload": workload = try OptionValue.word(name, value, of: Workload.names + ["calls", "winter-weekend"])
-    case "--clients": clients = try OptionValue.number(name, value, in: 1...100_000)
-    case "--connections": connections = try OptionValue.number(name, value, in: 1...1_000)
-    case "--keyspaces": keyspaces = try OptionValue.number(name, value, in: 1...4)
-    case "--seconds": seconds = try OptionValue.seconds(name, value, in: 1...86_400)
-    case "--warm-up": warmUp = try OptionValue.seconds(name, value, in: 0...3_600)
-    case "--value-size": valueSize = try OptionValue.number(name, value, in: 16...1_000_000)
-    case "--keys": keys = try OptionValue.number(name, value, in: 1...1_000_000_000)
-    case "--timeout": timeout = try OptionValue.milliseconds(name, value, in: 1...3_600_000)
-    case "--hour": hour = try OptionValue.number(name, value, in: 0...23)
-    case "--queues": queues = try OptionValue.number(name, value, in: 1...WinterWeekend.queues)
-    case "--backlog": backlog = try OptionValue.number(name, value, in: 0...10_000)
-    case "--kills": kills = try OptionValue.number(name, value, in: 0...10_000)
-    case "--transfers": transfers = try OptionValue.number(name, value, in: 0...10_000)
-    case "--rounds": rounds = try OptionValue.number(name, value, in: 1...100)
-    case "--seed": seed = try OptionValue.number(name, value, in: 0...UInt64.max)
-    case "--rate": rate = try OptionValue.quantity(name, value)
-    case "--scale": scale = try OptionValue.quantity(name, value)
+    case "--target": target = try OptionValueParser.choice(name, value)
+    case "--protocol": transport = try OptionValueParser.choice(name, value)
+    case "--standbys": standbys = try OptionValueParser.choice(name, value)
+    case "--kill": kill = try OptionValueParser.choice(name, value) as KillKind
+    case "--nodes": nodes = try OptionValueParser.number(name, value, in: 3...7)
+    case "--workload":
+      workload = try OptionValueParser.word(name, value, of: Workload.names + ["calls", "winter-weekend"])
+    case "--clients": clients = try OptionValueParser.number(name, value, in: 1...100_000)
+    case "--connections": connections = try OptionValueParser.number(name, value, in: 1...1_000)
+    case "--keyspaces": keyspaces = try OptionValueParser.number(name, value, in: 1...4)
+    case "--seconds": seconds = try OptionValueParser.seconds(name, value, in: 1...86_400)
+    case "--warm-up": warmUp = try OptionValueParser.seconds(name, value, in: 0...3_600)
+    case "--value-size": valueSize = try OptionValueParser.number(name, value, in: 16...1_000_000)
+    case "--keys": keys = try OptionValueParser.number(name, value, in: 1...1_000_000_000)
+    case "--timeout": timeout = try OptionValueParser.milliseconds(name, value, in: 1...3_600_000)
+    case "--hour": hour = try OptionValueParser.number(name, value, in: 0...23)
+    case "--queues": queues = try OptionValueParser.number(name, value, in: 1...WinterWeekend.queues)
+    case "--backlog": backlog = try OptionValueParser.number(name, value, in: 0...10_000)
+    case "--kills": kills = try OptionValueParser.number(name, value, in: 0...10_000)
+    case "--transfers": transfers = try OptionValueParser.number(name, value, in: 0...10_000)
+    case "--rounds": rounds = try OptionValueParser.number(name, value, in: 1...100)
+    case "--seed": seed = try OptionValueParser.number(name, value, in: 0...UInt64.max)
+    case "--rate": rate = try OptionValueParser.quantity(name, value)
+    case "--scale": scale = try OptionValueParser.quantity(name, value)
     case "--surge":
-      surge = try OptionValue.quantity(name, value)
+      surge = try OptionValueParser.quantity(name, value)
       guard surge >= 1 else { throw UsageError("--surge needs a number of at least 1") }
     case "--cluster": cluster = value
     case "--data": data = value
@@ -87,10 +88,10 @@ extension RunOptions {
     case "--clean": cleans = true
     case "--require": requirements += try Requirement.list(value)
     case "--fault-command": faultCommand = value.trimmed
-    case "--fault-at": faultAt = try OptionValue.seconds(name, value, in: 0...86_400)
+    case "--fault-at": faultAt = try OptionValueParser.seconds(name, value, in: 0...86_400)
     case "--chart": chart = value
-    case "--step": step = try OptionValue.quantity(name, value)
-    case "--up-to": upTo = try OptionValue.quantity(name, value)
+    case "--step": step = try OptionValueParser.quantity(name, value)
+    case "--up-to": upTo = try OptionValueParser.quantity(name, value)
     // These are handled elsewhere: ClusterAccess reads the files, and Reporter handles --json.
     case "--tls-certificate", "--tls-key", "--tls-root", "--index-keys", "--json": break
     default: preconditionFailure("the option \(name) is declared, but not handled")

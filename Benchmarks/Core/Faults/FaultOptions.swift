@@ -37,7 +37,7 @@ public struct FaultOptions: Hashable, Sendable {
       case "--faults": faults = try Self.choices(name, value)
       case "--systems": systems = try Self.choices(name, value)
       case "--suppliers": suppliers = try Self.choices(name, value)
-      case "--runs": runs = try OptionValue.number(name, value, in: 1...1_000)
+      case "--runs": runs = try OptionValueParser.number(name, value, in: 1...1_000)
       case "--seconds": duration = try Self.seconds(name, value)
       case "--patience": patience = try Self.seconds(name, value)
       case "--quartet": quartet = value
@@ -64,13 +64,13 @@ public struct FaultOptions: Hashable, Sendable {
   ) throws(UsageError) -> [Choice] {
     var chosen: [Choice] = []
     for word in list.split(separator: ",", omittingEmptySubsequences: false) {
-      let choice: Choice = try OptionValue.choice("each of \(name)", String(word))
+      let choice: Choice = try OptionValueParser.choice("each of \(name)", String(word))
       if !chosen.contains(choice) { chosen.append(choice) }
     }
     return chosen
   }
 
   private static func seconds(_ name: String, _ value: String) throws(UsageError) -> Interval {
-    .seconds(Int64(try OptionValue.seconds(name, value, in: 1...3_600)))
+    .seconds(Int64(try OptionValueParser.seconds(name, value, in: 1...3_600)))
   }
 }

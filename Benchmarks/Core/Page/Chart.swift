@@ -9,7 +9,7 @@ struct Chart {
   }
 
   /// A labelled position on the horizontal axis.
-  struct Mark {
+  struct AxisMarker {
     var x: Double
     var label: String
   }
@@ -18,9 +18,9 @@ struct Chart {
   var xLabel: String
   var isLogarithmic: Bool = false
   /// The ticks of the horizontal axis. If nil, they are placed at round numbers.
-  var ticks: [Mark]?
+  var ticks: [AxisMarker]?
   /// Vertical lines, such as faults.
-  var events: [Mark] = []
+  var events: [AxisMarker] = []
   var series: [Series]
 
   private static let width: Double = 900
@@ -80,10 +80,10 @@ struct Chart {
     func x(_ value: Double) -> Double { left + (high > low ? (value - low) / (high - low) : 0.5) * (right - left) }
     func y(_ value: Double) -> Double { bottom - axis.share(value) * (bottom - top) }
 
-    var roundTicks: [Mark] {
+    var roundTicks: [AxisMarker] {
       let step: Double = ChartAxis(least: 0, greatest: high - low, isLogarithmic: false).marks[1]
       return stride(from: (low / step).rounded(.up) * step, through: high, by: step).map {
-        Mark(x: $0, label: number($0))
+        AxisMarker(x: $0, label: number($0))
       }
     }
   }

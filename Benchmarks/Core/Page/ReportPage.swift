@@ -27,7 +27,7 @@ public struct ReportPage: Sendable {
   }
 
   /// The chart of `--chart`. It is nil if no run had a fault.
-  public var faultChart: String? { RunCharts(runs: runs).aroundFault.svg }
+  public var faultChart: String? { RunChartBuilder(runs: runs).aroundFault.svg }
 
   public var html: String {
     """
@@ -51,14 +51,14 @@ public struct ReportPage: Sendable {
   }
 
   private static func capacitySection(_ search: SavedRun) -> [String] {
-    let charts = RunCharts(runs: (search.json["steps"]?.array ?? []).map(SavedRun.init))
+    let charts = RunChartBuilder(runs: (search.json["steps"]?.array ?? []).map(SavedRun.init))
     let pictures: [Chart?] = [charts.latencyByRate, charts.throughput, charts.latency]
     return ["<h2>Capacity</h2>"] + summary(of: search) + [overview(charts), list(search.notes)]
       + pictures.compactMap { $0?.svg }
   }
 
   private var runSections: [String] {
-    let charts = RunCharts(runs: runs)
+    let charts = RunChartBuilder(runs: runs)
     var parts: [String] = runs.count > 1 ? ["<h2>Runs</h2>", Self.overview(charts)] : []
     for (number, run) in runs.enumerated() {
       parts.append("<h2>\(Chart.escaped("\(charts.name(ofRun: number)), \(run.text("workload"))"))</h2>")
@@ -94,7 +94,7 @@ public struct ReportPage: Sendable {
     microseconds?.figure.map { duration(Int64($0 * 1e3)) } ?? "unknown"
   }
 
-  private static func overview(_ charts: RunCharts) -> String {
+  private static func overview(_ charts: RunChartBuilder) -> String {
     let rows: [String] = charts.runs.enumerated().map { number, run in
       let rest: [String] = [
         time(run.json["server"]?["cpu_us_per_op"]),

@@ -2,7 +2,7 @@ import Glibc
 import QuartetJSON
 
 /// Builds the charts for a set of runs, with one colour for each run.
-struct RunCharts {
+struct RunChartBuilder {
   let runs: [SavedRun]
 
   func name(ofRun number: Int) -> String {
@@ -22,10 +22,12 @@ struct RunCharts {
         name: name, colour: Chart.colour(number),
         points: sorted.map { ($0.rate ?? 0, $0.json["all"]?["\(name)_us"]?.figure.map { $0 / 1e3 }) })
     }
-    var events: [Chart.Mark] = []
-    if runs[0].peakMultiple != nil { events.append(Chart.Mark(x: WinterWeekend.peakRate, label: "national peak")) }
+    var events: [Chart.AxisMarker] = []
+    if runs[0].peakMultiple != nil {
+      events.append(Chart.AxisMarker(x: WinterWeekend.peakRate, label: "national peak"))
+    }
     if let rate = sorted.first(where: { $0.verdict == "\(Verdict.failed)" })?.rate {
-      events.append(Chart.Mark(x: rate, label: "threshold missed"))
+      events.append(Chart.AxisMarker(x: rate, label: "threshold missed"))
     }
     return Chart(
       title: "Latency against rate, ms", xLabel: "operations offered a second", isLogarithmic: true, events: events,
@@ -37,7 +39,7 @@ struct RunCharts {
     let areWrites: Bool = runs.flatMap(\.operations).allSatisfy { OperationKind(name: $0.name)?.isRead == false }
     return Chart(
       title: "\(areWrites ? "Acknowledged writes" : "Successes") in each tenth of a second",
-      xLabel: "seconds since the fault", events: [Chart.Mark(x: 0, label: "fault")], series: series)
+      xLabel: "seconds since the fault", events: [Chart.AxisMarker(x: 0, label: "fault")], series: series)
   }
 
   var throughput: Chart {
@@ -60,13 +62,13 @@ struct RunCharts {
     func nines(_ percent: Double) -> Double { -log10(max(1 - percent / 100, 1e-9)) }
     return Chart(
       title: "Latency by percentile, ms", xLabel: "percentile", isLogarithmic: true,
-      ticks: [0, 50, 90, 99, 99.9, 99.99, 99.999].map { Chart.Mark(x: nines($0), label: shortNumber($0)) },
+      ticks: [0, 50, 90, 99, 99.9, 99.99, 99.999].map { Chart.AxisMarker(x: nines($0), label: shortNumber($0)) },
       series: eachRun { run in Self.pairs(run.json["percentiles"]).map { (nines($0.x), $0.y.map { $0 / 1e3 }) } })
   }
 
-  private var faults: [Chart.Mark] {
+  private var faults: [Chart.AxisMarker] {
     runs.enumerated().compactMap { number, run in
-      run.fault.map { Chart.Mark(x: $0.x, label: (runs.count > 1 ? "\(number + 1): " : "") + $0.label) }
+      run.fault.map { Chart.AxisMarker(x: $0.x, label: (runs.count > 1 ? "\(number + 1): " : "") + $0.label) }
     }
   }
 

@@ -29,9 +29,9 @@ struct SavedRun {
   }
 
   /// A chart mark at the start of the run's fault, in seconds since the run began. Nil if there was no fault.
-  var fault: Chart.Mark? {
+  var fault: Chart.AxisMarker? {
     guard let fault = json["fault"] ?? json["kill"], let start = fault["at_ms"]?.figure else { return nil }
-    return Chart.Mark(x: start / 1e3, label: fault["what"]?.string ?? "fault")
+    return Chart.AxisMarker(x: start / 1e3, label: fault["what"]?.string ?? "fault")
   }
 
   static func failed(in operation: JSONValue) -> Double {

@@ -3,7 +3,7 @@ public import QuartetJSON
 
 /// One threshold of `--require`, such as `writes.p99<250ms`. It fails if its figure was not measured.
 public struct Requirement: Hashable, Sendable {
-  private enum Figure: Hashable {
+  private enum MeasuredQuantity: Hashable {
     case percentile(Double)
     case gap
     case rate
@@ -43,7 +43,7 @@ public struct Requirement: Hashable, Sendable {
 
   private let text: String
   private let kinds: [OperationKind]
-  private let figure: Figure
+  private let figure: MeasuredQuantity
   private let relation: Relation
   /// The value that the figure is compared with. For latencies and gaps it is in nanoseconds.
   private let limit: Double
@@ -100,7 +100,7 @@ public struct Requirement: Hashable, Sendable {
     }
   }
 
-  private static func figure(called name: Substring, isPercent: Bool) -> Figure? {
+  private static func figure(called name: Substring, isPercent: Bool) -> MeasuredQuantity? {
     switch name {
     case "max": return .percentile(100)
     case "gap": return .gap
@@ -112,13 +112,14 @@ public struct Requirement: Hashable, Sendable {
     }
   }
 
-  private static func limit(_ value: String, of figure: Figure, _ option: String) throws(UsageError) -> Double {
+  private static func limit(_ value: String, of figure: MeasuredQuantity, _ option: String) throws(UsageError) -> Double
+  {
     switch figure {
     case .percentile, .gap:
-      return Double(try OptionValue.interval(option, value).nanoseconds)
+      return Double(try OptionValueParser.interval(option, value).nanoseconds)
     case .rate, .failedCount, .failedPercent:
       let unit: String = figure == .rate ? "/s" : "%"
-      guard let number = OptionValue.decimal(String(value.dropLast(value.hasSuffix(unit) ? unit.count : 0))),
+      guard let number = OptionValueParser.decimal(String(value.dropLast(value.hasSuffix(unit) ? unit.count : 0))),
         number >= 0
       else { throw UsageError("\(option) needs a number as its limit") }
       return number

@@ -45,7 +45,7 @@ struct RoundTripCountingKeyspace: KeyValueStore {
 /// Simulates a call handler and a dispatcher, who work on one ambulance call at a time. Each has a separate
 /// `EncounterStore`, as two programs would.
 struct AmbulanceCallWorker: Sendable {
-  struct Step {
+  struct CallStep {
     var kind: OperationKind
     var begun: Moment
     var waits: Int
@@ -61,12 +61,12 @@ struct AmbulanceCallWorker: Sendable {
   private let service: Service
   private let clockBehind: Interval
   private let timeout: Interval
-  private let ledger: CallLedger?
-  private let record: @Sendable (Step) -> Void
+  private let ledger: AcknowledgedCalls?
+  private let record: @Sendable (CallStep) -> Void
 
   init(
     _ client: QuartetClient, of service: Service, keys: IndexKeys = .development, clockBehind: Interval = .zero,
-    timeout: Interval = .seconds(30), ledger: CallLedger? = nil, record: @escaping @Sendable (Step) -> Void
+    timeout: Interval = .seconds(30), ledger: AcknowledgedCalls? = nil, record: @escaping @Sendable (CallStep) -> Void
   ) {
     handler = EncounterStore(secrets: keys) { [counter] in
       RoundTripCountingKeyspace(keyspace: client.keyspace("\($0)"), counter: counter)
@@ -89,7 +89,7 @@ struct AmbulanceCallWorker: Sendable {
     }
     let (begun, before) = (Clock.now(), counter.waits)
     var failure: String?
-    defer { record(Step(kind: kind, begun: begun, waits: counter.waits - before, failure: failure)) }
+    defer { record(CallStep(kind: kind, begun: begun, waits: counter.waits - before, failure: failure)) }
     do throws(EncounterError) {
       return try await store.perform(work, as: Request(by: Self.agent, at: now, deadline: timeout)).result
     } catch {

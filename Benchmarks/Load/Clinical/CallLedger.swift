@@ -2,8 +2,8 @@ import QuartetBenchmarking
 import Synchronization
 
 /// A workload that stores synthetic patients and ambulance calls.
-protocol ClinicalLoad: QuartetLoad {
-  var ledger: CallLedger { get }
+protocol ClinicalWorkload: QuartetLoad {
+  var ledger: AcknowledgedCalls { get }
   /// Completes and closes the calls that are still open.
   func closeCalls() async throws
   /// Returns how many of these encounters the cluster holds.
@@ -11,7 +11,7 @@ protocol ClinicalLoad: QuartetLoad {
 }
 
 /// Remembers which calls the cluster has acknowledged, so that they can be read back at the end.
-final class CallLedger: Sendable {
+final class AcknowledgedCalls: Sendable {
   private let state: Mutex<(ids: [String], counts: Leftovers.Calls)> = Mutex(([], Leftovers.Calls()))
 
   var ids: [String] { state.withLock { $0.ids } }

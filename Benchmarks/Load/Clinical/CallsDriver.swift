@@ -7,11 +7,11 @@ import QuartetNetwork
 import Synchronization
 
 /// Drives the `calls` workload: each client handles complete ambulance calls in England, one after another.
-final class CallsDriver: ClinicalLoad {
+final class CallsDriver: ClinicalWorkload {
   let clients: [QuartetClient]
   let prefix = ""
   let service: Service = SyntheticData.service(0, of: .england)
-  let ledger: CallLedger = CallLedger()
+  let ledger: AcknowledgedCalls = AcknowledgedCalls()
   private let options: RunOptions
   private let cluster: QuartetCluster
   private let waitSums = Mutex<[OperationKind: (waits: Int, operations: Int)]>([:])
@@ -34,7 +34,7 @@ final class CallsDriver: ClinicalLoad {
     return []
   }
 
-  private func desk(_ number: Int, record: @escaping @Sendable (AmbulanceCallWorker.Step) -> Void)
+  private func desk(_ number: Int, record: @escaping @Sendable (AmbulanceCallWorker.CallStep) -> Void)
     -> AmbulanceCallWorker
   {
     AmbulanceCallWorker(

@@ -11,7 +11,7 @@ import Synchronization
 ///
 /// Reads, queue polls and writes arrive as the `WinterWeekend` model schedules them. Each write performs the next step
 /// of one of the nation's open ambulance calls, because a real operation depends on the ones before it.
-struct FHIRDriver: PacedLoad, ClinicalLoad {
+struct FHIRDriver: PacedLoad, ClinicalWorkload {
   /// The open calls that no client is working on.
   private final class WaitingCalls: Sendable {
     /// The most recently updated encounter of each nation. The workload's reads fetch this one.
@@ -35,7 +35,7 @@ struct FHIRDriver: PacedLoad, ClinicalLoad {
   var options: RunOptions
   let clients: [QuartetClient]
   let prefix: String = ""
-  let ledger: CallLedger = CallLedger()
+  let ledger: AcknowledgedCalls = AcknowledgedCalls()
   let servers: FHIRServers
   private let cluster: QuartetCluster
   private let waiting: WaitingCalls = WaitingCalls()

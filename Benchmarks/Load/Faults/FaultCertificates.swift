@@ -9,17 +9,17 @@ struct FaultCertificates {
   private static let cluster = "bench.example"
   private let directory: String
   private let validity = Validity(days: 90)
-  private var authorities: [String: Issuer] = [:]
+  private var authorities: [String: CertificateIssuer] = [:]
 
   init(in directory: String) throws {
     self.directory = directory
-    let root = try Issuer(rootOf: Self.cluster, validity)
+    let root = try CertificateIssuer(rootOf: Self.cluster, validity)
     try LocalFiles.replace("\(directory)/root.pem", with: root.certificate.pem)
     for owner in FaultTopology.Supplier.allCases.map({ $0.rawValue.lowercased() }) + ["health"] {
       let key = try PrivateKey()
       let certificate = try root.authority(
         of: "\(owner).\(Self.cluster)", .key(key), validity, ofAdministrators: owner == "health")
-      authorities[owner] = Issuer(certificate, key: key)
+      authorities[owner] = CertificateIssuer(certificate, key: key)
     }
     for holder in FaultTopology.nodes.map(files) + [administrator, probe] {
       try LocalFiles.createSecret(holder.key, with: PrivateKey().pem)

@@ -10,13 +10,13 @@ final class FaultProbe: Sendable {
   private static let valueBytes = 3_000
   private static let pace = Interval.milliseconds(20)
 
-  struct Record {
+  struct ProbeResults {
     var acknowledged: [(key: Key, time: Moment)] = []
     var gaveUp = false
   }
 
   private let isStopping = Atomic(false)
-  private let outcome = BlockingQueue<Result<Record, any Error>>()
+  private let outcome = BlockingQueue<Result<ProbeResults, any Error>>()
 
   /// - Parameter patience: how long one write may wait before the probe gives up.
   init(patience: Interval, makeWriter: @escaping @Sendable () throws -> any ProbeWriter) throws {
@@ -29,7 +29,7 @@ final class FaultProbe: Sendable {
   func stop() { isStopping.store(true, ordering: .releasing) }
 
   /// Stops, and waits for the write that is under way, so that the last pause is measured in full.
-  func finish() throws -> Record {
+  func finish() throws -> ProbeResults {
     stop()
     guard let result = outcome.takeFirst() else {
       preconditionFailure("the probe's result queue was closed unexpectedly")
@@ -37,9 +37,9 @@ final class FaultProbe: Sendable {
     return try result.get()
   }
 
-  private func write(with writer: any ProbeWriter, patience: Interval) throws -> Record {
+  private func write(with writer: any ProbeWriter, patience: Interval) throws -> ProbeResults {
     let value = (0..<Self.valueBytes).map { _ in UInt8.random(in: 0...255) }
-    var record = Record()
+    var record = ProbeResults()
     while !isStopping.load(ordering: .acquiring) {
       let key = Key("\(Self.prefix)\(record.acknowledged.count)")
       let begun = Clock.now()

@@ -8,7 +8,7 @@ import QuartetNetwork
 struct FaultRun {
   /// Thrown if the leader changes during the warm-up, as it can on a busy machine. The fault would then miss the
   /// leader.
-  struct LeaderMoved: Error, CustomStringConvertible {
+  struct LeaderChangedError: Error, CustomStringConvertible {
     let description = "leadership moved before the fault began"
   }
 
@@ -35,7 +35,7 @@ struct FaultRun {
     defer { probe.stop() }
 
     System.block(until: injector.start - Self.checkLead)
-    guard try cluster.isLeader(leader) else { throw LeaderMoved() }
+    guard try cluster.isLeader(leader) else { throw LeaderChangedError() }
     try injector.run()
     System.block(until: injector.start + options.duration)
     let record = try probe.finish()

@@ -50,7 +50,7 @@ struct FaultsCommand {
     for _ in 0..<Self.setUpRetries {
       do {
         return try await measureOnce(subject, number: number)
-      } catch let error as FaultRun.LeaderMoved {
+      } catch let error as FaultRun.LeaderChangedError {
         System.say("retrying run \(number): \(error)")
       }
     }

@@ -13,12 +13,12 @@ final class RetryingHTTPClient {
   static let retryInterval = Interval.milliseconds(100)
   static let attemptTimeout = Interval.seconds(5)
 
-  struct Success {
+  struct NodeResponse {
     let node: FaultTopology.Node
     let body: JSONValue
   }
 
-  private struct Attempt {
+  private struct PendingAttempt {
     let connection: HTTPSConnection
     let deadline: Moment
   }
@@ -38,8 +38,8 @@ final class RetryingHTTPClient {
   @discardableResult
   func post(
     _ path: String, _ body: JSONValue, requestID: String? = nil, to nodes: [FaultTopology.Node], until deadline: Moment
-  ) throws -> Success {
-    var attempts: [Attempt] = []
+  ) throws -> NodeResponse {
+    var attempts: [PendingAttempt] = []
     var attemptCount = 0
     var nextAttempt = Clock.now()
     var failure: any Error = Problem("no answer to \(path) from \(nodes.map(\.name).joined(separator: ", "))")
@@ -48,11 +48,11 @@ final class RetryingHTTPClient {
         let node = nodes[attemptCount % nodes.count]
         let connection = try idle.removeValue(forKey: node) ?? HTTPSConnection(to: node, context)
         connection.begin(request(path, body, id: requestID, to: node))
-        attempts.append(Attempt(connection: connection, deadline: Clock.now() + Self.attemptTimeout))
+        attempts.append(PendingAttempt(connection: connection, deadline: Clock.now() + Self.attemptTimeout))
         attemptCount += 1
         nextAttempt = Clock.now() + Self.retryInterval
       }
-      var unanswered: [Attempt] = []
+      var unanswered: [PendingAttempt] = []
       for attempt in attempts where Clock.now() < attempt.deadline {
         do {
           if let success = try advance(attempt.connection) { return success }
@@ -67,17 +67,17 @@ final class RetryingHTTPClient {
     throw failure
   }
 
-  private func advance(_ connection: HTTPSConnection) throws -> Success? {
+  private func advance(_ connection: HTTPSConnection) throws -> NodeResponse? {
     guard let answer = try connection.advance() else { return nil }
     guard answer.status == 200 else {
       let text = String(decoding: answer.body, as: UTF8.self)
       throw Problem("\(connection.node.name) answered \(answer.status): \(text)")
     }
     if reusesConnections, answer.keepsAlive { idle[connection.node] = connection }
-    return Success(node: connection.node, body: try JSONValue(parsing: answer.body))
+    return NodeResponse(node: connection.node, body: try JSONValue(parsing: answer.body))
   }
 
-  private func wait(for attempts: [Attempt], until deadline: Moment) {
+  private func wait(for attempts: [PendingAttempt], until deadline: Moment) {
     var interests = attempts.map(\.connection.interest)
     let milliseconds = max(1, (deadline - Clock.now()).milliseconds)
     poll(&interests, nfds_t(interests.count), Int32(milliseconds))

@@ -9,7 +9,7 @@ extension QuartetClient {
     var options = options
     let nodes: [String]
     do {
-      let document = try JSONValue(clusterFile: try SmallFile(path).bytes)
+      let document = try JSONValue(clusterFile: try SmallFileContents(path).bytes)
       nodes = (document["nodes"]?.array ?? []).compactMap { $0["client"]?.string }
       if options.tls == nil { options.tls = try TLSFiles(inClusterFile: document)?.relative(toFile: path) }
     } catch {

@@ -26,7 +26,7 @@ package struct HomeNationDetector {
 
   /// The nation implied by a patient number in a reference's `identifier`, or in a contained patient.
   func impliedHome(of resource: JSONValue) -> Nation? {
-    for name in References.patientMembers + References.encounterMembers {
+    for name in ReferenceScanner.patientMembers + ReferenceScanner.encounterMembers {
       guard let reference = resource[name] else { continue }
       if let text = reference["reference"]?.string, text.hasPrefix("#") {
         let contained = resource["contained"]?.array?.first { $0["id"]?.string == String(text.dropFirst()) }

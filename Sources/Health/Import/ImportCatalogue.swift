@@ -14,7 +14,7 @@ import QuartetJSON
 /// patients.
 struct ImportCatalogue {
   /// A resource of the import.
-  struct Node {
+  struct ResourceNode {
     var type: String
     /// The resource's own id, or one derived from its bundle entry or its content.
     var id: String
@@ -81,7 +81,7 @@ struct ImportCatalogue {
 
   /// A type and id within one source, as used by a resource or a reference. The import need not contain that resource.
   /// An id that starts with `?` is a search condition.
-  struct Name {
+  struct SourceResourceName {
     var type: String
     var id: String
     @CompactInt var source: Int
@@ -125,7 +125,7 @@ struct ImportCatalogue {
   }
 
   /// The result of resolving a reference.
-  enum Target: Hashable {
+  enum ResolvedReference: Hashable {
     case node(Int)
     /// The target is outside the import. Carries its index in ``names``.
     case name(Int)
@@ -145,8 +145,8 @@ struct ImportCatalogue {
   /// Names of the inputs.
   var inputs: [String] = []
   private(set) var sources = [""]
-  private(set) var names: [Name] = []
-  var nodes: [Node] = []
+  private(set) var names: [SourceResourceName] = []
+  var nodes: [ResourceNode] = []
   private(set) var references: [Reference] = []
   private(set) var people: [PersonIdentity] = []
   var bundles: [Bundle] = []
@@ -222,7 +222,7 @@ struct ImportCatalogue {
 
   /// Returns a resource's key in the cluster's map from source ids to records. A resource whose id is local to its
   /// bundle is keyed by its position in that bundle, because other bundles may use the same id.
-  func sourceID(of node: Node) -> SourceID {
+  func sourceID(of node: ResourceNode) -> SourceID {
     guard node.isPlaceholder, let bundle = node.bundle else {
       return SourceID(source: sources[node.source], type: node.type, id: node.id)
     }
@@ -241,7 +241,7 @@ struct ImportCatalogue {
   mutating func name(_ type: String, _ id: String, of source: Int) -> Int {
     let key = Self.key("name", sources[source], type, id)
     if let place = namePlaces[key] { return place }
-    names.append(Name(type: interned(type), id: id, source: source))
+    names.append(SourceResourceName(type: interned(type), id: id, source: source))
     namePlaces[key] = names.count - 1
     return names.count - 1
   }
@@ -293,7 +293,7 @@ struct ImportCatalogue {
   /// Adds a resource, unless the same input has an identical one.
   ///
   /// - Returns: its index in ``nodes``, or that of the identical one.
-  mutating func add(_ node: Node, _ person: PersonIdentity?, _ references: [Reference]) -> Int {
+  mutating func add(_ node: ResourceNode, _ person: PersonIdentity?, _ references: [Reference]) -> Int {
     var node = node
     let place = nodes.count
     if let name = node.name {
@@ -364,7 +364,7 @@ struct ImportCatalogue {
 
   // MARK: References
 
-  func target(of reference: Reference, from input: Int) -> Target {
+  func target(of reference: Reference, from input: Int) -> ResolvedReference {
     let target = plainTarget(of: reference, from: input)
     guard let beside = reference.beside else { return target }
     switch target {
@@ -377,7 +377,7 @@ struct ImportCatalogue {
     return target
   }
 
-  private func plainTarget(of reference: Reference, from input: Int) -> Target {
+  private func plainTarget(of reference: Reference, from input: Int) -> ResolvedReference {
     for alias in [reference.alias, reference.urn] {
       guard let alias, aliases[alias] != -1 else { continue }
       return aliases[alias] >= 0 ? .node(aliases[alias]) : .several
@@ -390,7 +390,7 @@ struct ImportCatalogue {
     return .node(own)
   }
 
-  func targets(of node: Int) -> [(role: Reference.Role, target: Target)] {
+  func targets(of node: Int) -> [(role: Reference.Role, target: ResolvedReference)] {
     let first = nodes[node].firstReference
     return references[first..<(first + nodes[node].referenceCount)].map {
       ($0.role, target(of: $0, from: nodes[node].input))
@@ -398,13 +398,13 @@ struct ImportCatalogue {
   }
 
   /// Resolves an absolute reference found in a stored resource. Returns nil if the import does not use that name.
-  func knownTarget(_ type: String, _ id: String, at base: String, from input: Int) -> Target? {
+  func knownTarget(_ type: String, _ id: String, at base: String, from input: Int) -> ResolvedReference? {
     guard let source = sourcePlaces[base], let name = knownName(type, id, of: source) else { return nil }
     return target(of: Reference(role: .other, name: name), from: input)
   }
 
   /// Resolves a resource's reference to its patient. Returns nil if it has none.
-  func patient(of node: Int) -> Target? { targets(of: node).first { $0.role == .patient }?.target }
+  func patient(of node: Int) -> ResolvedReference? { targets(of: node).first { $0.role == .patient }?.target }
 
   /// The search condition for a resource's patient, if the patient is given by identifier or as a contained resource.
   func condition(describingPatientOf node: Int) -> String? {
@@ -414,7 +414,7 @@ struct ImportCatalogue {
   }
 
   /// The id of the record, existing or new, that a target resolves to.
-  func record(of target: Target) -> ResourceID? {
+  func record(of target: ResolvedReference) -> ResourceID? {
     switch target {
     case .node(let node): return nodes[node].record
     case .name(let name): if case .record(let record) = names[name].found { return record } else { return nil }

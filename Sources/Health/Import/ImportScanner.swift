@@ -9,7 +9,7 @@ import QuartetJSON
 struct ImportScanner {
   /// Maps the resources of one input, by position, to their catalogue nodes. The later passes use it to store them.
   struct InputResourceIndex {
-    var form: InputReader.Form
+    var form: InputReader.InputLayout
     /// The index of the input.
     var number: Int
     var bundle: Int?
@@ -82,7 +82,7 @@ struct ImportScanner {
   mutating func take(_ input: any ImportInput, from sourceName: String?) throws(ImportError) {
     catalogue.inputs.append(input.name)
     let start = ImportPlace(source: input.name, line: 1, entry: "")
-    let form: InputReader.Form
+    let form: InputReader.InputLayout
     let bundleType: String?
     switch try InputReader.look(at: input) {
     case .readable(let found, let type): (form, bundleType) = (found, type)
@@ -155,7 +155,7 @@ struct ImportScanner {
     return true
   }
 
-  private mutating func take(_ text: InputReader.Text, at place: ImportPlace, _ map: inout InputResourceIndex) {
+  private mutating func take(_ text: InputReader.JSONFragment, at place: ImportPlace, _ map: inout InputResourceIndex) {
     let order = map.texts.count
     var place = place
     guard let bytes = text.bytes else { return found.append(ImportRefusal(place, order, "tooLarge", Self.tooLong)) }
@@ -354,16 +354,17 @@ struct ImportScanner {
     let id = entry.assignedID ?? id(of: entry)
     let isOwn = ResourceID(id)?.isMadeHere ?? false
     let source = isOwn || entry.condition != nil ? 0 : entry.assignedID == nil ? context.source : map.source
-    var node = ImportCatalogue.Node(
+    var node = ImportCatalogue.ResourceNode(
       type: type, id: id, name: isNamed ? catalogue.name(type, id, of: source) : nil, source: source, input: map.number,
       line: entry.place.line, entry: entry.number, order: entry.order, bundle: bundle,
       isPlaceholder: !isNamed, isConditional: entry.condition != nil,
-      content: References.mark(of: resource, isLinked: false), whole: References.mark(of: resource, isLinked: true))
+      content: ReferenceScanner.mark(of: resource, isLinked: false),
+      whole: ReferenceScanner.mark(of: resource, isLinked: true))
     node.statedHome = homes.statedHome(of: resource)
     node.impliedHome = homes.impliedHome(of: resource)
     let mention = isValid ? PrescriptionItemInfo(resource) : nil
     var references: [ImportCatalogue.Reference] = []
-    for (role, value) in References.all(in: resource) {
+    for (role, value) in ReferenceScanner.all(in: resource) {
       guard var reference = catalogue.reference(value, role, context) else { continue }
       // Resolve this `urn:` reference only within its own bundle. A dispense embeds a copy of the prescription item,
       // with the URNs of the original order. A cancellation may use the same URNs, so a match in another bundle could
@@ -371,7 +372,7 @@ struct ImportScanner {
       if mention != nil, type == R4.MedicationDispense.type, role == .other { reference.urn = nil }
       references.append(reference)
     }
-    for (role, _, condition) in References.described(in: resource) {
+    for (role, _, condition) in ReferenceScanner.described(in: resource) {
       references.append(
         ImportCatalogue.Reference(role: role, name: catalogue.name(R4.Patient.type, "?\(condition)", of: 0)))
     }

@@ -200,7 +200,7 @@ public struct Importer<Store: KeyValueStore> {
 
   /// Parses a line, bundle entry or file into its resources, in the same order as the first pass did.
   private static func entries(
-    of text: InputReader.Text, _ map: ImportScanner.InputResourceIndex, _ input: any ImportInput
+    of text: InputReader.JSONFragment, _ map: ImportScanner.InputResourceIndex, _ input: any ImportInput
   ) throws(ImportError) -> [ImportEntry?] {
     guard let bytes = text.bytes,
       let json = try? JSONValue(parsing: bytes, limits: .input)
@@ -283,7 +283,7 @@ public struct Importer<Store: KeyValueStore> {
 
   /// Returns the mapping from the source's id to the record, by which later imports find it. Nil if none should be
   /// stored.
-  private func link(of node: ImportCatalogue.Node, _ record: ResourceID) -> SourceLink? {
+  private func link(of node: ImportCatalogue.ResourceNode, _ record: ResourceID) -> SourceLink? {
     if ResourceID(node.id)?.isMadeHere ?? true { return nil }
     // Store no mapping for a patient who was matched to an existing record, and whose id is valid only within one
     // bundle. Later bundles find that record by NHS, CHI or H&C number instead.

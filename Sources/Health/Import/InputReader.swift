@@ -3,7 +3,7 @@ import QuartetJSON
 
 /// Splits an input into JSON texts: the lines of NDJSON, the entries of a bundle, or the whole file.
 struct InputReader {
-  enum Form: Hashable {
+  enum InputLayout: Hashable {
     case lines
     /// One Bundle, read entry by entry, so that it may be larger than memory.
     case bundle
@@ -11,7 +11,7 @@ struct InputReader {
     case whole
   }
 
-  struct Text {
+  struct JSONFragment {
     /// The line on which the text starts, counted from 1.
     var line: Int
     /// The index of a bundle's entry.
@@ -23,14 +23,14 @@ struct InputReader {
   /// Why reading stopped before the end.
   private(set) var fault: (line: Int, reason: String)?
 
-  private let form: Form
+  private let form: InputLayout
   private let stream: TextStream
   private var lines: LineReader
   private var scanner = BundleScanner(bytesMax: ImportLimits.textBytesMax)
   private var waiting: [BundleScanner.Entry] = []
   private var isOver = false
 
-  init(_ input: any ImportInput, as form: Form) throws(ImportError) {
+  init(_ input: any ImportInput, as form: InputLayout) throws(ImportError) {
     self.form = form
     stream = try TextStream(input)
     lines = LineReader(stream)
@@ -38,7 +38,7 @@ struct InputReader {
 
   /// The result of detecting an input's format.
   enum DetectedFormat {
-    case readable(Form, bundleType: String? = nil)
+    case readable(InputLayout, bundleType: String? = nil)
     /// The whole input is rejected.
     case refused(code: String, reason: String)
   }
@@ -82,26 +82,26 @@ struct InputReader {
   }
 
   /// Returns the next JSON text, or nil at the end of the input or after a ``fault``.
-  mutating func next() throws(ImportError) -> Text? {
+  mutating func next() throws(ImportError) -> JSONFragment? {
     switch form {
-    case .lines: return try lines.next().map { Text(line: $0.number, entry: nil, bytes: $0.bytes) }
+    case .lines: return try lines.next().map { JSONFragment(line: $0.number, entry: nil, bytes: $0.bytes) }
     case .whole: return try nextWhole()
     case .bundle: return try nextEntry()
     }
   }
 
-  private mutating func nextWhole() throws(ImportError) -> Text? {
+  private mutating func nextWhole() throws(ImportError) -> JSONFragment? {
     guard !isOver else { return nil }
     isOver = true
     var bytes: [UInt8] = []
     while let part = try stream.next() {
       bytes += part
-      if bytes.count > ImportLimits.textBytesMax { return Text(line: 1, entry: nil, bytes: nil) }
+      if bytes.count > ImportLimits.textBytesMax { return JSONFragment(line: 1, entry: nil, bytes: nil) }
     }
-    return bytes.isBlank ? nil : Text(line: 1, entry: nil, bytes: bytes)
+    return bytes.isBlank ? nil : JSONFragment(line: 1, entry: nil, bytes: bytes)
   }
 
-  private mutating func nextEntry() throws(ImportError) -> Text? {
+  private mutating func nextEntry() throws(ImportError) -> JSONFragment? {
     while waiting.isEmpty, !isOver {
       guard let part = try stream.next() else {
         isOver = true
@@ -119,7 +119,7 @@ struct InputReader {
         isOver = true
       }
     }
-    return waiting.popLast().map { Text(line: $0.line, entry: $0.index, bytes: $0.bytes) }
+    return waiting.popLast().map { JSONFragment(line: $0.line, entry: $0.index, bytes: $0.bytes) }
   }
 }
 

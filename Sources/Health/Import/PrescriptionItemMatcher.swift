@@ -33,7 +33,7 @@ struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
     var mentions: [(node: Int, mention: PrescriptionItemInfo)] = []
   }
 
-  struct Item: Sendable {
+  struct MatchableItem: Sendable {
     var record: ResourceID
     var number: PrescriptionItemNumber
     var stage: PrescriptionItemStage
@@ -65,14 +65,14 @@ struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
     timeout = options.timeout
   }
 
-  func items(of owner: PatientPrescriptionGroup) async throws(EncounterError) -> [Item] {
-    try await filed(R4.MedicationRequest.type, owner).compactMap { (one: StoredJSON) -> Item? in
+  func items(of owner: PatientPrescriptionGroup) async throws(EncounterError) -> [MatchableItem] {
+    try await filed(R4.MedicationRequest.type, owner).compactMap { (one: StoredJSON) -> MatchableItem? in
       guard let number = PrescriptionItemNumber(ofItem: one.json), let record = ResourceID(one.id.text, at: one.nation)
       else {
         return nil
       }
-      let content: Int = References.mark(of: one.json, isLinked: false)
-      return Item(record: record, number: number, stage: PrescriptionItemStage(of: one.json), content: content)
+      let content: Int = ReferenceScanner.mark(of: one.json, isLinked: false)
+      return MatchableItem(record: record, number: number, stage: PrescriptionItemStage(of: one.json), content: content)
     }
   }
 
@@ -85,7 +85,7 @@ struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
   func complete(_ owner: PatientPrescriptionGroup, _ writer: ImportWriter<Store>) async throws(EncounterError)
     -> [ItemWarning]
   {
-    let items: [Item] = try await items(of: owner)
+    let items: [MatchableItem] = try await items(of: owner)
     var given: [(number: PrescriptionItemNumber, dispense: ResourceID)] = []
     for one in try await filed(R4.MedicationDispense.type, owner) where Self.isHandedOut(one.json) {
       given += PrescriptionItemNumber.all(inDispense: one.json).map { ($0, one.id) }
@@ -97,7 +97,7 @@ struct PrescriptionItemMatcher<Store: KeyValueStore>: Sendable {
     for (node, mention) in owner.mentions {
       func note(_ code: String, _ reason: String) { notes.append(ItemWarning(node: node, code: code, reason: reason)) }
       for number in mention.numbers {
-        let copies: [Item] = items.filter { $0.number.matches(number) }
+        let copies: [MatchableItem] = items.filter { $0.number.matches(number) }
         if copies.isEmpty, mention.stage == nil {
           note("noItem", "the patient has no prescription item with this dispense's item number yet")
         }

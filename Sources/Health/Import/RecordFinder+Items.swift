@@ -45,18 +45,19 @@ extension RecordFinder {
     guard !catalogue.mentions.isEmpty else { return }
     itemOwners = owners(in: order)
     let matcher: Matcher = try await Matcher(encounters, options)
-    let stored: [[Matcher.Item]] = try await queryInChunks(itemOwners, size: 1) { (part) async throws(EncounterError) in
+    let stored: [[Matcher.MatchableItem]] = try await queryInChunks(itemOwners, size: 1) {
+      (part) async throws(EncounterError) in
       [try await matcher.items(of: part[0])]
     }
     let messages: Set<Int> = Set(catalogue.nodes.lazy.filter { $0.type == "MessageHeader" }.compactMap(\.bundle))
     for (owner, items) in zip(itemOwners, stored) {
       for (node, mention) in owner.mentions where mention.stage != nil {
-        let one: ImportCatalogue.Node = catalogue.nodes[node]
+        let one: ImportCatalogue.ResourceNode = catalogue.nodes[node]
         // Skip items that may come from a Quartet export. They are matched by id alone, so that an export imports
         // completely even if two items share a number.
         if ResourceID(one.id)?.isMadeHere == true || mention.hasID && one.bundle == nil && one.source == 0 { continue }
         let number: PrescriptionItemNumber = mention.numbers[0]
-        let copies: [Matcher.Item] = items.filter { $0.number.matches(number) }
+        let copies: [Matcher.MatchableItem] = items.filter { $0.number.matches(number) }
         let versions: [Int] = owner.mentions.filter { $1.stage != nil && $1.numbers[0].matches(number) }.map(\.node)
         if !copies.isEmpty { storedItems[node] = copies }
         catalogue.nodes[node].holder = versions.prefix { $0 != node }.last
@@ -74,12 +75,12 @@ extension RecordFinder {
   /// - Parameter own: the record that the item's id maps to, if any.
   mutating func assignByItemNumber(_ node: Int, own: ResourceID?) -> Bool {
     guard let stage = catalogue.mentions[node]?.stage else { return false }
-    let one: ImportCatalogue.Node = catalogue.nodes[node]
-    var copies: [Matcher.Item] = storedItems[node] ?? []
+    let one: ImportCatalogue.ResourceNode = catalogue.nodes[node]
+    var copies: [Matcher.MatchableItem] = storedItems[node] ?? []
     // Two stored items can have this number, because earlier releases stored a cancellation as a second item. If the
     // imported message ends the item, apply it to the stored item that is still open.
     if stage != .open, copies.contains(where: { $0.stage == .open }) { copies.removeAll { $0.stage != .open } }
-    let stored: Matcher.Item? =
+    let stored: Matcher.MatchableItem? =
       copies.first { $0.record == own } ?? copies.first { $0.content == one.content } ?? copies.first
     var earlier: Int? = one.holder
     while let other = earlier, catalogue.nodes[other].record == nil { earlier = catalogue.nodes[other].holder }

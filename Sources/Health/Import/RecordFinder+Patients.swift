@@ -7,7 +7,7 @@ import QuartetJSON
 extension RecordFinder {
   func identity(_ node: Int) -> PersonIdentity? { catalogue.nodes[node].person.map { catalogue.people[$0] } }
 
-  private func successor(of node: Int) -> ImportCatalogue.Target? {
+  private func successor(of node: Int) -> ImportCatalogue.ResolvedReference? {
     catalogue.targets(of: node).first { $0.role == .successor }?.target
   }
 
@@ -105,7 +105,7 @@ extension RecordFinder {
       }
       record = (active.first ?? nil) ?? record
     }
-    let marks = [known.stored.body, known.stored.first].map { References.mark(of: $0, isLinked: false) }
+    let marks = [known.stored.body, known.stored.first].map { ReferenceScanner.mark(of: $0, isLinked: false) }
     let content = catalogue.nodes[node].content
     catalogue.nodes[node].record = record
     if record != known.record {

@@ -35,7 +35,7 @@ struct RecordFinder<Store: KeyValueStore> {
   var sharing: [(node: Int, other: ResourceID)] = []
   var itemOwners: [Matcher.PatientPrescriptionGroup] = []
   /// For each imported prescription item, the same patient's stored items that have the same item number.
-  var storedItems: [Int: [Matcher.Item]] = [:]
+  var storedItems: [Int: [Matcher.MatchableItem]] = [:]
   /// The nodes from EPS messages, such as cancellations, that end a prescription item which was not found.
   var unmatched: [Int] = []
   /// Resources whose nation is unknown.
@@ -186,7 +186,7 @@ struct RecordFinder<Store: KeyValueStore> {
     }
   }
 
-  private func sought(_ name: ImportCatalogue.Name) -> EncounterStore<Store>.IDLookupQuery? {
+  private func sought(_ name: ImportCatalogue.SourceResourceName) -> EncounterStore<Store>.IDLookupQuery? {
     if name.id.hasPrefix("?") {
       // This name is a search query, such as `?identifier=…`. A FHIR conditional create derives its resource's id from
       // its query, so derive the same id here and look that up.
@@ -198,14 +198,14 @@ struct RecordFinder<Store: KeyValueStore> {
     return ResourceID(name.id).map { EncounterStore<Store>.IDLookupQuery(name.type, $0, names: [source]) }
   }
 
-  private func number(askedFor name: ImportCatalogue.Name) -> PatientNumber? {
+  private func number(askedFor name: ImportCatalogue.SourceResourceName) -> PatientNumber? {
     guard name.type == R4.Patient.type, name.id.hasPrefix("?"),
       let asked = ParsedFHIRReference.identifier(of: String(name.id.dropFirst()))
     else { return nil }
     return PatientNumber.Scheme(system: asked.system).flatMap { try? PatientNumber(asked.value, as: $0) }
   }
 
-  private func finding(of name: ImportCatalogue.Name, _ sighting: EncounterStore<Store>.IDLookupResult)
+  private func finding(of name: ImportCatalogue.SourceResourceName, _ sighting: EncounterStore<Store>.IDLookupResult)
     -> ImportCatalogue.NameLookupResult
   {
     if let record = sighting.linked.compactMap({ $0 }).first { return .record(record) }
@@ -272,7 +272,7 @@ struct RecordFinder<Store: KeyValueStore> {
     var isMeant: Bool
   }
 
-  private func sought(_ node: ImportCatalogue.Node) -> EncounterStore<Store>.IDLookupQuery {
+  private func sought(_ node: ImportCatalogue.ResourceNode) -> EncounterStore<Store>.IDLookupQuery {
     guard let id = ResourceID(node.id) else { preconditionFailure("a validated resource has an invalid id") }
     return EncounterStore<Store>.IDLookupQuery(
       node.type, id, names: id.isMadeHere ? [] : [catalogue.sourceID(of: node)])
@@ -297,7 +297,7 @@ struct RecordFinder<Store: KeyValueStore> {
     }
     let content = catalogue.nodes[node].content
     func hasIdenticalContent(_ one: CandidateRecord) -> Bool {
-      [one.stored.body, one.stored.first].contains { References.mark(of: $0, isLinked: false) == content }
+      [one.stored.body, one.stored.first].contains { ReferenceScanner.mark(of: $0, isLinked: false) == content }
     }
     // Find the stored version of this resource among the candidates with its id. An id that is local to a bundle or a
     // source system can equal a stored id by chance. Unless an earlier import recorded the match (`isMapped`), such a
@@ -379,7 +379,7 @@ struct RecordFinder<Store: KeyValueStore> {
 
   /// Resolves a reference from `node` to a record, existing or new. If several nations have the id, tries to choose
   /// one.
-  func record(of target: ImportCatalogue.Target, for node: Int) -> ResourceID? {
+  func record(of target: ImportCatalogue.ResolvedReference, for node: Int) -> ResourceID? {
     guard case .name(let name) = target, case .namesakes(let homes) = catalogue.names[name].found else {
       return catalogue.record(of: target)
     }

@@ -26,7 +26,7 @@ struct ReferenceRewriter {
     linked = [:]
     isOfPatient = resource["resourceType"]?.string == R4.Patient.type
     let subject = PatientReference(in: resource)
-    let described = References.described(in: resource)
+    let described = ReferenceScanner.described(in: resource)
     for (_, value, condition) in described {
       guard let record = patient(with: condition, value == subject?.json ? subject : nil, from: context.input) else {
         note(
@@ -77,7 +77,8 @@ struct ReferenceRewriter {
   /// patients.
   private mutating func checkSubject(_ subject: PatientReference, of resource: JSONValue, _ context: ReferenceContext) {
     guard let reference = catalogue.reference(subject.json, .patient, context) else {
-      guard subject.number == nil, References.encounterMembers.allSatisfy({ resource[$0]?["reference"] == nil }) else {
+      guard subject.number == nil, ReferenceScanner.encounterMembers.allSatisfy({ resource[$0]?["reference"] == nil })
+      else {
         return
       }
       return note(
@@ -111,7 +112,9 @@ struct ReferenceRewriter {
             noteLosses(from: text, to: stored)
             return JSONMember(member.name, .string(stored))
           }
-          guard References.uriMembers.contains(member.name), let entry = entry(text, context) else { return member }
+          guard ReferenceScanner.uriMembers.contains(member.name), let entry = entry(text, context) else {
+            return member
+          }
           return JSONMember(member.name, .string(entry))
         })
     case .null, .bool, .number, .string: return value
@@ -144,9 +147,9 @@ struct ReferenceRewriter {
       to: catalogue.target(of: ImportCatalogue.Reference(role: .other, alias: alias), from: context.input))
   }
 
-  func isOnRecord(_ target: ImportCatalogue.Target) -> Bool { reference(to: target) != nil }
+  func isOnRecord(_ target: ImportCatalogue.ResolvedReference) -> Bool { reference(to: target) != nil }
 
-  private func reference(to target: ImportCatalogue.Target) -> String? {
+  private func reference(to target: ImportCatalogue.ResolvedReference) -> String? {
     guard let record = catalogue.record(of: target) else { return nil }
     switch target {
     case .node(let node):

@@ -2,7 +2,7 @@ import QuartetEncounters
 import QuartetJSON
 
 /// Helpers that find the references in a resource and hash its content.
-enum References {
+enum ReferenceScanner {
   /// The fields that refer to a resource's patient.
   static let patientMembers = PatientReference.members
   static let encounterMembers = ["encounter", "context"]

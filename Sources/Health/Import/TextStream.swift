@@ -2,7 +2,7 @@ import QuartetJSON
 
 /// The text of an input in UTF-8. Decompresses gzip, converts UTF-16 and drops a byte order mark.
 final class TextStream {
-  enum Form: Hashable {
+  enum TextLayout: Hashable {
     /// NDJSON: one resource or bundle per line.
     case lines
     /// One JSON text.
@@ -89,7 +89,7 @@ final class TextStream {
   ///
   /// It is NDJSON if the first line is a complete object. It also is if the second line is a complete resource that
   /// could not continue the first line, which means that only the first line is broken.
-  func form() throws(ImportError) -> Form {
+  func form() throws(ImportError) -> TextLayout {
     let lines = try peek(lines: 2, limit: ImportLimits.textBytesMax)
     guard lines.count == 2 else { return .document }
     let end = LineEndParseState(lines[0])

@@ -10,7 +10,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
   private let entries: [FHIRTransactionEntry]
   private let uris: [Set<String>]
   private let request: Request
-  private let sender: Sender
+  private let sender: ResourceSender
   private var links: ReferenceRewriter = ReferenceRewriter(ImportCatalogue())
   private var inputs: [(resource: JSONValue, context: ReferenceContext)] = []
 
@@ -23,9 +23,9 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     directory: EncounterStore<Store>
   ) async throws(EncounterError) {
     self.entries = entries
-    uris = entries.map { Set(References.uris(in: $0.resource)) }
+    uris = entries.map { Set(ReferenceScanner.uris(in: $0.resource)) }
     self.request = request
-    sender = Sender(software: request.agent.software)
+    sender = ResourceSender(software: request.agent.software)
     var options: ImportOptions = ImportOptions()
     options.timeout = request.deadline / 2
     options.patience = .zero
@@ -75,7 +75,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     async throws(EncounterError)
   {
     let outside: [Int] = catalogue.names.indices.filter { catalogue.names[$0].node == nil }
-    guard outside.count <= SenderLookup.namesMax else { throw SenderLookup.tooMany }
+    guard outside.count <= SenderLookupResult.namesMax else { throw SenderLookupResult.tooMany }
     let given: Int = catalogue.source(named: sender.source)
     let sources: Set<Int> = Set(inputs.map(\.context.source) + [0, given])
     var asked: [Int] = []
@@ -87,13 +87,14 @@ package struct TransactionPlanner<Store: KeyValueStore> {
       }
     }
     let names: [SourceID] = asked.map { sender.name(catalogue.names[$0].type, id: catalogue.names[$0].id) }
-    let found: [SenderLookup] = try await directory.lookUp(names, of: sender, needsAllNations: true, timeout: timeout)
+    let found: [SenderLookupResult] = try await directory.lookUp(
+      names, of: sender, needsAllNations: true, timeout: timeout)
     for (place, lookup) in zip(asked, found) {
       // The lookup also finds a resource whose Quartet id equals the referenced id (`isByStoreID`). Ignore such a match
       // if the reference is under the sender's own base URL, because it then means an id in the sender's system. Also
       // ignore it if it is the only match and the id is all digits: every supplier counts from 1, so it may be a
       // coincidence.
-      let matches: [SenderLookup.Match] = lookup.matches.filter {
+      let matches: [SenderLookupResult.Match] = lookup.matches.filter {
         !$0.isByStoreID
           || catalogue.names[place].source == given
             && (!catalogue.names[place].id.isBareNumber || lookup.matches.count > 1)
@@ -251,7 +252,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     var homes: Set<Nation> = Set(new.compactMap { HomeNationDetector.taggedHome(of: entries[$0].resource) })
     if homes.isEmpty { homes = Set(new.compactMap(home(ofNew:))) }
     for node in entries.indices where action(of: node) == .replace {
-      let match: SenderLookup.Match? = entries[node].match
+      let match: SenderLookupResult.Match? = entries[node].match
       if match?.isOwn == true, match?.json?.withSortedMembers == body(of: node).withSortedMembers { continue }
       homes.insert(record(of: node).home ?? .england)
     }

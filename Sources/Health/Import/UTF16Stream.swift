@@ -1,27 +1,27 @@
 /// Converts UTF-16, which PowerShell and Notepad write, to UTF-8. A truncated code unit or an unpaired surrogate
 /// becomes an invalid UTF-8 byte, so that the JSON parser rejects the text.
 final class UTF16Stream: ImportStream {
-  enum Order: Hashable {
+  enum ByteOrder: Hashable {
     case littleEndian
     case bigEndian
   }
 
   private let stream: any ImportStream
-  private let order: Order
+  private let order: ByteOrder
   /// The pending first byte of a code unit, and the pending lead surrogate. Either may carry over to the next chunk.
   private var half: UInt8?
   private var surrogate: UInt16?
 
   private static let invalid: UInt8 = 0xFF
 
-  init(_ stream: any ImportStream, _ order: Order) {
+  init(_ stream: any ImportStream, _ order: ByteOrder) {
     self.stream = stream
     self.order = order
   }
 
   /// Detects the byte order from the byte order mark, or from the zero byte of the first character, which is ASCII in
   /// JSON. Returns nil if the text is not UTF-16.
-  static func order(of start: [UInt8]) -> Order? {
+  static func order(of start: [UInt8]) -> ByteOrder? {
     guard start.count >= 2 else { return nil }
     switch (start[0], start[1]) {
     case (0xFF, 0xFE): return .littleEndian

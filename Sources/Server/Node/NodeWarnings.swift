@@ -56,7 +56,7 @@ enum NodeWarnings {
       + "free some space, and the node allocates it automatically"
   }
 
-  static func snapshot(_ shortage: SnapshotShortage) -> String {
+  static func snapshot(_ shortage: SnapshotSpaceShortage) -> String {
     let snapshot = "a snapshot of '\(shortage.keyspace)' (\(Quantities.bytes(shortage.needed)))"
     let free = Quantities.bytes(shortage.free)
     let advice = "Enlarge that disk, or see 'No room for a snapshot' in RECOVERY.md"

@@ -19,7 +19,7 @@ extension RequestContext {
   /// Answers a path below `/fhir/R4`.
   func answer(_ path: [String]) async throws -> HTTPResponse {
     let type = path.first ?? ""
-    guard path.isEmpty || Capabilities.types.contains(type) else {
+    guard path.isEmpty || CapabilityStatementBuilder.types.contains(type) else {
       throw Problem.notFound("the name \(Problem.naming(type)) is not a FHIR R4 resource type")
     }
     func id() throws(Problem) -> ResourceID {
@@ -60,7 +60,7 @@ extension RequestContext {
     let entries = try Self.entries(of: bundle)
     switch bundle["type"]?.string {
     case "transaction": return try await writing(needsID: false) { try await $0.transaction(entries) }
-    case "batch": return try await Batch(call: self).answer(entries)
+    case "batch": return try await BatchBundleHandler(call: self).answer(entries)
     default:
       throw Problem.notServed(
         "only a Bundle of type transaction or batch is supported. Load other types with 'quartet fhir import'")
@@ -105,21 +105,22 @@ extension RequestContext {
   }
 
   private static func advice(onChanging type: String) -> String {
-    let routes = Operation.all.filter { $0.type == type || Self.makers[type]?.contains($0.name) == true }.map(\.route)
+    let routes = FHIROperation.all.filter { $0.type == type || Self.makers[type]?.contains($0.name) == true }.map(
+      \.route)
     return routes.isEmpty ? "" : ". These operations change a \(type): \(routes.joined(separator: ", "))"
   }
 
   /// Parses the paging parameters of a request that takes no search criteria.
-  private func page(at path: String) throws(Problem) -> Page {
-    let page = try Page(try request.decodedQuery(), at: path)
+  private func page(at path: String) throws(Problem) -> PagingParameters {
+    let page = try PagingParameters(try request.decodedQuery(), at: path)
     guard let item = page.criteria.first, !request.isLenient else { return page }
     throw .notServed("the parameter \(Problem.naming(item.name)) is not supported here: leave it out")
   }
 
   private func search(_ type: String, _ query: [QueryItem]) async throws -> HTTPResponse {
-    var page = try Page(query, at: type)
+    var page = try PagingParameters(query, at: type)
     let includes = try SearchIncludes(takenFrom: &page.criteria, of: type)
-    let search = try Search(of: type, answering: &page, isLenient: request.isLenient)
+    let search = try SearchDefinition(of: type, answering: &page, isLenient: request.isLenient)
     return try await reading(page) { try await search.run(page, including: includes, by: $0) }
   }
 
@@ -172,7 +173,7 @@ extension RequestContext {
   }
 
   private func answer(operation name: String, _ type: String, _ id: ResourceID?) async throws -> HTTPResponse {
-    let served = Operation.all.filter { $0.type == type }
+    let served = FHIROperation.all.filter { $0.type == type }
     guard let operation = served.first(where: { "$\($0.name)" == name && $0.takesID == (id != nil) }) else {
       let others = served.isEmpty ? "" : "; use one of: \(served.map(\.route).joined(separator: ", "))"
       throw Problem(

@@ -54,10 +54,10 @@ package final class FHIRServer: Sendable {
   private let cluster: GuardedStore
   private let callers: Authenticator?
   private let restores: RestoreDetector
-  private let board: Board
+  private let board: BoardEndpoint
   private let oversight: AccessRecorder
   private let troubles: NationHealthCheck
-  private let survey: @Sendable () async -> NodeSurvey
+  private let survey: @Sendable () async -> NodeStatusReplies
   private let log: @Sendable (LogLine) -> Void
   /// Operations, plain writes and reads have separate concurrency limits, so that a flood of one kind leaves room for
   /// the others.
@@ -68,7 +68,7 @@ package final class FHIRServer: Sendable {
   /// When archiving last completed, in seconds since 1970. Nil until this server has read the time of a completed run.
   private let lastArchiveRun = Mutex<Int64?>(nil)
   private let requests = RequestMetrics()
-  private let health = ServerHealth()
+  private let health = ServerHealthReporter()
   private let waitingProbes = Mutex<[(request: HTTPRequest, responder: HTTPResponder)]>([])
   private let running = Mutex<RunningServer?>(nil)
 
@@ -78,7 +78,8 @@ package final class FHIRServer: Sendable {
   ///   - log: receives log lines. They never contain a path, query or body, which may hold patient data.
   package init(
     _ settings: Settings, client: QuartetClient, status: @escaping @Sendable () async -> JSONValue,
-    survey: @escaping @Sendable () async -> NodeSurvey = { NodeSurvey() }, log: @escaping @Sendable (LogLine) -> Void
+    survey: @escaping @Sendable () async -> NodeStatusReplies = { NodeStatusReplies() },
+    log: @escaping @Sendable (LogLine) -> Void
   ) {
     self.settings = settings
     self.log = log
@@ -92,7 +93,7 @@ package final class FHIRServer: Sendable {
       log(LogLine(.warning, $0))
     }
     troubles = NationHealthCheck(cluster: cluster)
-    board = Board(cluster: store, isGuarded: settings.guardsRestricted, troubles: troubles, status: status) {
+    board = BoardEndpoint(cluster: store, isGuarded: settings.guardsRestricted, troubles: troubles, status: status) {
       [callers] in
       callers?.isolatedSuppliers ?? []
     }
@@ -212,7 +213,7 @@ package final class FHIRServer: Sendable {
     let route = ServeRoute(request)
     if route == .liveness { return respond(.text(.ok, "ok\n"), to: request, by: responder) }
     if route == .readiness { return answerReadiness(request, responder) }
-    let urgency = Urgency(request, at: route)
+    let urgency = RequestPriority(request, at: route)
     if urgency.isRead, request.body.count <= Self.readBytesMax {
       return schedule(read: request, at: route, urgency, responder)
     }
@@ -226,13 +227,14 @@ package final class FHIRServer: Sendable {
     start(request, at: route, urgency, responder) { ticket.leave() }
   }
 
-  private func schedule(read request: HTTPRequest, at route: ServeRoute, _ urgency: Urgency, _ responder: HTTPResponder)
-  {
+  private func schedule(
+    read request: HTTPRequest, at route: ServeRoute, _ urgency: RequestPriority, _ responder: HTTPResponder
+  ) {
     let caller = callers?.name(of: request)
-    let lane = ReadLane(of: request, urgency, by: caller)
+    let lane = ReadQueueID(of: request, urgency, by: caller)
     scheduler.schedule(in: lane) { [self] mayRun in
       guard mayRun else { return respond(Self.shedResponse, to: request, by: responder) }
-      let run: @Sendable (QueueCache.Hit?) -> Void = { [self] hit in
+      let run: @Sendable (QueueCache.ValidatedQueue?) -> Void = { [self] hit in
         start(request, at: route, urgency, responder, from: hit) { self.scheduler.finish(in: lane) }
       }
       guard callers == nil || caller != nil, let poll = CachedQueue.CacheKey(request) else { return run(nil) }
@@ -241,8 +243,8 @@ package final class FHIRServer: Sendable {
   }
 
   private func start(
-    _ request: HTTPRequest, at route: ServeRoute, _ urgency: Urgency, _ responder: HTTPResponder,
-    from hit: QueueCache.Hit? = nil, leave: @escaping @Sendable () -> Void
+    _ request: HTTPRequest, at route: ServeRoute, _ urgency: RequestPriority, _ responder: HTTPResponder,
+    from hit: QueueCache.ValidatedQueue? = nil, leave: @escaping @Sendable () -> Void
   ) {
     let arrived = Clock.now()
     Task(priority: urgency.priority) {
@@ -268,7 +270,7 @@ package final class FHIRServer: Sendable {
     responder.respond(response)
   }
 
-  private func answer(_ request: HTTPRequest, at route: ServeRoute, from hit: QueueCache.Hit?) async throws
+  private func answer(_ request: HTTPRequest, at route: ServeRoute, from hit: QueueCache.ValidatedQueue?) async throws
     -> HTTPResponse
   {
     guard var path = request.pathSegments else { throw Problem.badRequest("the path is not percent-encoded UTF-8") }
@@ -297,8 +299,8 @@ package final class FHIRServer: Sendable {
       let isolated = callers?.isolatedSuppliers ?? []
       return .json(settings.otherServers.json(ownSupplier: settings.name?.supplier, isolated: isolated))
     case .boardCluster: return .json(try await board.status(call()))
-    case .boardQueues: return .json(await Board.queues(try call()))
-    case .boardCall: return .json(try await Board.details(call()))
+    case .boardQueues: return .json(await BoardEndpoint.queues(try call()))
+    case .boardCall: return .json(try await BoardEndpoint.details(call()))
     case .boardEvents: return try board.events(call(), admit: admit)
     case .feed: return try await board.feed(call(), admit: admit)
     case .fhir: return try await answer(fhir: Array(path.dropFirst(2)), request, base: base, from: hit, call)
@@ -308,7 +310,7 @@ package final class FHIRServer: Sendable {
   }
 
   private func answer(
-    fhir path: [String], _ request: HTTPRequest, base: String, from hit: QueueCache.Hit?,
+    fhir path: [String], _ request: HTTPRequest, base: String, from hit: QueueCache.ValidatedQueue?,
     _ call: () throws -> RequestContext
   ) async throws
     -> HTTPResponse
@@ -319,7 +321,7 @@ package final class FHIRServer: Sendable {
     do {
       if let hit, let cached = try await call().answer(from: hit) {
         response = cached
-      } else if isGet, let description = try Capabilities.answer(path, to: request, base: base) {
+      } else if isGet, let description = try CapabilityStatementBuilder.answer(path, to: request, base: base) {
         response = description
       } else {
         response = try await call().answer(path)

@@ -41,7 +41,9 @@ struct RequestContext: Sendable {
   // MARK: Reading
 
   /// Runs a paged read. With `_partial=true`, it leaves out the nations that are unreachable.
-  func reading(_ page: Page, _ read: (FHIRReader) async throws -> FHIRReader.Answer) async throws -> HTTPResponse {
+  func reading(_ page: PagingParameters, _ read: (FHIRReader) async throws -> FHIRReader.ReadResponse) async throws
+    -> HTTPResponse
+  {
     let silent =
       page.seeksSilent ? try await cluster.silentNations(within: min(timeout / 2, Self.patience)) : page.silent
     do { return try await reading(pins: page.pins, without: silent, page: page, read) } catch {
@@ -63,11 +65,11 @@ struct RequestContext: Sendable {
   /// Runs a read at a single revision of each nation's keyspace. If no quorum answers and the request has
   /// `X-Max-Age-Ms`, it falls back to a stale read from one node.
   func reading(
-    pins: [String: Revision] = [:], without silent: [Nation] = [], page: Page? = nil,
-    _ read: (FHIRReader) async throws -> FHIRReader.Answer
+    pins: [String: Revision] = [:], without silent: [Nation] = [], page: PagingParameters? = nil,
+    _ read: (FHIRReader) async throws -> FHIRReader.ReadResponse
   ) async throws -> HTTPResponse {
     func unmasked(_ store: GuardedStore, within timeout: Interval) async throws -> (
-      answer: FHIRReader.Answer, withheld: [String: Restriction], ledger: ReadTracker
+      answer: FHIRReader.ReadResponse, withheld: [String: RestrictionStatus], ledger: ReadTracker
     ) {
       let ledger = ReadTracker(pass, pins: pins)
       let guarded = ledger.guarding(silent.isEmpty ? store : store.without(silent).erased)
@@ -85,7 +87,7 @@ struct RequestContext: Sendable {
       if let page, ledger.facts.withLock({ $0.disclosure.list?.isQueue == true }) {
         return try await self.answer(queue: answer, page, ledger, withheld: withheld)
       }
-      return FHIRReader.Answer(json: answer.json.masking(withheld), headers: answer.headers).response
+      return FHIRReader.ReadResponse(json: answer.json.masking(withheld), headers: answer.headers).response
     }
     guard let header = request.headers["x-max-age-ms"] else {
       do { return try await fresh(within: timeout) } catch {
@@ -103,7 +105,7 @@ struct RequestContext: Sendable {
     }
     var known = try await cluster.lastKnown(maxAge: .milliseconds(Int64(maxAge))) {
       let (answer, withheld, _) = try await unmasked($0.erased, within: timeout)
-      return FHIRReader.Answer(json: answer.json.masking(withheld), headers: answer.headers)
+      return FHIRReader.ReadResponse(json: answer.json.masking(withheld), headers: answer.headers)
     }
     let age = "\(known.isAgeLeast ? "at least" : "at most") \(known.age.milliseconds) ms"
     known.staleValue.json.tag("stale", "No quorum answered, so this is one node's last known data, \(age) old.")
@@ -157,7 +159,7 @@ struct RequestContext: Sendable {
       throw .badRequest("'X-Actor', 'X-Actor-Role' and 'X-Organisation' must each be at most 255 bytes")
     }
     let principal = pass?.caller.principal
-    let proven = principal?.description ?? Sender.unauthenticated
+    let proven = principal?.description ?? ResourceSender.unauthenticated
     return Agent(
       user: principal?.kind == .person ? proven : named[0] ?? proven, role: named[1] ?? "",
       organisation: named[2] ?? "",
@@ -166,7 +168,7 @@ struct RequestContext: Sendable {
 }
 
 /// Parses services, units and references from their text forms, such as `england/RX6`.
-enum ReferenceSyntax {
+enum ReferenceParser {
   static func service(_ text: String) -> Service? {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
     return parts.count == 2 ? Nation(parts[0]).flatMap { Service($0, parts[1]) } : nil

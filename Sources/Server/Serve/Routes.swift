@@ -49,7 +49,7 @@ enum FHIRRoute: CaseIterable, Sendable {
       case (2...3, let name) where name.hasPrefix("$"): .operation
       case (2, _): .resource
       case (3, "_history"): .history
-      case (3, let type) where hasParts && Capabilities.types.contains(type): .compartment
+      case (3, let type) where hasParts && CapabilityStatementBuilder.types.contains(type): .compartment
       case (4, _) where path[2] == "_history": .version
       default: .unknown
       }

@@ -5,7 +5,7 @@ import QuartetWire
 
 // The JSON encoding of the metadata rows under `c/role/`, `c/grant/` and `c/token/`.
 
-extension RowReader {
+extension MetadataRowParser {
   mutating func roleNames() throws(RowError) -> [String] {
     let names = try texts("roles", "names of roles") { Principal.isPart($0) ? $0 : nil }
     guard !names.isEmpty else { throw .missing("roles") }
@@ -15,11 +15,11 @@ extension RowReader {
 
 extension Role {
   init(_ name: String, from bytes: [UInt8]) throws(RowError) {
-    var reader = try RowReader(bytes)
+    var reader = try MetadataRowParser(bytes)
     guard let elements = try reader.value("rights").array else { throw .invalid("rights", expected: "an array") }
     var rights: [Right] = []
     for element in elements {
-      var right = try RowReader(element, named: "rights")
+      var right = try MetadataRowParser(element, named: "rights")
       let access = try right.text("access", "read, write, delete or delete-ranges") { word in
         Right.Access.allCases.first { $0.word == word }
       }
@@ -27,7 +27,7 @@ extension Role {
       rights.append(Right(access, in: keyspace == "*" ? nil : keyspace, try right.text("prefix", "a text") { $0 }))
     }
     var share = ResourceAmounts()
-    var amounts = try RowReader(reader.optional("share") ?? [:], named: "share")
+    var amounts = try MetadataRowParser(reader.optional("share") ?? [:], named: "share")
     for resource in SharedResource.allCases {
       guard let value = amounts.optional(resource.word) else { continue }
       let range = Share.range(of: resource)
@@ -60,7 +60,7 @@ extension Role {
 
 extension AccessRules.Token {
   init(from bytes: [UInt8]) throws(RowError) {
-    var reader = try RowReader(bytes)
+    var reader = try MetadataRowParser(bytes)
     self.init(
       principal: try reader.text("name", "SUPPLIER/token/NAME") {
         Principal($0).flatMap { $0.kind == .token ? $0 : nil }

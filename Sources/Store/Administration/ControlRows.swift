@@ -85,14 +85,14 @@ public struct ControlRows: Hashable, Sendable {
           }
         case .nextReplica: nextReplica = try NextReplicaRow(from: bytes)
         case .goals:
-          var reader = try RowReader(bytes)
+          var reader = try MetadataRowParser(bytes)
           goals = try reader.texts("survives", "goals such as supplier+node") { SurvivalGoal(word: $0) }
         case .level:
-          var reader = try RowReader(bytes)
+          var reader = try MetadataRowParser(bytes)
           level = try reader.value("level").uint64.flatMap { UInt16(exactly: $0) }
           guard (level ?? 0) > 0 else { throw .invalid("level", expected: "a number from 1 to \(UInt16.max)") }
         case .era:
-          var reader = try RowReader(bytes)
+          var reader = try MetadataRowParser(bytes)
           era = UInt32(clamping: try reader.value("era").uint64 ?? 0)
           guard (1...Self.eraMax).contains(era) else {
             throw .invalid("era", expected: "a number from 1 to \(Self.eraMax)")
@@ -101,7 +101,7 @@ public struct ControlRows: Hashable, Sendable {
         case .revokedName(let principal): revokedNames[principal] = RevokedRow(from: bytes)
         case .role(let name): roles[name] = try Role(name, from: bytes)
         case .grant(let grantee):
-          var reader = try RowReader(bytes)
+          var reader = try MetadataRowParser(bytes)
           grants[grantee] = try reader.roleNames()
         case .token(let hash): tokens[hash] = try AccessRules.Token(from: bytes)
         case .supplier(let label): suppliers[label] = try SupplierRow(from: bytes)

@@ -49,7 +49,7 @@ public struct DrainRow: Hashable, Sendable {
   }
 
   init(from bytes: [UInt8]) throws(RowError) {
-    var reader = try RowReader(bytes)
+    var reader = try MetadataRowParser(bytes)
     name = try reader.text("name", "a text") { $0 }
     by = try reader.text("by", "a text") { $0 }
     at = WallTime(milliseconds: try reader.milliseconds("at_ms"))

@@ -23,7 +23,7 @@ public struct GroupRow: Hashable, Sendable {
     }
 
     init(_ value: JSONValue) throws(RowError) {
-      var reader = try RowReader(value, named: "members")
+      var reader = try MetadataRowParser(value, named: "members")
       replica = try reader.replica("replica")
       node = try reader.text("node", "a node's name") { NodeID($0) }
       store = try reader.text("store", "the 32 hexadecimal digits of a data directory id", storeID)
@@ -56,7 +56,7 @@ public struct GroupRow: Hashable, Sendable {
     }
 
     init(_ value: JSONValue) throws(RowError) {
-      var reader = try RowReader(value, named: "home")
+      var reader = try MetadataRowParser(value, named: "home")
       let rule = try reader.text("rule", "a nation, optionally followed by +node") { HomeRule(word: $0) }
       guard let elements = try reader.value("voters").array, elements.allSatisfy({ $0.uint64 != nil }) else {
         throw .invalid("voters", expected: "an array of replica ids")
@@ -91,7 +91,7 @@ public struct GroupRow: Hashable, Sendable {
   }
 
   public init(from bytes: [UInt8]) throws(RowError) {
-    var reader = try RowReader(bytes)
+    var reader = try MetadataRowParser(bytes)
     guard let elements = try reader.value("members").array else { throw .invalid("members", expected: "an array") }
     var members: [Replica] = []
     for element in elements { members.append(try Replica(element)) }
@@ -128,8 +128,8 @@ public struct GroupRow: Hashable, Sendable {
     var (replicas, nodes): (Set<ReplicaID>, Set<NodeID>) = ([], [])
     for member in members {
       guard member.role != .departing else { throw .invalid("role", expected: "voter, learner or witness") }
-      guard (1...RowReader.replicaMax).contains(member.replica.rawValue) else {
-        throw .invalid("replica", expected: "a replica id from 1 to \(RowReader.replicaMax)")
+      guard (1...MetadataRowParser.replicaMax).contains(member.replica.rawValue) else {
+        throw .invalid("replica", expected: "a replica id from 1 to \(MetadataRowParser.replicaMax)")
       }
       guard replicas.insert(member.replica).inserted else { throw .twice("replica \(member.replica)") }
       guard nodes.insert(member.node).inserted else { throw .twice("node \(member.node)") }

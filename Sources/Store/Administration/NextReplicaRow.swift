@@ -12,8 +12,8 @@ public struct NextReplicaRow: Hashable, Sendable {
   public init(_ replica: ReplicaID) throws(RowError) { try self.init(replica, []) }
 
   private init(_ replica: ReplicaID, _ others: [JSONMember]) throws(RowError) {
-    guard (1...RowReader.replicaMax).contains(replica.rawValue) else {
-      throw .invalid("replica", expected: "a replica id from 1 to \(RowReader.replicaMax)")
+    guard (1...MetadataRowParser.replicaMax).contains(replica.rawValue) else {
+      throw .invalid("replica", expected: "a replica id from 1 to \(MetadataRowParser.replicaMax)")
     }
     self.replica = replica
     self.others = others
@@ -25,7 +25,7 @@ public struct NextReplicaRow: Hashable, Sendable {
   }
 
   public init(from bytes: [UInt8]) throws(RowError) {
-    var reader = try RowReader(bytes)
+    var reader = try MetadataRowParser(bytes)
     replica = try reader.replica("replica")
     others = reader.others
   }

@@ -68,7 +68,7 @@ public struct NodeRow: Hashable, Sendable {
 
   /// Reads the value of the row of the node `id`.
   public init(_ id: NodeID, from bytes: [UInt8]) throws(RowError) {
-    var reader = try RowReader(bytes)
+    var reader = try MetadataRowParser(bytes)
     let wantedStore = "the 32 hexadecimal digits of a data directory id"
     let store = try reader.text("store", wantedStore, storeID)
     let replaced = try reader.texts("replaced", wantedStore, storeID)

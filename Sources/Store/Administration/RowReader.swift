@@ -3,7 +3,7 @@ import QuartetJSON
 
 /// Parses a metadata row by consuming the known fields of its JSON object. The remaining fields come from newer
 /// versions, and can be written back unchanged.
-struct RowReader {
+struct MetadataRowParser {
   private var members: [JSONMember]
 
   init(_ bytes: [UInt8]) throws(RowError) {

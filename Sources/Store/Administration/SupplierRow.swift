@@ -35,7 +35,7 @@ public struct SupplierRow: Hashable, Sendable {
   }
 
   init(from bytes: [UInt8]) throws(RowError) {
-    var reader = try RowReader(bytes)
+    var reader = try MetadataRowParser(bytes)
     state = try reader.text("state", "isolated, returning or readmitted") { State(rawValue: $0) }
     name = try reader.text("name", "a text") { $0 }
     by = try reader.text("by", "a text") { $0 }
@@ -70,7 +70,7 @@ public struct DrillRow: Hashable, Sendable {
   }
 
   init(from bytes: [UInt8]) throws(RowError) {
-    var reader = try RowReader(bytes)
+    var reader = try MetadataRowParser(bytes)
     at = WallTime(milliseconds: try reader.milliseconds("at_ms"))
     pause = .milliseconds(try reader.milliseconds("pause_ms"))
   }

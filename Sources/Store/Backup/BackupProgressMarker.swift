@@ -59,7 +59,9 @@ package struct BackupProgressMarker: Hashable, Sendable {
 
   /// Writes the mark to a path like `2026-12-21/02-31-07.250.mark` in `directory`.
   @discardableResult
-  package func write(in directory: String, of repository: String, _ files: any Files) throws -> LabelledFile.Written {
+  package func write(in directory: String, of repository: String, _ files: any Files) throws
+    -> LabelledFile.FileWriteResult
+  {
     let (day, clock, fraction) = UTCText.parts(milliseconds: written.milliseconds)
     let time = clock.split(separator: ":").joined(separator: "-")
     let file = LabelledFile("\(directory)/\(day)/\(time).\(padded(fraction, 3)).mark", files)

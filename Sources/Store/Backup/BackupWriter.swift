@@ -10,7 +10,7 @@ package import QuartetStorage
 /// previous one continues until the new one has caught up. Files are never rewritten. Call this type from one thread
 /// only. A step blocks if the storage hangs.
 package final class BackupWriter {
-  package struct Setting {
+  package struct WriterConfiguration {
     package var repository: String
     package var cluster: Identifier
     package var writer: String
@@ -36,7 +36,7 @@ package final class BackupWriter {
     }
   }
 
-  private struct Keyspace {
+  private struct KeyspaceBackupState {
     /// The open series, the newest last. An older series is still appended to until the newest has caught up. Nil until
     /// the repository has been read.
     var series: [SeriesWriter]?
@@ -50,7 +50,7 @@ package final class BackupWriter {
     var progress = BackupPace.Progress()
   }
 
-  private struct WrittenMark {
+  private struct WrittenProgressMarker {
     let writtenAt: Moment
     let positions: [String]
   }
@@ -60,17 +60,17 @@ package final class BackupWriter {
   /// At most two series are open: the newest, and its predecessor until the newest has caught up.
   private static let openSeriesMax = 2
 
-  private let setting: Setting
+  private let setting: WriterConfiguration
   private let files: any Files
-  private var keyspaces: [String: Keyspace] = [:]
-  private var lastMark: WrittenMark?
+  private var keyspaces: [String: KeyspaceBackupState] = [:]
+  private var lastMark: WrittenProgressMarker?
   private var markIndex = LabelIndex.Writer()
   /// True once some keyspace has reached the feature level that allows index files.
   private var writesIndexes = false
   /// The writer's persistent state. The node saves it in its data directory, and passes it to `init` after a restart.
   package private(set) var memory: SavedBackupProgress
 
-  package init(_ setting: Setting, files: any Files, memory: SavedBackupProgress = SavedBackupProgress()) {
+  package init(_ setting: WriterConfiguration, files: any Files, memory: SavedBackupProgress = SavedBackupProgress()) {
     self.setting = setting
     self.files = files
     self.memory = memory
@@ -89,7 +89,7 @@ package final class BackupWriter {
     if tasks.contains(where: { $0.renewal == .wanted }) { memory.lossNoticed = nil }
 
     for task in tasks {
-      var keyspace = keyspaces[task.source.keyspace] ?? Keyspace()
+      var keyspace = keyspaces[task.source.keyspace] ?? KeyspaceBackupState()
       if keyspace.renewal != .needed { keyspace.renewal = task.renewal ?? keyspace.renewal }
 
       do {
@@ -123,7 +123,7 @@ package final class BackupWriter {
   // MARK: One keyspace
 
   private func step(
-    _ keyspace: inout Keyspace, _ task: BackupPace.Task, from state: any RowExporter
+    _ keyspace: inout KeyspaceBackupState, _ task: BackupPace.Task, from state: any RowExporter
   ) throws {
     try files.require(repository: setting.repository)
     let keyspaceDirectory = "\(directory)/\(task.source.keyspace)"
@@ -162,7 +162,9 @@ package final class BackupWriter {
 
   /// Returns the series that can be continued. If files that this writer wrote are missing from the repository, it
   /// records the loss and resets the reported progress to what is still there.
-  private func openSeries(of name: String, in directory: String, _ keyspace: inout Keyspace) throws -> [SeriesWriter] {
+  private func openSeries(of name: String, in directory: String, _ keyspace: inout KeyspaceBackupState) throws
+    -> [SeriesWriter]
+  {
     if let open = keyspace.series, open.allSatisfy(\.isInPlace) { return open }
 
     // Skip the check that the last file is readable if a new full copy was requested. Otherwise a permanently
@@ -290,7 +292,7 @@ package final class BackupWriter {
     let mark = BackupProgressMarker(written: clock.wall, entries: entries)
     let written = try mark.write(in: "\(directory)/marks/\(setting.writer)", of: setting.repository, files)
     if writesIndexes { markIndex.add(written, in: setting.repository) }
-    lastMark = WrittenMark(writtenAt: clock.now, positions: positions)
+    lastMark = WrittenProgressMarker(writtenAt: clock.now, positions: positions)
   }
 
   private func markEntries(at now: Moment, wall: WallTime) -> [BackupProgressMarker.Entry] {

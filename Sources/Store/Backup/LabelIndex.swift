@@ -27,7 +27,7 @@ package enum LabelIndex {
 
     /// Records a file, and writes an index if one is due. A failure to write the index is ignored, because the backup
     /// file itself is safe.
-    package mutating func add(_ written: LabelledFile.Written, in repository: String) {
+    package mutating func add(_ written: LabelledFile.FileWriteResult, in repository: String) {
       offsets.append(list.count)
       list.text(LabelIndex.name(of: written.file))
       list.u32(UInt32(written.summary.fileBytes))

@@ -20,7 +20,7 @@ package struct LabelledFile {
     let fileBytes: Int
   }
 
-  package struct Written {
+  package struct FileWriteResult {
     let file: LabelledFile
     let summary: Summary
   }
@@ -65,7 +65,7 @@ package struct LabelledFile {
   @discardableResult
   package func write(
     _ body: [UInt8] = [], in repository: String, mayHoldEncryptedValues: Bool = false, label: (inout ByteWriter) -> Void
-  ) throws -> Written {
+  ) throws -> FileWriteResult {
     let version = mayHoldEncryptedValues ? Self.encryptableVersion : Self.version
     let description = Self.description(of: body, version: version, label: label)
     let bytes = body + description + Self.tail(for: description)
@@ -94,7 +94,7 @@ package struct LabelledFile {
       throw ArchiveError(
         .damaged, "a file written to '\(repository)' was different when read back: is the storage full?")
     }
-    return Written(file: self, summary: Summary(description: description, fileBytes: bytes.count))
+    return FileWriteResult(file: self, summary: Summary(description: description, fileBytes: bytes.count))
   }
 
   private static func description(of body: [UInt8], version: UInt16, label: (inout ByteWriter) -> Void) -> [UInt8] {

@@ -58,7 +58,7 @@ package final class RowFile {
   static func write(
     _ batch: RowBatch, _ label: RowFileMetadata, to file: LabelledFile, in repository: String,
     for recipients: EncryptionRecipients
-  ) throws -> LabelledFile.Written {
+  ) throws -> LabelledFile.FileWriteResult {
     try checkLibrary()
     let image = try image(of: batch, files: file.files)
 

@@ -80,8 +80,8 @@ struct SeriesWriter {
 
   /// Writes at most one file, and returns it.
   mutating func step(
-    _ task: BackupPace.Task, from state: any RowExporter, _ setting: BackupWriter.Setting
-  ) throws -> LabelledFile.Written? {
+    _ task: BackupPace.Task, from state: any RowExporter, _ setting: BackupWriter.WriterConfiguration
+  ) throws -> LabelledFile.FileWriteResult? {
     var export = try state.export(after: position)
     let isStateBehindBackup = export.header.revision < position
     if isStateBehindBackup {
@@ -147,8 +147,8 @@ struct SeriesWriter {
   }
 
   private mutating func write(
-    _ export: RowExport, isAtEnd: Bool, _ task: BackupPace.Task, _ setting: BackupWriter.Setting
-  ) throws -> LabelledFile.Written {
+    _ export: RowExport, isAtEnd: Bool, _ task: BackupPace.Task, _ setting: BackupWriter.WriterConfiguration
+  ) throws -> LabelledFile.FileWriteResult {
     let label = makeLabel(for: export, isAtEnd: isAtEnd, task, setting)
     let recipients = try EncryptionRecipients(paths: setting.certificates(label.keyspace))
 
@@ -165,7 +165,7 @@ struct SeriesWriter {
   }
 
   private func makeLabel(
-    for export: RowExport, isAtEnd: Bool, _ task: BackupPace.Task, _ setting: BackupWriter.Setting
+    for export: RowExport, isAtEnd: Bool, _ task: BackupPace.Task, _ setting: BackupWriter.WriterConfiguration
   ) -> RowFileMetadata {
     var label = RowFileMetadata(cluster: setting.cluster, keyspace: task.source.keyspace, export)
     label.written = setting.clock().wall

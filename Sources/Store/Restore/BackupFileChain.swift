@@ -7,11 +7,11 @@ import QuartetStorage
 
 /// The files of one backup series, as a source of rows for a restore. Where the series lacks a file, or ends, the chain
 /// continues with files of another series, called a stand-in.
-struct BackupFileChain: RowSource {
-  struct Link {
+struct BackupFileChain: RestoreSource {
+  struct ChainedFile {
     let file: RowFile
     /// The series that the file belongs to: the chain's own, or one that fills a gap in it.
-    let series: Series
+    let series: BackupSeries
 
     /// Reads the file's rows. A corrupt file is dropped from its series, so that the next choice of a source avoids it.
     func batch(_ keys: [PrivateKey]) throws(ArchiveError) -> RowBatch {
@@ -24,9 +24,9 @@ struct BackupFileChain: RowSource {
     }
   }
 
-  let series: Series
+  let series: BackupSeries
   /// The contiguous files through `outline.reach`, followed by the series' own files after the first gap.
-  let links: [Link]
+  let links: [ChainedFile]
   /// The number of links before the first gap.
   private let gaplessCount: Int
   private let keys: [PrivateKey]
@@ -40,14 +40,14 @@ struct BackupFileChain: RowSource {
     return links[..<gaplessCount].allSatisfy { !hashes.isDisjoint(with: $0.file.label.recipients) }
   }
 
-  init(_ series: Series, standIns: [Series], keys: [PrivateKey]) {
+  init(_ series: BackupSeries, standIns: [BackupSeries], keys: [PrivateKey]) {
     self.series = series
     self.keys = keys
 
     let gapless = Self.gaplessLinks(of: series, standIns: standIns)
     let reach = gapless.last?.file.label.through ?? .zero
     let behindGap = series.files.filter { $0.label.through > reach }
-    links = gapless + behindGap.map { Link(file: $0, series: series) }
+    links = gapless + behindGap.map { ChainedFile(file: $0, series: series) }
     gaplessCount = gapless.count
 
     outline = RestoreSourceSummary(name: series.name.node)
@@ -70,16 +70,18 @@ struct BackupFileChain: RowSource {
 
   /// Collects contiguous files from the first revision until no series has the next one. At each step it prefers a file
   /// of `series` over one of `standIns`.
-  private static func gaplessLinks(of series: Series, standIns: [Series]) -> [Link] {
+  private static func gaplessLinks(of series: BackupSeries, standIns: [BackupSeries]) -> [ChainedFile] {
     let candidates = [series] + standIns
-    var links: [Link] = []
+    var links: [ChainedFile] = []
     var position = Revision.zero
     // The compaction position (`swept`) that all files so far share, or nil if they differ.
     var commonCompaction: RowID?
 
-    func nextLink(where fits: (RowFileMetadata) -> Bool) -> Link? {
+    func nextLink(where fits: (RowFileMetadata) -> Bool) -> ChainedFile? {
       for candidate in candidates {
-        if let file = candidate.file(after: position), fits(file.label) { return Link(file: file, series: candidate) }
+        if let file = candidate.file(after: position), fits(file.label) {
+          return ChainedFile(file: file, series: candidate)
+        }
       }
       return nil
     }
@@ -88,7 +90,7 @@ struct BackupFileChain: RowSource {
     // deletion. If a compacted file followed a less compacted one, the chain could contain the key's put but not its
     // deletion, and the key would reappear. So the next file must either be untouched by compaction, or be compacted
     // exactly as far as all files before it.
-    func nextLink() -> Link? {
+    func nextLink() -> ChainedFile? {
       if links.isEmpty { return nextLink { _ in true } }
       let last = RowID(lastOf: position)
       if let commonCompaction, commonCompaction > last, let link = nextLink(where: { $0.swept == commonCompaction }) {
@@ -184,7 +186,7 @@ struct BackupFileChain: RowSource {
   /// Returns the revision just before the file's first row that is later than `time`. Returns nil unless the preceding
   /// rows are known to be no later than `time`, and the state at `time` has not been compacted away.
   private func exactRevision(
-    at time: WallTime, in link: Link, followsEarlierFile: Bool, isAboveFloor: Bool
+    at time: WallTime, in link: ChainedFile, followsEarlierFile: Bool, isAboveFloor: Bool
   ) throws -> Revision? {
     let rows = try link.batch(keys).rows
     guard !rows.isEmpty else { return nil }

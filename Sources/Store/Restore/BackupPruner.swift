@@ -12,17 +12,17 @@ package struct BackupPruner {
   /// The allowed clock skew between the machine that recorded a trial restore and the one that prunes.
   private static let clockTolerance = Interval.seconds(60)
 
-  private let repository: Repository
+  private let repository: BackupRepository
   private let now: WallTime
   /// The start of the retention period. Any later point in time must stay restorable.
   package let cutoff: WallTime
   /// The series to remove.
-  package private(set) var series: [Series] = []
+  package private(set) var series: [BackupSeries] = []
   /// The keyspaces without a recent trial restore. All their series are kept.
   package private(set) var unproven: [String] = []
 
   /// - Parameter keep: how far back from `now` every moment stays restorable.
-  package init(_ repository: Repository, keep: Interval, at now: WallTime) throws {
+  package init(_ repository: BackupRepository, keep: Interval, at now: WallTime) throws {
     self.repository = repository
     self.now = now
     cutoff = WallTime(milliseconds: max(0, now.milliseconds - keep.milliseconds))
@@ -59,7 +59,7 @@ package struct BackupPruner {
 
   /// Returns the series that a trial restore verified. Returns nil if it is gone, has lost files since, or has
   /// timestamps which show that the trial is too old.
-  private func series(provenBy proof: BackupProgressMarker.Entry, among all: [Series]) -> Series? {
+  private func series(provenBy proof: BackupProgressMarker.Entry, among all: [BackupSeries]) -> BackupSeries? {
     guard let series = all.last(where: { $0.name == proof.series }) else { return nil }
     let isStillWhole = series.gaps.isEmpty && series.reach >= proof.revision
 
@@ -73,11 +73,11 @@ package struct BackupPruner {
   }
 
   private func removable(
-    among all: [Series], proven: Series, through provenRevision: Revision
-  ) -> [Series] {
+    among all: [BackupSeries], proven: BackupSeries, through provenRevision: Revision
+  ) -> [BackupSeries] {
     let covered = all.filter { $0 !== proven && $0.end <= provenRevision }
     // Keep the series before the verified one too, because a running restore may be reading it.
-    func order(_ series: Series) -> (Int, Revision, SeriesName) {
+    func order(_ series: BackupSeries) -> (Int, Revision, SeriesName) {
       (series.name.writer == proven.name.writer ? 1 : 0, series.end, series.name)
     }
     let idle = covered.filter { !isInUse($0, among: all) }
@@ -93,7 +93,7 @@ package struct BackupPruner {
 
   /// Returns true if the series' writer was active within the last day and has no complete later series, so it may
   /// still append to this one.
-  private func isInUse(_ series: Series, among all: [Series]) -> Bool {
+  private func isInUse(_ series: BackupSeries, among all: [BackupSeries]) -> Bool {
     let siblings = all.filter { $0.name.writer == series.name.writer }
     let times = siblings.flatMap { [$0.mark?.mark.written, $0.files.last?.label.written].compactMap(\.self) }
     guard let lastActive = times.latest else { return false }
@@ -105,14 +105,14 @@ package struct BackupPruner {
 
   /// Whether all timestamps of the series are before the cutoff. The rows' own timestamps are checked too, because the
   /// writer's clock may be slow.
-  private func hasEndedBeforeCutoff(_ series: Series) -> Bool {
+  private func hasEndedBeforeCutoff(_ series: BackupSeries) -> Bool {
     let fileTimes = series.files.flatMap { [$0.label.written, $0.label.time] }
     let markTimes = [series.mark?.mark.written, series.markedAsOf].compactMap(\.self)
     return (fileTimes + markTimes).allSatisfy(isBeforeCutoff)
   }
 
   /// False if part of the series cannot be read. Its last revision is then unknown, so it must be kept.
-  private func isReadable(_ series: Series) -> Bool {
+  private func isReadable(_ series: BackupSeries) -> Bool {
     let hasDamagedFile = series.faults.contains { $0.error.code == .damaged }
     return !hasDamagedFile && !repository.unreadable.contains { $0.path.hasPrefix(series.directory) }
   }
@@ -128,7 +128,7 @@ package struct BackupPruner {
     }
   }
 
-  private func remove(_ series: Series) throws {
+  private func remove(_ series: BackupSeries) throws {
     // Delete the newest file first, so that an interruption leaves no gap in the series.
     try repository.files.visitNewestFirst(in: series.directory, suffix: ".rows") { file in
       try LocalFiles.remove(file.path)
@@ -154,7 +154,7 @@ package struct BackupPruner {
     for day in obsoleteDays { try LocalFiles.remove(day) }
   }
 
-  private func hasKeptSuccessor(_ removed: Series) -> Bool {
+  private func hasKeptSuccessor(_ removed: BackupSeries) -> Bool {
     let kept = (repository.series[removed.keyspace] ?? []).filter { one in !series.contains { $0 === one } }
     return kept.contains { $0.name.writer == removed.name.writer && $0.end >= removed.end }
   }

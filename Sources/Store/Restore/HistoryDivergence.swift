@@ -4,7 +4,7 @@ import QuartetBase
 /// The sources of a restore hold divergent histories of one keyspace. Only an administrator can decide which is right.
 struct HistoryDivergence: Error {
   /// The sources that hold one of the histories.
-  struct Side {
+  struct HistoryBranch {
     /// The backup series, named as `--without` expects them.
     let series: [String]
     let hasSurvivors: Bool
@@ -26,13 +26,13 @@ struct HistoryDivergence: Error {
   let revision: Revision
   /// The sources that agree with the one chosen for the restore. It is empty if the chosen source's rows contradict its
   /// own digests.
-  let chosen: Side
-  let other: Side
+  let chosen: HistoryBranch
+  let other: HistoryBranch
 
   /// Returns the history that was probably abandoned: the one that has missed a membership change (it has the lower
   /// `era`), or else the one whose last change is older. Returns nil if the times are equal, unknown, or in the future,
   /// which indicates a wrong clock.
-  private func earlier(at now: WallTime) -> Side? {
+  private func earlier(at now: WallTime) -> HistoryBranch? {
     if chosen.era != other.era, !chosen.names.isEmpty { return chosen.era < other.era ? chosen : other }
     let chosenTime = chosen.lastChange.milliseconds
     let otherTime = other.lastChange.milliseconds

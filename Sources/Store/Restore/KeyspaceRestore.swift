@@ -11,7 +11,7 @@ import QuartetStorage
 /// later requests as undone and to collect later changes to the cluster metadata.
 ///
 /// A dry run (`--plan`) writes no state, and reads only what the report needs.
-final class KeyspaceRestore {
+final class KeyspaceRestorer {
   /// A restored cluster's revision numbers jump ahead to a multiple of this value, so that it reuses none of the old
   /// cluster's. See `newBase(above:of:)`.
   private static let revisionStep: UInt64 = 1 << 32
@@ -20,11 +20,11 @@ final class KeyspaceRestore {
   private static let revisionLimit: UInt64 = 1 << 46
 
   private let restoring: RestoreJob
-  private let sources: KeyspaceSources
+  private let sources: RestoreSourceSelector
   /// The state file being written, or nil in a dry run.
   private let file: RestoredStateFile?
   private let logTime: LogTime
-  private(set) var report: RestoreJob.Report
+  private(set) var report: RestoreJob.KeyspaceOutcome
 
   /// The new cluster skips all revisions after the recovery point, up to and including this one.
   private let lastSkippedRevision: Revision
@@ -36,7 +36,7 @@ final class KeyspaceRestore {
   private var position = Revision.zero
   private var floor = Revision.zero
   /// The digests that are still to be compared, ascending by revision.
-  private var witnesses: ArraySlice<KeyspaceSources.RecordedDigest> = []
+  private var witnesses: ArraySlice<RestoreSourceSelector.RecordedDigest> = []
 
   private var control: MetadataHistory
   /// The number of rows that distrusted principals wrote up to the recovery point, and the time of the last. Cluster
@@ -46,12 +46,12 @@ final class KeyspaceRestore {
 
   private var isSystem: Bool { sources.keyspace == ControlKey.keyspace }
 
-  init(_ sources: KeyspaceSources, in directory: String, _ restoring: RestoreJob) throws {
+  init(_ sources: RestoreSourceSelector, in directory: String, _ restoring: RestoreJob) throws {
     self.sources = sources
     self.restoring = restoring
     file = try restoring.isPlan ? nil : RestoredStateFile(of: sources.keyspace, in: directory, files: restoring.files)
     control = MetadataHistory(distrusting: restoring.distrusted)
-    report = RestoreJob.Report(keyspace: sources.keyspace)
+    report = RestoreJob.KeyspaceOutcome(keyspace: sources.keyspace)
 
     ownRevision = try Self.newBase(above: sources.plausibleLastRevision, of: sources.keyspace)
     lastSkippedRevision = Revision(ownRevision.rawValue - 1)
@@ -81,7 +81,7 @@ final class KeyspaceRestore {
 
   /// Reads the chosen source to its end, and then every other source that goes further.
   /// - Throws: ``HistoryDivergence`` if a digest does not match. That happens before any request is reported as undone.
-  func restore(_ choice: KeyspaceSources.Choice) throws {
+  func restore(_ choice: RestoreSourceSelector.SelectedSource) throws {
     prepare(for: choice)
     let rowsInAll = (choice.source as? BackupFileChain)?.rowCount
     var rowsRead = 0
@@ -100,7 +100,7 @@ final class KeyspaceRestore {
     if position < sources.known { warnOfGap(through: sources.known) }
   }
 
-  private func prepare(for choice: KeyspaceSources.Choice) {
+  private func prepare(for choice: RestoreSourceSelector.SelectedSource) {
     let point = choice.revision
     let outline = choice.source.outline
     let outlines = sources.ranked.map(\.outline)
@@ -126,7 +126,7 @@ final class KeyspaceRestore {
   }
 
   /// Restores the part of `batch` up to the recovery point, and marks the rest as undone.
-  private func take(_ batch: RowBatch, _ header: StateHeader, _ choice: KeyspaceSources.Choice) throws {
+  private func take(_ batch: RowBatch, _ header: StateHeader, _ choice: RestoreSourceSelector.SelectedSource) throws {
     let point = choice.revision
     if batch.after > position { warnOfGap(through: batch.after) }
 
@@ -150,7 +150,7 @@ final class KeyspaceRestore {
 
   // MARK: Up to the recovery point
 
-  private func keep(_ batch: RowBatch, from source: any RowSource) throws {
+  private func keep(_ batch: RowBatch, from source: any RestoreSource) throws {
     report.rows += batch.rows.count
     if let stamp = batch.rows.last?.stamp { report.time = stamp.time }
     if isSystem { control.takeThroughPoint(batch.rows) }
@@ -198,7 +198,7 @@ final class KeyspaceRestore {
     return remembered.keepUntil >= logTime
   }
 
-  private func compare(_ file: RestoredStateFile, from source: any RowSource, through revision: Revision) throws {
+  private func compare(_ file: RestoredStateFile, from source: any RestoreSource, through revision: Revision) throws {
     while let witness = witnesses.first, witness.digest.revision <= revision {
       let digest = witness.digest
       guard digest.setHash == file.header.setHash else {

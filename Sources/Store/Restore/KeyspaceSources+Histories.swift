@@ -5,11 +5,11 @@ import QuartetStorage
 
 /// Detects backup series whose history diverges from the chosen source's. That happens if a node's state was faulty, or
 /// if nodes ran from old copies of their disks.
-extension KeyspaceSources {
+extension RestoreSourceSelector {
   /// Checks that the other sources have the same history as `source`, and returns nil if they do. For each of them, it
   /// takes a last row at or before revision `limit` and looks for that row in `source`, which costs one file read.
-  func disagreement(with source: any RowSource, through limit: Revision) throws -> HistoryDivergence? {
-    var differing: [Series] = []
+  func disagreement(with source: any RestoreSource, through limit: Revision) throws -> HistoryDivergence? {
+    var differing: [BackupSeries] = []
     var first = limit
 
     for other in series {
@@ -32,7 +32,8 @@ extension KeyspaceSources {
   }
 
   func disagreement(
-    of differing: [Series], andSurvivors survivorsDiffer: Bool, with source: any RowSource, at revision: Revision
+    of differing: [BackupSeries], andSurvivors survivorsDiffer: Bool, with source: any RestoreSource,
+    at revision: Revision
   ) -> HistoryDivergence {
     let agreeing = series.filter { candidate in
       candidate.end >= revision && !differing.contains { $0.isCopy(of: candidate) }
@@ -44,11 +45,11 @@ extension KeyspaceSources {
       other: side(of: differing, withSurvivors: survivorsDiffer))
   }
 
-  private func side(of members: [Series], withSurvivors: Bool) -> HistoryDivergence.Side {
+  private func side(of members: [BackupSeries], withSurvivors: Bool) -> HistoryDivergence.HistoryBranch {
     let outline = withSurvivors ? survivors?.outline : nil
     let times = members.compactMap { $0.lastRowTime(through: $0.end) } + [outline?.time].compactMap(\.self)
     let headers = members.compactMap(\.files.last?.label.header) + [outline?.header].compactMap(\.self)
-    return HistoryDivergence.Side(
+    return HistoryDivergence.HistoryBranch(
       series: Set(members.map { $0.title(among: series) }).sorted(),
       hasSurvivors: withSurvivors,
       end: (members.map(\.end) + [outline?.end ?? .zero]).max() ?? .zero,
@@ -58,7 +59,7 @@ extension KeyspaceSources {
 
   /// Returns true if a series that goes further than `series` also contains `row`. The two then share one history, so
   /// the caller needs to check only the longer one for divergence.
-  private func isContinued(_ series: Series, after row: RowExport.RowFingerprint) throws -> Bool {
+  private func isContinued(_ series: BackupSeries, after row: RowExport.RowFingerprint) throws -> Bool {
     for case let chain as BackupFileChain in ranked where chain.series.reach > series.end && chain.hasKeys {
       let holdsRevision = chain.outline.floor < row.id.revision
       if holdsRevision, try Self.hasRow(row, of: nil, in: chain) { return true }
@@ -66,7 +67,7 @@ extension KeyspaceSources {
     return false
   }
 
-  private static func hasRow(_ row: RowExport.RowFingerprint, of time: WallTime?, in source: any RowSource) throws
+  private static func hasRow(_ row: RowExport.RowFingerprint, of time: WallTime?, in source: any RestoreSource) throws
     -> Bool
   {
     let revision = row.id.revision

@@ -1,14 +1,14 @@
 import QuartetBackup
 import QuartetBase
 
-extension KeyspaceSources {
+extension RestoreSourceSelector {
   /// The lowest (`floor`) and highest (`reach`) revision that any source can restore.
   private struct RestorableRange {
     let isEmpty: Bool
     let floor: Revision
     let reach: Revision
 
-    init(of sources: [any RowSource]) {
+    init(of sources: [any RestoreSource]) {
       let usable = sources.map(\.outline).filter(\.canRestoreAnything)
       isEmpty = usable.isEmpty
       floor = usable.map(\.floor).min() ?? .zero
@@ -17,7 +17,7 @@ extension KeyspaceSources {
   }
 
   /// Explains why no source can restore `point`, and what the operator can do.
-  func refusal(of point: RestoreJob.Point) -> ArchiveError {
+  func refusal(of point: RestoreJob.RequestedRecoveryPoint) -> ArchiveError {
     let coverage = RestorableRange(of: ranked)
     let range = "the revisions \(coverage.floor) to \(coverage.reach)"
 
@@ -49,7 +49,7 @@ extension KeyspaceSources {
   /// Builds the error that names the corrupt or missing file after the last restorable revision.
   private func refusalForGap(after coverage: RestorableRange) -> ArchiveError {
     let reach = coverage.reach
-    let fault = series.flatMap(\.faults).first { Series.lastRevision(inName: $0.path) > reach }
+    let fault = series.flatMap(\.faults).first { BackupSeries.lastRevision(inName: $0.path) > reach }
 
     let cause: String
     if let fault {

@@ -9,9 +9,9 @@ import QuartetReplica
 /// The sources are ranked by the last revision that they hold without a gap. Each in turn translates the recovery point
 /// into a revision, and the first that can restore that revision is chosen. If none can, the restore fails with the
 /// reason. Series numbers and writers' clocks do not decide which source is the most recent.
-struct KeyspaceSources {
-  struct Choice {
-    let source: any RowSource
+struct RestoreSourceSelector {
+  struct SelectedSource {
+    let source: any RestoreSource
     let revision: Revision
   }
 
@@ -20,7 +20,7 @@ struct KeyspaceSources {
     let name: String
     let digest: StateDigest
     /// The series that recorded the digest, or nil if it comes from a surviving node.
-    let series: Series?
+    let series: BackupSeries?
   }
 
   private static let unprovenGrowthMax: UInt64 = 1 << 32
@@ -30,15 +30,17 @@ struct KeyspaceSources {
   private static let markIntervalMax = Interval.seconds(90)
 
   let keyspace: String
-  let series: [Series]
-  let survivors: (any RowSource)?
+  let series: [BackupSeries]
+  let survivors: (any RestoreSource)?
   private let keys: [PrivateKey]
   /// False for a dry run that needs only the rows from the recovery point onwards.
   private let readsAllRows: Bool
   /// The sources in the order in which they are tried.
-  private(set) var ranked: [any RowSource] = []
+  private(set) var ranked: [any RestoreSource] = []
 
-  init(_ keyspace: String, series: [Series], survivors: (any RowSource)?, keys: [PrivateKey], readsAllRows: Bool) {
+  init(
+    _ keyspace: String, series: [BackupSeries], survivors: (any RestoreSource)?, keys: [PrivateKey], readsAllRows: Bool
+  ) {
     self.readsAllRows = readsAllRows
     self.keyspace = keyspace
     self.series = series
@@ -63,7 +65,7 @@ struct KeyspaceSources {
   /// but not finished, backing up later revisions.
   var seen: Revision {
     let ofStates = series.compactMap { $0.files.last?.label.header.revision }
-    let ofNames = series.flatMap(\.faults).map { Series.lastRevision(inName: $0.path) }
+    let ofNames = series.flatMap(\.faults).map { BackupSeries.lastRevision(inName: $0.path) }
     return ([known] + series.map(\.end) + ofStates + ofNames).max() ?? .zero
   }
 
@@ -86,7 +88,7 @@ struct KeyspaceSources {
     }
     let ordered = chains.map { (chain: $0, merit: Self.merit(of: $0)) }.sorted { $0.merit > $1.merit }
 
-    var sources: [any RowSource] = ordered.map(\.chain)
+    var sources: [any RestoreSource] = ordered.map(\.chain)
     if let survivors { sources.insert(survivors, at: 0) }
     ranked = sources.sorted { $0.outline.reach > $1.outline.reach }
   }
@@ -102,7 +104,7 @@ struct KeyspaceSources {
 
   /// Chooses a source, and verifies its files before restoring any. If one is corrupt, it chooses again without that
   /// file, so that another writer's file can replace it.
-  mutating func choose(_ point: RestoreJob.Point) throws -> Choice {
+  mutating func choose(_ point: RestoreJob.RequestedRecoveryPoint) throws -> SelectedSource {
     while true {
       let faultsBefore = faultCount
       let outcome = Result { try self.firstChoice(for: point) }
@@ -129,13 +131,13 @@ struct KeyspaceSources {
 
   /// Returns the revision after which reading starts. It is zero, except in a dry run from backups, which can skip
   /// ahead to just before the recovery point.
-  func start(of choice: Choice) -> Revision {
+  func start(of choice: SelectedSource) -> Revision {
     guard !readsAllRows, let chain = choice.source as? BackupFileChain else { return .zero }
     return chain.start(beforeLastRowThrough: choice.revision)
   }
 
   /// Returns the first of the ranked sources that can restore `point`.
-  private func firstChoice(for point: RestoreJob.Point) throws -> Choice {
+  private func firstChoice(for point: RestoreJob.RequestedRecoveryPoint) throws -> SelectedSource {
     guard !ranked.isEmpty || !series.isEmpty else {
       throw ArchiveError(
         .notThere, "the sources have no data for \(keyspace); use --keyspace to restore the others")
@@ -151,7 +153,7 @@ struct KeyspaceSources {
           .notThere,
           "\(keyspace) never had revision \(revision): an earlier restore left a gap in the revision numbers")
       }
-      return Choice(source: source, revision: revision)
+      return SelectedSource(source: source, revision: revision)
     }
     throw refusal(of: point)
   }
@@ -159,7 +161,7 @@ struct KeyspaceSources {
   /// Translates `point` into a revision, which `source` may not be able to restore. Returns nil if `point` is a time
   /// that the source cannot map to a revision.
   private func revision(
-    for point: RestoreJob.Point, in source: any RowSource, known: Revision
+    for point: RestoreJob.RequestedRecoveryPoint, in source: any RestoreSource, known: Revision
   ) throws -> Revision? {
     switch point {
     case .end:
@@ -190,7 +192,7 @@ struct KeyspaceSources {
 
   /// Verifies the backup files of `sources`, and drops the corrupt ones. It skips indexed files that end at or before
   /// `start`, which will not be read.
-  private func discardDamagedFiles(of sources: [any RowSource], readAfter start: Revision) {
+  private func discardDamagedFiles(of sources: [any RestoreSource], readAfter start: Revision) {
     for case let chain as BackupFileChain in sources {
       for link in chain.links where link.file.label.through > start || !link.file.isIndexed {
         link.series.discardIfDamaged(link.file)
@@ -202,7 +204,7 @@ struct KeyspaceSources {
 
   /// Returns the digests of all sources that the rows of `source` can be checked against, ascending
   /// by revision.
-  func witnesses(for source: any RowSource) -> [RecordedDigest] {
+  func witnesses(for source: any RestoreSource) -> [RecordedDigest] {
     var witnesses = series.flatMap { one in
       one.digests.map { RecordedDigest(name: one.name.node, digest: $0, series: one) }
     }

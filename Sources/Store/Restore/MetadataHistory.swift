@@ -6,7 +6,7 @@ import QuartetModel
 /// changes by principals that were named with `--distrust` are kept apart.
 struct MetadataHistory {
   /// The metadata keys that one principal changed after the recovery point.
-  struct Activity {
+  struct PrincipalChanges {
     var keys: Set<ControlKey> = []
     var isIgnored: Bool = false
   }
@@ -19,7 +19,7 @@ struct MetadataHistory {
   private(set) var ignored: RestoredMetadata.Rows = [:]
   /// The last writer of each row that changed after the recovery point.
   private(set) var writers: [ControlKey: String] = [:]
-  private(set) var activities: [String: Activity] = [:]
+  private(set) var activities: [String: PrincipalChanges] = [:]
   /// The rows at the recovery point that a distrusted principal wrote.
   private(set) var suspect: [ControlKey: Stamp] = [:]
 
@@ -45,7 +45,7 @@ struct MetadataHistory {
     let isIgnored = distrusts(writer) || owesRoleToDistrusted(writer)
 
     for (key, value) in changes {
-      activities[writer, default: Activity()].keys.insert(key)
+      activities[writer, default: PrincipalChanges()].keys.insert(key)
       writers[key] = writer
       if isIgnored {
         activities[writer]?.isIgnored = true

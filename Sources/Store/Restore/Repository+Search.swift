@@ -4,14 +4,14 @@ import QuartetStorage
 import QuartetSystem
 
 /// Finds the backups of each cluster under a path that the operator gave.
-extension Repository {
+extension BackupRepository {
   private static let searchDepth: Int = 3
   /// Limits the folders searched at each depth, in case the path is a large tree such as a home directory.
   private static let searchedFoldersMax: Int = 500
 
   /// Reads the backups of every cluster under `path`, which may also be a single cluster's directory. The result is
   /// sorted by the time of the last write, oldest first.
-  package static func all(in path: String, files: any Files = PosixFiles()) throws -> [Repository] {
+  package static func all(in path: String, files: any Files = PosixFiles()) throws -> [BackupRepository] {
     let path = try LocalFiles.absolute(path)
     let names: [String]
     do throws(StorageError) {
@@ -22,11 +22,11 @@ extension Repository {
     }
 
     var found = names.compactMap { name in
-      Identifier(name).map { Repository($0, in: "\(path)/\(name)", files) }
+      Identifier(name).map { BackupRepository($0, in: "\(path)/\(name)", files) }
     }
     var nested: [String] = []
     if found.isEmpty, let cluster = cluster(ofDirectory: path, files) {
-      found = [Repository(cluster, in: path, files)]
+      found = [BackupRepository(cluster, in: path, files)]
     } else {
       nested = repositories(below: path, files)
     }
@@ -47,7 +47,7 @@ extension Repository {
 
     var walk = RepositoryScanner(files)
     for directory in seriesDirectories(in: path, files) {
-      let labelled = walk.labelledFiles(below: directory, suffix: Series.fileSuffix)
+      let labelled = walk.labelledFiles(below: directory, suffix: BackupSeries.fileSuffix)
       if let file = labelled.lazy.compactMap({ try? RowFile($0) }).first { return file.label.cluster }
     }
     return nil

@@ -3,9 +3,9 @@ package import QuartetBase
 package import QuartetNetwork
 import QuartetReplica
 
-extension Repository {
+extension BackupRepository {
   /// The result of verifying a repository's files.
-  package struct Verdict {
+  package struct FileVerificationResult {
     package var fileCount = 0
     package var faults: [ArchiveError] = []
     /// Findings that are not faults, but are good to know.
@@ -18,8 +18,8 @@ extension Repository {
   /// private keys are given, it also checks that each file is encrypted to one of them.
   package func verify(
     _ keyspaces: [String], keys: [PrivateKey], progress: (Int) -> Void
-  ) throws -> Verdict {
-    var verdict = Verdict()
+  ) throws -> FileVerificationResult {
+    var verdict = FileVerificationResult()
     verdict.faults = unreadable.map(\.error)
     verdict.notes =
       nestedWarnings + indexFaults.map { "\($0); no data is lost, because index files only speed up reading" }
@@ -56,7 +56,9 @@ extension Repository {
   /// Reports each unusable file as a fault or a note. A corrupt file is always a fault. An unfinished file is only a
   /// note if other files, perhaps another writer's, hold its revisions, or if it was still being written when it was
   /// read or copied.
-  private func judgeUnusableFiles(of series: Series, among all: [Series], _ verdict: inout Verdict) {
+  private func judgeUnusableFiles(
+    of series: BackupSeries, among all: [BackupSeries], _ verdict: inout FileVerificationResult
+  ) {
     let hasGaps = !series.gaps.isEmpty
     let reach = hasGaps ? series.reach : all.map(\.reach).max() ?? .zero
 
@@ -65,7 +67,7 @@ extension Repository {
       let path = fault.path
       let error = fault.error
       let isUnfinished = error.code == .unfinished
-      let wasRepeated = Series.lastRevision(inName: path) <= reach
+      let wasRepeated = BackupSeries.lastRevision(inName: path) <= reach
 
       if !isUnfinished {
         verdict.faults.append(error)
@@ -85,7 +87,7 @@ extension Repository {
     verdict.notes.append("\(first); no data is lost, because other files have its revisions\(more)")
   }
 
-  private func reportGaps(of series: Series, _ verdict: inout Verdict) {
+  private func reportGaps(of series: BackupSeries, _ verdict: inout FileVerificationResult) {
     for gap in series.gaps {
       verdict.faults.append(
         ArchiveError(
@@ -96,7 +98,7 @@ extension Repository {
   }
 
   /// Reports a wrong key once for each set of recipients, not for every file.
-  private func checkKeys(_ keys: [PrivateKey], fit series: Series, _ verdict: inout Verdict) {
+  private func checkKeys(_ keys: [PrivateKey], fit series: BackupSeries, _ verdict: inout FileVerificationResult) {
     guard !keys.isEmpty else { return }
 
     var checkedRecipients: Set<[Digest]> = []
@@ -113,8 +115,8 @@ extension Repository {
   }
 
   /// Reports a fault if two series recorded different digests for the same revision. It stops at the first mismatch.
-  private func compareWriters(_ all: [Series], _ verdict: inout Verdict) {
-    var firstSeen: [Revision: (series: Series, digest: StateDigest)] = [:]
+  private func compareWriters(_ all: [BackupSeries], _ verdict: inout FileVerificationResult) {
+    var firstSeen: [Revision: (series: BackupSeries, digest: StateDigest)] = [:]
 
     for series in all {
       for digest in series.digests {
@@ -134,7 +136,7 @@ extension Repository {
     }
   }
 
-  private func checkMark(_ file: LabelledFile, _ verdict: inout Verdict) {
+  private func checkMark(_ file: LabelledFile, _ verdict: inout FileVerificationResult) {
     verdict.fileCount += 1
     do throws(ArchiveError) {
       _ = try BackupProgressMarker(file)
@@ -149,7 +151,7 @@ extension Repository {
 
   /// Records that a trial restore reached the last revision of these keyspaces, and that all their files were intact.
   /// Pruning requires such a record.
-  package func recordProof(of reports: [RestoreJob.Report], at now: WallTime) throws {
+  package func recordProof(of reports: [RestoreJob.KeyspaceOutcome], at now: WallTime) throws {
     let entries = reports.flatMap { report in
       let named = (series[report.keyspace] ?? []).filter { $0.name == report.series }
       return named.suffix(1).map {

@@ -3,7 +3,7 @@ package import QuartetBase
 import QuartetStorage
 
 /// The backups of one cluster in a repository, as the labels of their files describe them.
-package struct Repository {
+package struct BackupRepository {
   /// The folders of a cluster that are not keyspaces.
   private static let marksFolder = "marks"
   private static let proofsFolder = "proofs"
@@ -12,9 +12,9 @@ package struct Repository {
   package let directory: String
   let files: any Files
   /// The series of each keyspace, ascending by name.
-  package private(set) var series: [String: [Series]] = [:]
+  package private(set) var series: [String: [BackupSeries]] = [:]
   /// The folders that cannot be read. What they hold counts as missing.
-  package private(set) var unreadable: [FileFault] = []
+  package private(set) var unreadable: [UnusableFile] = []
   private(set) var indexFaults: [ArchiveError] = []
   /// Other repositories that lie inside this one. They are not read.
   package internal(set) var nested: [String] = []
@@ -52,13 +52,13 @@ package struct Repository {
   /// series is included without files, so that the loss is noticed. It is omitted if another series of the same writer
   /// reaches at least the same revision.
   private func readSeries(of keyspace: String, _ marks: LatestProgressMarkers, _ walk: inout RepositoryScanner)
-    -> [Series]
+    -> [BackupSeries]
   {
-    func read(_ name: SeriesName, _ walk: inout RepositoryScanner) -> [Series] {
-      Series.all(named: name, of: keyspace, in: self, mark: marks[keyspace, name], &walk)
+    func read(_ name: SeriesName, _ walk: inout RepositoryScanner) -> [BackupSeries] {
+      BackupSeries.all(named: name, of: keyspace, in: self, mark: marks[keyspace, name], &walk)
     }
 
-    var found: [Series] = []
+    var found: [BackupSeries] = []
     for name in walk.names(in: "\(directory)/\(keyspace)").compactMap({ SeriesName($0) }) {
       found += read(name, &walk)
     }

@@ -2,7 +2,7 @@ package import QuartetBackup
 import QuartetBase
 
 /// A file or folder of a repository that cannot be used.
-package struct FileFault {
+package struct UnusableFile {
   package let path: String
   package let error: ArchiveError
 }
@@ -11,7 +11,7 @@ package struct FileFault {
 /// the rest can be used.
 struct RepositoryScanner {
   private let files: any Files
-  private(set) var unreadable: [FileFault] = []
+  private(set) var unreadable: [UnusableFile] = []
   /// The indexes that could not be used. Their files were opened instead.
   private(set) var indexFaults: [ArchiveError] = []
 
@@ -47,7 +47,7 @@ struct RepositoryScanner {
       return try list(files)
     } catch {
       let message = "the folder '\(path)' cannot be read: \(error.systemText)"
-      unreadable.append(FileFault(path: path, error: ArchiveError(.unreadable, message)))
+      unreadable.append(UnusableFile(path: path, error: ArchiveError(.unreadable, message)))
       return []
     }
   }

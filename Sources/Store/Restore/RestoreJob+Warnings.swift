@@ -3,18 +3,18 @@ import QuartetBase
 
 /// Warnings about sources that a restore did not use, and about doubtful sources that it did use.
 extension RestoreJob {
-  func warningsOfUnusedFiles(in series: [Series], known: Revision) -> [String] {
+  func warningsOfUnusedFiles(in series: [BackupSeries], known: Revision) -> [String] {
     series.flatMap(\.faults).compactMap { fault in
       // An unfinished file is harmless unless its name shows revisions beyond the last known one.
       let isHarmless =
-        fault.error.code == .unfinished && Series.lastRevision(inName: fault.path) <= known
+        fault.error.code == .unfinished && BackupSeries.lastRevision(inName: fault.path) <= known
       return isHarmless ? nil : "\(fault.error); it was not used"
     }
   }
 
   /// Warns about each series that `--without` excludes, and each that `--writer` excludes although it has later
   /// revisions.
-  func warnOfSeriesLeftOut(_ report: inout Report, in cluster: Identifier) {
+  func warnOfSeriesLeftOut(_ report: inout KeyspaceOutcome, in cluster: Identifier) {
     guard points[report.keyspace] != nil else { return }
     let all = allSeries(of: report.keyspace, in: cluster)
 
@@ -34,7 +34,7 @@ extension RestoreJob {
     }
   }
 
-  func warningsOfEnd(of source: any RowSource, in keyspace: String, before time: WallTime) -> [String] {
+  func warningsOfEnd(of source: any RestoreSource, in keyspace: String, before time: WallTime) -> [String] {
     let until = source.outline.asOf ?? .zero
     guard until.milliseconds < time.milliseconds else { return [] }
     return [
@@ -44,7 +44,7 @@ extension RestoreJob {
   }
 
   /// Warns if the restore used an isolated supplier's backups or data directories, which an attacker may have forged.
-  func warningsOfIsolated(_ reports: [Report], _ survivors: [SurvivingNode]) -> [String] {
+  func warningsOfIsolated(_ reports: [KeyspaceOutcome], _ survivors: [SurvivingNode]) -> [String] {
     let isolated = reports.lazy.compactMap(\.access).first?.isolatedNodes ?? [:]
     var warnings: [String] = []
     for (store, node) in isolated {

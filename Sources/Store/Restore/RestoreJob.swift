@@ -14,11 +14,11 @@ import QuartetWire
 ///
 /// 1. It gathers the sources. The survivors together are one source, a ``SurvivingHistory``. Each
 ///    series of backups is another, a ``BackupFileChain``.
-/// 2. ``KeyspaceSources`` ranks them, and chooses the source and the revision for the ``Point``.
-/// 3. ``KeyspaceRestore`` writes the rows up to that revision, then scans later ones for requests and revocations.
+/// 2. ``RestoreSourceSelector`` ranks them, and chooses the source and the revision for the ``RequestedRecoveryPoint``.
+/// 3. ``KeyspaceRestorer`` writes the rows up to that revision, then scans later ones for requests and revocations.
 package struct RestoreJob {
   /// The recovery point that the operator has requested for a keyspace.
-  package enum Point: Hashable {
+  package enum RequestedRecoveryPoint: Hashable {
     /// The default: the last revision that any source knows of.
     case end
     /// `--time`: the last revision at or before this time.
@@ -28,7 +28,7 @@ package struct RestoreJob {
   }
 
   /// The outcome for one keyspace.
-  package struct Report {
+  package struct KeyspaceOutcome {
     package let keyspace: String
     /// The name of the chosen source. It is empty if the keyspace was left out.
     package var source = ""
@@ -62,7 +62,7 @@ package struct RestoreJob {
 
   package struct Outcome {
     package let cluster: Identifier
-    package let reports: [Report]
+    package let reports: [KeyspaceOutcome]
     /// Warnings that are not specific to one keyspace, such as backups that were not read.
     package let warnings: [String]
   }
@@ -70,11 +70,11 @@ package struct RestoreJob {
   /// The names of all keyspaces in display order: the nations, then `system`.
   package static let keyspaces = Nation.allCases.map(\.description) + ["system"]
 
-  package var repositories: [Repository] = []
+  package var repositories: [BackupRepository] = []
   package var nodeDirectories: [String] = []
   package var keys: [PrivateKey] = []
   /// The keyspaces to restore. The others begin empty.
-  package var points: [String: Point] = [:]
+  package var points: [String: RequestedRecoveryPoint] = [:]
   /// If this is set, only the backups of that node are used.
   package var writer: String?
   /// The series or nodes to exclude (`--without`), named as in the error about divergent histories.
@@ -130,10 +130,11 @@ package struct RestoreJob {
     }
   }
 
-  private func restoreAll(of cluster: Identifier, _ survivors: [SurvivingNode], in directory: String) throws -> [Report]
+  private func restoreAll(of cluster: Identifier, _ survivors: [SurvivingNode], in directory: String) throws
+    -> [KeyspaceOutcome]
   {
     // Restore `system` first. It is small, so a problem with the new cluster's administrators is reported early.
-    var reports: [Report] = []
+    var reports: [KeyspaceOutcome] = []
     for keyspace in Self.keyspaces.reversed() {
       var report = try restore(keyspace, selectedSeries(of: keyspace, in: cluster), survivors, in: directory)
       warnOfSeriesLeftOut(&report, in: cluster)
@@ -181,22 +182,24 @@ package struct RestoreJob {
       "there are backups of several clusters; name the directory of one:" + choices.joined())
   }
 
-  func allSeries(of keyspace: String, in cluster: Identifier) -> [Series] {
+  func allSeries(of keyspace: String, in cluster: Identifier) -> [BackupSeries] {
     repositories.filter { $0.cluster == cluster }.flatMap { $0.series[keyspace] ?? [] }
   }
 
-  private func selectedSeries(of keyspace: String, in cluster: Identifier) -> [Series] {
+  private func selectedSeries(of keyspace: String, in cluster: Identifier) -> [BackupSeries] {
     allSeries(of: keyspace, in: cluster).filter(isSelected)
   }
 
-  private func sources(of keyspace: String, _ series: [Series], survivors: (any RowSource)?) -> KeyspaceSources {
+  private func sources(of keyspace: String, _ series: [BackupSeries], survivors: (any RestoreSource)?)
+    -> RestoreSourceSelector
+  {
     // Even a dry run reads all rows of `system`, to rebuild the cluster metadata. With `--distrust` it reads all rows
     // of every keyspace, to count the distrusted writes.
     let readsAllRows = !isPlan || keyspace == ControlKey.keyspace || !distrusted.isEmpty
-    return KeyspaceSources(keyspace, series: series, survivors: survivors, keys: keys, readsAllRows: readsAllRows)
+    return RestoreSourceSelector(keyspace, series: series, survivors: survivors, keys: keys, readsAllRows: readsAllRows)
   }
 
-  func isSelected(_ series: Series) -> Bool {
+  func isSelected(_ series: BackupSeries) -> Bool {
     let isOfWriter = writer == nil || series.name.node == writer
     return isOfWriter && !leftOut.contains(where: series.hasTitle)
   }
@@ -235,16 +238,16 @@ package struct RestoreJob {
   // MARK: Restoring one keyspace
 
   private func restore(
-    _ keyspace: String, _ series: [Series], _ survivors: [SurvivingNode], in directory: String
-  ) throws -> Report {
+    _ keyspace: String, _ series: [BackupSeries], _ survivors: [SurvivingNode], in directory: String
+  ) throws -> KeyspaceOutcome {
     var warnings: [String] = []
     let history = try SurvivingHistory(of: keyspace, among: survivors) { warnings.append($0) }
 
-    func attempt() throws -> Report {
+    func attempt() throws -> KeyspaceOutcome {
       try restore(from: sources(of: keyspace, series, survivors: history), in: directory)
     }
 
-    var report: Report
+    var report: KeyspaceOutcome
     do {
       report = try attempt()
     } catch let disagreement as HistoryDivergence {
@@ -264,9 +267,9 @@ package struct RestoreJob {
     return report
   }
 
-  private func restore(from sources: KeyspaceSources, in directory: String) throws -> Report {
+  private func restore(from sources: RestoreSourceSelector, in directory: String) throws -> KeyspaceOutcome {
     guard let point = points[sources.keyspace] else {
-      let empty = try KeyspaceRestore(sources, in: directory, self)
+      let empty = try KeyspaceRestorer(sources, in: directory, self)
       try empty.finish()
       return empty.report
     }
@@ -275,7 +278,7 @@ package struct RestoreJob {
     let choice = try sources.choose(point)
     if let found = try sources.disagreement(with: choice.source, through: choice.revision) { throw found }
 
-    let work = try KeyspaceRestore(sources, in: directory, self)
+    let work = try KeyspaceRestorer(sources, in: directory, self)
     try work.restore(choice)
     try work.finish()
 

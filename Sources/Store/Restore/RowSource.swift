@@ -4,7 +4,7 @@ import QuartetReplica
 import QuartetStorage
 
 /// A history that one keyspace can be restored from: a ``BackupFileChain`` or the ``SurvivingHistory``.
-protocol RowSource {
+protocol RestoreSource {
   var outline: RestoreSourceSummary { get }
 
   /// Returns the last revision at or before `time`, or nil if the stored timestamps do not determine it.

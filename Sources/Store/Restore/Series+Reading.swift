@@ -3,18 +3,19 @@ import QuartetBase
 import QuartetModel
 import QuartetStorage
 
-extension Series {
+extension BackupSeries {
   /// Reads the labels in one directory, and returns at least one series.
   ///
   /// A writer that finds its storage empty may begin again under a name that it has used before. If
   /// the two storages are then copied together, one directory holds two series.
   static func all(
-    named name: SeriesName, of keyspace: String, in repository: Repository, mark: LatestProgressMarkers.MarkerEntry?,
+    named name: SeriesName, of keyspace: String, in repository: BackupRepository,
+    mark: LatestProgressMarkers.MarkerEntry?,
     _ walk: inout RepositoryScanner
-  ) -> [Series] {
+  ) -> [BackupSeries] {
     let directory = "\(repository.directory)/\(keyspace)/\(name)"
     var filesByBeginning: [Int64: [RowFile]] = [:]
-    var faults: [FileFault] = []
+    var faults: [UnusableFile] = []
 
     func read(_ file: LabelledFile) throws(ArchiveError) -> RowFile {
       let rowFile = try RowFile(file)
@@ -33,14 +34,14 @@ extension Series {
         let rowFile = if let trusted { trusted } else { try read(file.withoutIndex) }
         filesByBeginning[rowFile.label.began.milliseconds, default: []].append(rowFile)
       } catch {
-        faults.append(FileFault(path: file.path, error: error))
+        faults.append(UnusableFile(path: file.path, error: error))
       }
     }
 
     var all = filesByBeginning.map { began, files in
-      Series(name, of: keyspace, began: began, in: directory, files: files.reversed())
+      BackupSeries(name, of: keyspace, began: began, in: directory, files: files.reversed())
     }
-    if all.isEmpty { all = [Series(name, of: keyspace, began: 0, in: directory, files: [])] }
+    if all.isEmpty { all = [BackupSeries(name, of: keyspace, began: 0, in: directory, files: [])] }
     all.sort { ($0.end, $0.began) < ($1.end, $1.began) }
 
     // If the directory holds several series, nothing shows which of them the mark (progress file) and the unreadable

@@ -5,7 +5,7 @@ import QuartetReplica
 import QuartetStorage
 
 /// A backup series: one writer's full copy of a keyspace, and the incremental files that follow it.
-package final class Series {
+package final class BackupSeries {
   static let fileSuffix = ".rows"
   /// The cap on a revision that is parsed from a file's name. No checksum covers the name, so it could hold any number.
   private static let revisionInNameMax: UInt64 = 1 << 47
@@ -27,7 +27,7 @@ package final class Series {
   /// The files, ascending by their first revision.
   package private(set) var files: [RowFile] = []
   /// The files that cannot be used.
-  package private(set) var faults: [FileFault] = []
+  package private(set) var faults: [UnusableFile] = []
   /// The paths of intact files whose label differs from the copy in their index.
   private(set) var misindexed: [String] = []
   private var checkedPaths: Set<String> = []
@@ -54,7 +54,7 @@ package final class Series {
 
   /// Records the series' latest mark (progress file) and its unusable files. Either can show that the series once held
   /// later revisions than its readable files do, in which case `end` is increased.
-  func take(_ mark: LatestProgressMarkers.MarkerEntry?, _ faults: [FileFault]) {
+  func take(_ mark: LatestProgressMarkers.MarkerEntry?, _ faults: [UnusableFile]) {
     self.mark = mark
     self.faults = faults
 
@@ -90,7 +90,7 @@ package final class Series {
         misindexed.append(file.path)
         add([own])
       } else {
-        faults.append(FileFault(path: file.path, error: error))
+        faults.append(UnusableFile(path: file.path, error: error))
       }
     }
   }
@@ -178,14 +178,14 @@ package final class Series {
   // MARK: Among other series
 
   /// Whether `other` is the same series, found in another repository.
-  func isCopy(of other: Series) -> Bool { name == other.name && began == other.began }
+  func isCopy(of other: BackupSeries) -> Bool { name == other.name && began == other.began }
 
   private var plainTitle: String { "\(keyspace)/\(name)" }
   private var fullTitle: String { "\(plainTitle)@\(began)" }
 
   /// Returns the name by which `--without` selects this series. It includes the start time if another series in `all`
   /// has the same name.
-  func title(among all: [Series]) -> String {
+  func title(among all: [BackupSeries]) -> String {
     let hasNamesake = all.contains { $0.name == name && !$0.isCopy(of: self) }
     return hasNamesake ? fullTitle : plainTitle
   }

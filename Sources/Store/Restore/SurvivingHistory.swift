@@ -12,7 +12,7 @@ import QuartetWire
 /// It begins with the furthest state, which is known to be committed (`outline.certain`). Of the
 /// logs that agree with that state, the one with the highest last term wins, then the longest. All
 /// of that log is applied (`outline.reach`), because any of it may have been acknowledged.
-final class SurvivingHistory: RowSource {
+final class SurvivingHistory: RestoreSource {
   private typealias Replica = SurvivingNode.Replica
 
   private(set) var outline = RestoreSourceSummary(name: "the survivors")
@@ -24,7 +24,7 @@ final class SurvivingHistory: RowSource {
   /// Returns nil if no survivor has a state that can be used.
   init?(of keyspace: String, among survivors: [SurvivingNode], warn: (String) -> Void) throws {
     let replicas = survivors.compactMap { $0.replica(of: keyspace) }
-    guard let states = try SurvivingStates(of: keyspace, among: replicas, warn: warn) else {
+    guard let states = try SurvivingStateFinder(of: keyspace, among: replicas, warn: warn) else {
       return nil
     }
     owner = states.furthest.replica

@@ -8,7 +8,7 @@ import QuartetWire
 
 /// Finds the most advanced state of one keyspace among the surviving nodes. A node applies only committed entries, so
 /// everything in that state is committed.
-struct SurvivingStates {
+struct SurvivingStateFinder {
   struct OpenState {
     let replica: SurvivingNode.Replica
     let state: any StateStore

@@ -37,7 +37,7 @@ public struct AsideDirectory: Sendable {
   /// Opens the directory for a command that runs alongside the node. SQLite's locks are bypassed, because the node may
   /// still have a set-aside state open.
   public init(readingBesideNode directory: String) {
-    self.init(directory, UnlockedFiles(PosixFiles()))
+    self.init(directory, NonLockingFileOpener(PosixFiles()))
   }
 
   private func path(_ aside: SetAside, _ suffix: String) -> String { path(aside.id, suffix) }
@@ -151,7 +151,7 @@ public struct AsideDirectory: Sendable {
 
 /// Opens files without the locks that keep two processes out of one database. Use it only for a database that will
 /// never be written again.
-private final class UnlockedFiles: Files {
+private final class NonLockingFileOpener: Files {
   private let files: any Files
 
   init(_ files: any Files) { self.files = files }

@@ -9,7 +9,7 @@ internal import QuartetWire
 /// so a corrupt one cannot stop it.
 package struct TruncatedFiles {
   /// The name `truncated-NUMBER-KEYSPACE-FROM-THROUGH-HASH`, which identifies even a file that is unreadable.
-  package struct Name: Hashable {
+  package struct FileName: Hashable {
     fileprivate static let prefix = "truncated"
 
     /// A sequence number, which orders the files by age without relying on a clock.
@@ -49,11 +49,11 @@ package struct TruncatedFiles {
     self.files = files
   }
 
-  private func path(_ name: Name) -> String { "\(directory)/\(name.file)" }
+  private func path(_ name: FileName) -> String { "\(directory)/\(name.file)" }
 
   /// Returns the names of the truncation files, oldest first.
-  package func list() throws(StorageError) -> [Name] {
-    try files.list(directory).compactMap(Name.init(file:)).sorted { $0.number < $1.number }
+  package func list() throws(StorageError) -> [FileName] {
+    try files.list(directory).compactMap(FileName.init(file:)).sorted { $0.number < $1.number }
   }
 
   // MARK: The node's side
@@ -62,7 +62,7 @@ package struct TruncatedFiles {
   func keep(_ entries: [Entry], of keyspace: String) throws(StorageError) {
     guard let first = entries.first, let last = entries.last else { return }
     let known = try list()
-    let name = Name(
+    let name = FileName(
       number: (known.last?.number ?? 0) + 1, keyspace: keyspace, from: first.index.rawValue,
       through: last.index.rawValue, hash: String(last.hash.description.prefix(8)))
     if known.contains(where: { $0.id == name.id }) { return try files.syncDirectory(directory) }
@@ -72,7 +72,7 @@ package struct TruncatedFiles {
       throw .full(what: "truncated commands")
     }
     // Always use the same temporary name, so that crashes leave at most one stray file.
-    let unfinished = "\(directory)/\(Name.prefix).unfinished"
+    let unfinished = "\(directory)/\(FileName.prefix).unfinished"
     do throws(StorageError) {
       try notes.write(writer.bytes, to: path(name), by: unfinished)
     } catch {
@@ -83,8 +83,8 @@ package struct TruncatedFiles {
 
   /// Deletes the oldest files until the size and count limits are met, and returns their names. A failed deletion is
   /// retried by the next call.
-  func trim(to bytesMax: Int) -> [Name] {
-    var (bytes, dropped) = (Int64(0), [Name]())
+  func trim(to bytesMax: Int) -> [FileName] {
+    var (bytes, dropped) = (Int64(0), [FileName]())
     for (newer, name) in ((try? list()) ?? []).reversed().enumerated() {
       if let file = try? files.open(path(name), .readOnly) {
         bytes += (try? file.size()) ?? 0
@@ -100,7 +100,7 @@ package struct TruncatedFiles {
   // MARK: The operator's side
 
   /// Returns a file's commands in order, stopping at the first corrupt record.
-  package func read(_ name: Name) throws(StorageError) -> (records: [Record], isDamaged: Bool) {
+  package func read(_ name: FileName) throws(StorageError) -> (records: [Record], isDamaged: Bool) {
     let (entries, problem) = GroupTable.readableEntries(try files.contents(of: path(name), limit: Self.bytesMax))
     let records = entries.map {
       Record(index: $0.index.rawValue, term: $0.term.rawValue, time: $0.header.wallTime, payload: $0.payload)
@@ -108,22 +108,22 @@ package struct TruncatedFiles {
     return (records, problem != nil || records.last?.index != name.through)
   }
 
-  package func noteExport(of name: Name, _ text: String) throws(StorageError) {
+  package func noteExport(of name: FileName, _ text: String) throws(StorageError) {
     try notes.write(Array(text.utf8), to: notes.path(name.id, AsideDirectory.Suffix.exported))
   }
 
   /// The note of the last export, if there was one.
-  package func export(of name: Name) throws(StorageError) -> String? { try notes.export(of: name.id) }
+  package func export(of name: FileName) throws(StorageError) -> String? { try notes.export(of: name.id) }
 
   /// Deletes the commands, and keeps `text` as the record of who did it and why.
-  package func discard(_ name: Name, _ text: String) throws(StorageError) {
+  package func discard(_ name: FileName, _ text: String) throws(StorageError) {
     try notes.write(Array(text.utf8), to: notes.path(name.id, AsideDirectory.Suffix.discarded))
     try files.delete(path(name))
     try files.syncDirectory(directory)
   }
 }
 
-extension TruncatedFiles.Name {
+extension TruncatedFiles.FileName {
   fileprivate init?(file: String) {
     // Count the last three fields from the end, because the keyspace's name before them may itself contain hyphens.
     let parts = file.split(separator: "-", omittingEmptySubsequences: false)

@@ -7,13 +7,13 @@ import QuartetWire
 /// Quartet tolerates disks that are rolled back to old copies only while a majority of each of these sets is healthy.
 /// The simulator keeps its faults within that limit.
 struct RestoreBound {
-  private struct Voters: Equatable {
+  private struct VoterSet: Equatable {
     /// The era (membership change number) of this set. The set applies until an entry of a later era is committed.
     let era: UInt32
     let stores: Set<Identifier>
   }
 
-  private var sets = ByGroup<[Voters]>([])
+  private var sets = ByGroup<[VoterSet]>([])
 
   init(_ genesis: Genesis) {
     for group in genesis.groups { add(group.configuration.with(era: genesis.era), to: group.group) }
@@ -26,7 +26,7 @@ struct RestoreBound {
   }
 
   mutating func add(_ stores: [Identifier], era: UInt32, to group: GroupID) {
-    let voters = Voters(era: era, stores: Set(stores))
+    let voters = VoterSet(era: era, stores: Set(stores))
     if !sets[group].contains(voters) { sets[group].append(voters) }
   }
 

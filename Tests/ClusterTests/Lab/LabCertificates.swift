@@ -6,13 +6,13 @@ import QuartetNetwork
 /// certificates, which `quartet cert` refuses to do.
 struct LabCertificates: Sendable {
   let directory: String
-  private let root: Issuer
-  private var authorities: [String: Issuer] = [:]
+  private let root: CertificateIssuer
+  private var authorities: [String: CertificateIssuer] = [:]
 
   init(in directory: String) throws {
     self.directory = directory
     try LabFiles.run("mkdir", "-p", directory)
-    root = try Issuer(rootOf: "lab.test", Validity(days: 400))
+    root = try CertificateIssuer(rootOf: "lab.test", Validity(days: 400))
     try LabFiles.write(root.certificate.pem, to: "\(directory)/root.pem")
     for supplier in ["a", "b", "c", "health"] { try makeAuthority(of: supplier) }
     try issue("health", "person/operator")
@@ -23,7 +23,7 @@ struct LabCertificates: Sendable {
     let key = try PrivateKey()
     let certificate = try root.authority(
       of: "\(supplier).lab.test", .key(key), Validity(days: 300), ofAdministrators: supplier == "health")
-    authorities[supplier] = Issuer(certificate, key: key)
+    authorities[supplier] = CertificateIssuer(certificate, key: key)
     try LabFiles.write(certificate.pem, to: files(supplier).certificate)
   }
 

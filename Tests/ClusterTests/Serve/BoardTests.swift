@@ -46,11 +46,11 @@ struct BoardTests {
     let call = RequestContext(
       request: HTTPRequest(method: .get, path: "/board/call"), pass: try pass(role), base: "", cluster: store.erased,
       timeout: .seconds(60))
-    return try await CallDetails(call).json(of: task, near: .england)
+    return try await CallDetailsBuilder(call).json(of: task, near: .england)
   }
 
   private func event(as role: String = "dispatch", of service: Service? = nil) async throws -> JSONValue {
-    var view = BoardView()
+    var view = BoardSnapshot()
     await view.refresh(service ?? self.service, from: store)
     return try JSONValue(parsing: Array(view.event(for: try pass(role)).dropFirst("data: ".count)))
   }

@@ -98,7 +98,7 @@ struct FHIRCaller: Sendable {
   func call(_ path: String, _ values: JSONValue, as id: Identifier = .random(), _ headers: [String] = []) async throws
     -> Answer
   {
-    let inputs = try #require(Operation.all.first { path.hasSuffix("$\($0.name)") }).inputs
+    let inputs = try #require(FHIROperation.all.first { path.hasSuffix("$\($0.name)") }).inputs
     let parameters = (values.members ?? []).flatMap { given in
       let member = inputs.first { $0.name == given.name }?.member ?? "valueString"
       return (given.value.array ?? [given.value]).map {

@@ -14,21 +14,21 @@ struct LoadSheddingTests {
     return HTTPRequest(method: HTTPMethod(words[0]), path: "/fhir/R4/" + words[1], query: words.dropFirst(2).first)
   }
 
-  private func lane(_ caller: String, _ path: String) -> ReadLane {
+  private func lane(_ caller: String, _ path: String) -> ReadQueueID {
     let request = request("GET \(path)")
-    return ReadLane(of: request, Urgency(request, at: .fhir), by: Principal("a/service/\(caller)"))
+    return ReadQueueID(of: request, RequestPriority(request, at: .fhir), by: Principal("a/service/\(caller)"))
   }
 
   /// Returns the reads that were shed.
   @discardableResult
-  private func add(_ count: Int, _ lane: ReadLane, to queue: inout FairQueue<ReadLane>) -> [ReadLane] {
+  private func add(_ count: Int, _ lane: ReadQueueID, to queue: inout FairQueue<ReadQueueID>) -> [ReadQueueID] {
     (0..<count).flatMap { _ in queue.add(lane, to: lane, at: now).shed }
   }
 
   @Test("A read that waits behind hanging ones is shed although no other comes or ends", .timeLimit(.minutes(5)))
   func overdueRead() async {
     let scheduler = ReadScheduler()
-    let lane = ReadLane(caller: nil, pool: ReadLane.Pool(isUrgent: false, nation: .wales))
+    let lane = ReadQueueID(caller: nil, pool: ReadQueueID.ConcurrencyPool(isUrgent: false, nation: .wales))
     for _ in 0..<lane.pool.places / 2 { scheduler.schedule(in: lane) { #expect($0) } }
     let (verdicts, sink) = AsyncStream<Bool>.makeStream()
     scheduler.schedule(in: lane) { sink.yield($0) }
@@ -37,7 +37,7 @@ struct LoadSheddingTests {
 
   @Test("Queues, open calls and allergies are urgent, and a read that is POSTed is still a read")
   func urgency() {
-    let expected: [Urgency: [String]] = [
+    let expected: [RequestPriority: [String]] = [
       .operation: ["POST Task/1/$claimTask", "POST Encounter/$takeCall"],
       .write: ["POST Observation", "PUT Patient/1", "POST /"],
       .urgentRead: [
@@ -47,13 +47,13 @@ struct LoadSheddingTests {
       .read: ["GET Encounter?patient=1", "POST Patient/1/$everything", "POST Patient/$match", "GET Task/1/_history"],
     ]
     for (urgency, lines) in expected {
-      for line in lines { #expect(Urgency(request(line), at: .fhir) == urgency, "\(line)") }
+      for line in lines { #expect(RequestPriority(request(line), at: .fhir) == urgency, "\(line)") }
     }
   }
 
   @Test("A flood leaves places to other callers, to urgent reads and to other nations")
   func places() {
-    var queue = FairQueue<ReadLane>()
+    var queue = FairQueue<ReadQueueID>()
     for path in ["Patient/1", "Task?dispatch-queue=england/RX6"] { add(1_000, lane("heavy", path), to: &queue) }
     for other in [lane("light", "Patient/1"), lane("heavy", "Task/1"), lane("heavy", "Task?dispatch-queue=wales/RT4")] {
       #expect(queue.add(other, to: other, at: now).started == [other])
@@ -63,7 +63,7 @@ struct LoadSheddingTests {
 
   @Test("The heaviest caller's reads are shed first and urgent ones last, and a free place goes to the lightest")
   func order() {
-    var queue = FairQueue<ReadLane>()
+    var queue = FairQueue<ReadQueueID>()
     let (heavy, busy, light) = (lane("heavy", "Patient/1"), lane("busy", "Patient/1"), lane("light", "Patient/1"))
     #expect((add(200, heavy, to: &queue) + add(30, busy, to: &queue) + add(2, light, to: &queue)).isEmpty)
     #expect(queue.finish(in: heavy, at: now).started == [light])
@@ -75,7 +75,7 @@ struct LoadSheddingTests {
 
   @Test("Reads yield while operations are slow and wait for threads, but not for a slow disk", arguments: [0, 5])
   func congestion(delay: Int64) {
-    var queue = FairQueue<ReadLane>()
+    var queue = FairQueue<ReadQueueID>()
     let (polls, arrived) = (lane("desk", "Task/1"), now - .seconds(1))
     for _ in 0..<20 {
       queue.congestion.noteOperation(arrived: arrived, started: arrived + .milliseconds(delay), ended: now)
@@ -86,7 +86,7 @@ struct LoadSheddingTests {
 
   @Test("Waiting is bounded in time")
   func bounds() {
-    var queue = FairQueue<ReadLane>()
+    var queue = FairQueue<ReadQueueID>()
     let reads = lane("desk", "Patient/1")
     add(20, reads, to: &queue)
     let late = queue.finish(in: reads, at: now + .seconds(2))

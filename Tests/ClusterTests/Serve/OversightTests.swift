@@ -263,7 +263,8 @@ struct OversightTests {
       let request = HTTPRequest(method: .get, path: "/board/call", headers: headers)
       let call = RequestContext(
         request: request, pass: nil, base: "", cluster: store, timeout: .seconds(60), oversight: oversight)
-      return try await CallDetails(call).json(of: #require(ResourceID(String(task.dropFirst(5)))), near: .england)
+      return try await CallDetailsBuilder(call).json(
+        of: #require(ResourceID(String(task.dropFirst(5)))), near: .england)
     }
     let closed = try await details([:])
     #expect(

@@ -62,7 +62,7 @@ struct RefinedSearchTests {
 
   @Test("A date filter looks at every choice of its element that holds a time")
   func dateChoices() {
-    for type in Capabilities.types {
+    for type in CapabilityStatementBuilder.types {
       let elements = ResourceValidator.elements(of: type)
       let resource = JSONValue.object(elements.keys.map { JSONMember($0, .string($0)) })
       for filter in SearchRefinement.Filter.all(of: type) where filter.kind == .date {
@@ -99,7 +99,7 @@ struct RefinedSearchTests {
 
   @Test("Every parameter that narrows a search looks at a member that its type has in R4")
   func members() {
-    for type in Capabilities.types {
+    for type in CapabilityStatementBuilder.types {
       let resource = JSONValue.object(ResourceValidator.elements(of: type).keys.map { JSONMember($0, "x") })
         .with("resourceType", .string(type))
       for filter in SearchRefinement.Filter.all(of: type) {

@@ -101,7 +101,7 @@ struct RouteExpectations {
         }
       }
     case .type:
-      return try Capabilities.types.flatMap(Search.all).flatMap(probes)
+      return try CapabilityStatementBuilder.types.flatMap(SearchDefinition.all).flatMap(probes)
         + patients.map { post("Patient?identifier=\($0.number)", try $0.details) }
     case .searchByForm: return patients.map { post("Patient/_search?identifier=\($0.number)", nil) }
     case .match:
@@ -125,7 +125,7 @@ struct RouteExpectations {
     }
   }
 
-  private func probes(of search: Search) throws -> [RouteProbe] {
+  private func probes(of search: SearchDefinition) throws -> [RouteProbe] {
     let name = search.parameters[0].name
     let (people, calls) = (names("Patient"), names("Encounter"))
     let table: [String: [String]] = [
@@ -142,14 +142,14 @@ struct RouteExpectations {
       var probe = RouteProbe(path: Self.base + "\(search.type)?\(name)=\(value)&_include=*")
       probe.isQueue = name.hasSuffix("-queue") || name == "outbox"
       if name == "pharmacy" { probe.ofRestricted = [.drug, .allergy] }
-      return search.type == AuditEvents.type ? .empty(probe.path + "&_count=5", isPublic: false) : probe
+      return search.type == AuditEventEndpoint.type ? .empty(probe.path + "&_count=5", isPublic: false) : probe
     }
   }
 
   /// Every operation, PUT and DELETE on one of the given resources of its type.
   func writes(on targets: [String]) -> [RouteProbe] {
     func target(_ type: String) -> String { targets.first { $0.hasPrefix(type + "/") } ?? "\(type)/none" }
-    var probes = Operation.all.map { operation in
+    var probes = FHIROperation.all.map { operation in
       #expect(Self.operations.contains(operation.name[...]), "\(operation.name) has no expectation")
       return RouteProbe(
         path: Self.base + (operation.takesID ? target(operation.type) : operation.type) + "/$\(operation.name)",

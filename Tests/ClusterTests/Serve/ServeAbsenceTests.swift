@@ -131,7 +131,7 @@ struct ServeAbsenceTests {
         try #require(Priority(.england, "C1")), at: R4.Location("the quay"))
       try await whole.perform(asking, as: EncounterLab.request())
     }
-    var view = BoardView()
+    var view = BoardSnapshot()
     for isCut in [true, false, true] {
       let store = EncounterStore { [keyspaces] in
         LateKeyspace(keyspaces[$0]!, isLate: isCut && $0 == .wales, isAway: true)
@@ -153,7 +153,7 @@ struct ServeAbsenceTests {
       try #require(Priority(.england, "C1")), at: R4.Location("the quay"))
     let task = try #require(try await whole.perform(asking, as: EncounterLab.request()).result.task)
     let store = EncounterStore { [keyspaces] in LateKeyspace(keyspaces[$0]!, isLate: $0 == .wales, isAway: true) }
-    var view = BoardView()
+    var view = BoardSnapshot()
     await view.refresh(english, from: store)
 
     let rights = try #require(Role.builtIn.first { $0.name == "dispatch" }).rights
@@ -165,7 +165,7 @@ struct ServeAbsenceTests {
       let call = RequestContext(
         request: HTTPRequest(method: .get, path: "/board/call"), pass: pass, base: "", cluster: store.erased,
         timeout: .seconds(10))
-      let place = try await CallDetails(call).json(of: task, near: .england)["place"]
+      let place = try await CallDetailsBuilder(call).json(of: task, near: .england)["place"]
       if role == "dispatch" {
         #expect(lists.contains("last known: the quay") && lists.contains("Fall"), "\(lists)")
         #expect(place == ["lines": ["last known: the quay"]])

@@ -83,7 +83,7 @@ struct ServeSilenceTests {
     let moved = try await nations.store.mutualAid(MutualAid(task, to: english, reason: "nearer"), as: nations.request)
       .result.id
     nations.silence(.wales)
-    var view = BoardView()
+    var view = BoardSnapshot()
     await view.refresh(english, from: nations.store)
     let event = String(decoding: try view.event(for: nil), as: UTF8.self)
     #expect(event.contains(moved.text) && !event.contains("problem"))
@@ -96,7 +96,7 @@ struct ServeSilenceTests {
       let call = RequestContext(
         request: HTTPRequest(method: .get, path: "/board/queues"), pass: pass, base: "", cluster: nations.store.erased,
         timeout: .seconds(1))
-      return await Board.queues(call)
+      return await BoardEndpoint.queues(call)
     }
     #expect(await menu(for: nil) == ["queues": [], "silent": ["wales"], "refused": []])
     let stranger = AuthenticatedCaller(caller: Caller(try #require(Principal("a/token/desk"))), rules: AccessRules())
@@ -111,7 +111,7 @@ struct ServeSilenceTests {
       return "\(response.status.code) \(String(decoding: response.body, as: UTF8.self))"
     }
     func banner(of nation: Nation) async throws -> String? {
-      var view = BoardView()
+      var view = BoardSnapshot()
       await view.refresh(Service(nation, "RT4")!, from: nations.store)
       await view.addTrouble(of: nation, from: troubles)
       return try JSONValue(parsing: Array(view.event(for: nil).dropFirst("data: ".count)))["trouble"]?.string

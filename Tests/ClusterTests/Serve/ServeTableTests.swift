@@ -287,7 +287,7 @@ extension ClusterScenarios {
             #expect(try await (caller.send(method, path).status != 405) == claimed.contains(code), "\(code) \(type)")
           }
         }
-        let filters = Capabilities.types.flatMap { type in
+        let filters = CapabilityStatementBuilder.types.flatMap { type in
           SearchRefinement.Filter.all(of: type).map { "\(type) \($0.name)" }
         }
         // OversightTests covers the search `AuditEvent purpose`, because break-glass access needs the confidentiality
@@ -329,7 +329,7 @@ extension ClusterScenarios {
       try await prescribing.prescriptions(for: call)
       try await calls.ends(of: call)
       let done = [calls, dispatch, booking, prescribing].flatMap(\.operations)
-      #expect(Set(done) == Set(Operation.all.map(\.name)))
+      #expect(Set(done) == Set(FHIROperation.all.map(\.name)))
 
       let opening = Sample.opening().with("newPatient", nil).with("patient", .string(patient))
       var incident: [String] = []
@@ -350,16 +350,16 @@ extension ClusterScenarios {
       let names = Set(
         LabFiles.text(of: "\(out)/names").split(separator: "\n").map { String($0.split(separator: "\"")[1]) })
       // The server must offer every operation except the import, whose validation is too lax for it.
-      #expect(names.count > 40 && names.subtracting(Operation.all.map(\.name)) == [StoreResources.name])
+      #expect(names.count > 40 && names.subtracting(FHIROperation.all.map(\.name)) == [StoreResources.name])
     }
 
     @Test("The page of the server names every operation and search")
     func page() {
       let page = LabFiles.text(of: Lab.package + "/Sources/Server/Serve/README.md")
       let privacy = LabFiles.text(of: Lab.package + "/cluster/PRIVACY.md")
-      for operation in Operation.all { #expect(page.contains("`\(operation.name)`"), "\(operation.name)") }
-      for search in Capabilities.types.flatMap(Search.all) {
-        let text = search.type == AuditEvents.type ? page + privacy : page
+      for operation in FHIROperation.all { #expect(page.contains("`\(operation.name)`"), "\(operation.name)") }
+      for search in CapabilityStatementBuilder.types.flatMap(SearchDefinition.all) {
+        let text = search.type == AuditEventEndpoint.type ? page + privacy : page
         for parameter in search.parameters { #expect(text.contains("\(parameter.name)="), "\(parameter.name)") }
       }
     }

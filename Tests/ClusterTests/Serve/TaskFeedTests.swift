@@ -47,7 +47,7 @@ struct TaskFeedTests {
   }
 
   private func next(_ feed: inout TaskFeed, as pass: AuthenticatedCaller? = nil) async throws -> Event {
-    var view = BoardView()
+    var view = BoardSnapshot()
     await view.refresh(service, from: store)
     let lines = String(decoding: try await feed.event(for: view, as: pass), as: UTF8.self).split(separator: "\n")
     func field(_ name: String) -> String? {
@@ -91,7 +91,7 @@ struct TaskFeedTests {
   @Test("A server that lags behind its caller sends heartbeats that keep the caller's position")
   func lagging() async throws {
     _ = try await caller.requestAmbulance()
-    var earlier = BoardView()
+    var earlier = BoardSnapshot()
     await earlier.refresh(service, from: store)
     _ = try await caller.requestAmbulance()
     var feed = try await feed()

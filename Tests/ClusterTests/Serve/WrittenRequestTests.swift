@@ -139,7 +139,7 @@ struct WrittenRequestTests {
   @Test("The OpenAPI document has every operation, and each example has the parameters that are needed")
   func openAPI() throws {
     let paths = try #require(OpenAPI.document(base: "")["paths"])
-    for operation in Operation.all {
+    for operation in FHIROperation.all {
       let route = paths["/" + operation.route.replacing("/ID/", with: "/{id}/")]?["post"]
       let example = try #require(route?["requestBody"]?["content"]?["application/fhir+json"]?["example"])
       #expect(throws: Never.self, "\(operation.name)") { try OperationArguments(example, for: operation.inputs) }

@@ -103,7 +103,7 @@ final class Region: Sendable {
 
   /// Returns the JSON of the server-sent event that the service's dispatch board would receive.
   func board(of service: Service = Region.ambulance) async throws -> JSONValue {
-    var view = BoardView()
+    var view = BoardSnapshot()
     await view.refresh(service, from: store)
     return try JSONValue(parsing: Array(view.event(for: nil).dropFirst("data: ".utf8.count)))
   }

@@ -32,14 +32,14 @@ struct RevertLedgerTests {
     mutating func attack(_ values: [Key: String]) { write(values.mapValues(Self.value), isChosen: true) }
     static func value(_ text: String) -> Value? { text.isEmpty ? nil : Value(Array(text.utf8)) }
 
-    func plan(keyByKey: Bool = false) -> RevertLedger.Plan {
-      var ledger = RevertLedger()
+    func plan(keyByKey: Bool = false) -> RevertPlanner.Plan {
+      var ledger = RevertPlanner()
       for (rows, isChosen) in changes {
         guard isChosen else {
           ledger.pass(rows)
           continue
         }
-        for part in RevertLedger.parts(of: rows, keyByKey: keyByKey) { ledger.select(part) }
+        for part in RevertPlanner.parts(of: rows, keyByKey: keyByKey) { ledger.select(part) }
       }
       for (revision, keys) in ledger.unread {
         ledger.learn(keys.map { values(Int(revision.rawValue) - 1)[$0]?.digest }, before: revision)
@@ -47,7 +47,7 @@ struct RevertLedgerTests {
       return ledger.plan()
     }
 
-    mutating func carryOut(_ steps: some Sequence<RevertLedger.Step>) {
+    mutating func carryOut(_ steps: some Sequence<RevertPlanner.Step>) {
       for step in steps {
         let before = values(Int(step.revision.rawValue) - 1)
         for planned in step.keys {

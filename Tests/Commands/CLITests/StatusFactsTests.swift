@@ -234,7 +234,7 @@ extension MadeUpCluster {
   @Test("Only a removal or a lower goal needs a confirmation")
   func confirmation() {
     func risks(_ before: [String], _ after: [String], removed: [String] = []) -> Int {
-      Confirmation(
+      ConfirmationPrompt(
         removed: removed, goalsBefore: before.compactMap { SurvivalGoal(word: $0) },
         goalsAfter: after.compactMap { SurvivalGoal(word: $0) }
       ).risks.count

@@ -12,7 +12,7 @@ struct SeenCertificatesTests {
   private func show(_ name: String, until: Int, authorityUntil: Int = 700) throws {
     let parts = name.split(separator: "/", maxSplits: 1)
     let chain = [(until - 90, until), (0, authorityUntil), (0, 3_650)].map { from, until in
-      TLSIdentity.Part(keyHash: .zero, validity: Validity(from: day(from), until: day(until)))
+      TLSIdentity.CertificateSummary(keyHash: .zero, validity: Validity(from: day(from), until: day(until)))
     }
     var identity = TLSIdentity(
       name: try #require(TLSName(uri: "spiffe://\(parts[0]).test/\(parts[1])")), keyHash: Digest(of: Array(name.utf8)),

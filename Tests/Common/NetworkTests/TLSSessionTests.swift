@@ -109,9 +109,9 @@ import Testing
     let forged = try authority.options(names: ["URI:spiffe://b.test/service/booking"])
     try expectRefusal(of: forged, says: "not permitted to certify", hears: "not permitted to issue")
     var free = authority
-    let unlimited = try Issuer.draft("no limits", .key(free.issuer.key), Validity(days: 9))
-    try free.root.sign(unlimited, Issuer.signing(host: "a.test", depth: 0))
-    for issuer in [Issuer(unlimited, key: free.issuer.key), free.root] {
+    let unlimited = try CertificateIssuer.draft("no limits", .key(free.issuer.key), Validity(days: 9))
+    try free.root.sign(unlimited, CertificateIssuer.signing(host: "a.test", depth: 0))
+    for issuer in [CertificateIssuer(unlimited, key: free.issuer.key), free.root] {
       free.issuer = issuer
       try expectRefusal(of: free.options(), says: "is limited to a.test", hears: "not permitted to issue")
     }

@@ -5,21 +5,21 @@ import Testing
 
 /// A root and one authority below it, in memory.
 struct TestAuthority {
-  let root: Issuer
+  let root: CertificateIssuer
   let host: String
-  var issuer: Issuer
+  var issuer: CertificateIssuer
 
-  init(_ host: String = "a.test", root: Issuer? = nil, _ validity: Validity = Validity(days: 50)) throws {
+  init(_ host: String = "a.test", root: CertificateIssuer? = nil, _ validity: Validity = Validity(days: 50)) throws {
     self.host = host
-    self.root = try root ?? Issuer(rootOf: "test", Validity(days: 100))
+    self.root = try root ?? CertificateIssuer(rootOf: "test", Validity(days: 100))
     let key = try PrivateKey()
-    issuer = Issuer(try self.root.authority(of: host, .key(key), validity), key: key)
+    issuer = CertificateIssuer(try self.root.authority(of: host, .key(key), validity), key: key)
   }
 
   /// - Parameter names: overrides the certificate's alternative names. The default is the URI for `path`.
   func options(
     _ path: String = "service/booking", names: [String]? = nil, _ validity: Validity = Validity(days: 10),
-    trusting: Issuer? = nil
+    trusting: CertificateIssuer? = nil
   ) throws -> TLSOptions {
     let key = try PrivateKey()
     let names = names ?? ["URI:spiffe://\(host)/\(path)"]

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("The pace of backups")
 struct BackupPaceTests {
-  private let source = BackupPace.Source(group: GroupID(2), keyspace: "england")
+  private let source = BackupPace.ReplicaSource(group: GroupID(2), keyspace: "england")
   private var pace = BackupPace(interval: .seconds(10), at: .zero)
   private func second(_ number: Int64) -> Moment { .zero + .seconds(number) }
 

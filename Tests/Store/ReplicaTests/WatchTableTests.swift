@@ -6,8 +6,8 @@ import Testing
 
 @Suite("The questions that a leader holds for watchers")
 struct WatchTableTests {
-  private func poll(_ number: Int, _ range: KeyRange, after: UInt64, at now: Moment) -> WatchTable.Poll {
-    WatchTable.Poll(
+  private func poll(_ number: Int, _ range: KeyRange, after: UInt64, at now: Moment) -> WatchTable.PendingLongPoll {
+    WatchTable.PendingLongPoll(
       client: ClientToken(connection: 1, number: UInt64(number)), caller: nil, arrived: now, due: now + .seconds(1),
       query: ChangeQuery(range: range, after: Revision(after)))
   }

@@ -84,7 +84,9 @@ final class Bench {
 
     /// Runs the backup writer until it has no backlog, or a step fails.
     func backUp(_ renewal: BackupPace.FullBackupReason? = nil, steps: Int = .max, isDue: Bool = true) {
-      var setting = BackupWriter.Setting(repository: Bench.repository, cluster: Bench.cluster, writer: "\(name).0") {
+      var setting = BackupWriter.WriterConfiguration(
+        repository: Bench.repository, cluster: Bench.cluster, writer: "\(name).0"
+      ) {
         [path = bench.directory.path] _ in [path + "/backup.pem"]
       }
       setting.fileBytes = 1
@@ -95,7 +97,7 @@ final class Bench {
       let writer = writer ?? BackupWriter(setting, files: bench.mount, memory: memory)
       memory = SavedBackupProgress()
       self.writer = writer
-      var task = BackupPace.Task(BackupPace.Source(group: Bench.group, keyspace: "wales"))
+      var task = BackupPace.Task(BackupPace.ReplicaSource(group: Bench.group, keyspace: "wales"))
       (task.renewal, task.isDue) = (renewal, isDue)
       for _ in 0..<steps {
         bench.time += 1
@@ -129,14 +131,18 @@ final class Bench {
     for node in nodes { try node.apply(Command(envelope: envelope, body: body)) }
   }
 
-  func open() throws -> Repository { try #require(try Repository.all(in: Self.repository, files: mount).first) }
-  func verify(keys: [PrivateKey] = []) throws -> Repository.Verdict {
+  func open() throws -> BackupRepository {
+    try #require(try BackupRepository.all(in: Self.repository, files: mount).first)
+  }
+  func verify(keys: [PrivateKey] = []) throws -> BackupRepository.FileVerificationResult {
     try open().verify(["wales"], keys: keys) { _ in }
   }
   var rowFiles: [String] { disk.paths.filter { $0.hasSuffix(".rows") } }
 
-  func restore(_ point: RestoreJob.Point = .end, _ change: (inout RestoreJob) throws -> Void = { _ in }) throws -> (
-    report: RestoreJob.Report, state: SQLiteStateStore
+  func restore(
+    _ point: RestoreJob.RequestedRecoveryPoint = .end, _ change: (inout RestoreJob) throws -> Void = { _ in }
+  ) throws -> (
+    report: RestoreJob.KeyspaceOutcome, state: SQLiteStateStore
   ) {
     var restoring = RestoreJob()
     (restoring.keys, restoring.points) = ([key], ["wales": point])
@@ -150,7 +156,9 @@ final class Bench {
     return (report, try SQLiteStateStore.open(path: path, files: files, vfs: try VFS.sealing(files)))
   }
 
-  func refusal(_ point: RestoreJob.Point = .end, _ change: (inout RestoreJob) throws -> Void = { _ in })
+  func refusal(
+    _ point: RestoreJob.RequestedRecoveryPoint = .end, _ change: (inout RestoreJob) throws -> Void = { _ in }
+  )
     -> ArchiveError?
   {
     do { _ = try restore(point, change) } catch { return error as? ArchiveError }

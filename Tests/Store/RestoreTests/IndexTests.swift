@@ -28,7 +28,7 @@ struct IndexTests {
 
   private var indexes: [String] { bench.disk.paths.filter { $0.hasSuffix(".index") } }
 
-  private func plan(_ point: RestoreJob.Point = .end) throws -> RestoreJob.Report {
+  private func plan(_ point: RestoreJob.RequestedRecoveryPoint = .end) throws -> RestoreJob.KeyspaceOutcome {
     var restoring = RestoreJob()
     (restoring.keys, restoring.points, restoring.isPlan) = ([bench.key], ["wales": point], true)
     restoring.repositories = [try bench.open()]
@@ -72,7 +72,7 @@ struct IndexTests {
     #expect(try bench.verify().faults.contains { $0.code == .gap })
 
     // Planning a restore to this revision needs the corrupt file.
-    let point = RestoreJob.Point.revision(Revision(15))
+    let point = RestoreJob.RequestedRecoveryPoint.revision(Revision(15))
     if writers == 2 {
       #expect(try bench.restore().state.header.setHash == node.store.header.setHash)
       #expect(try plan(point).undoneRevisions == 29)
@@ -109,7 +109,7 @@ struct IndexTests {
       label.write(to: &description)
       description.u64(0)
       let summary = LabelledFile.Summary(description: description.bytes, fileBytes: 1_000)
-      index.add(LabelledFile.Written(file: file, summary: summary), in: Bench.repository)
+      index.add(LabelledFile.FileWriteResult(file: file, summary: summary), in: Bench.repository)
     }
     #expect(indexes.count == 5)
     #expect(try bench.restore().state.header.setHash == node.store.header.setHash)
@@ -132,7 +132,7 @@ struct IndexTests {
 
   @Test("Object storage is not taken for a folder", arguments: ["s3://bucket/quartet", "remote:bucket"])
   func objectStorage(path: String) {
-    let error = #expect(throws: ArchiveError.self) { try Repository.all(in: path) }
+    let error = #expect(throws: ArchiveError.self) { try BackupRepository.all(in: path) }
     #expect(error?.description.contains("rclone") == true)
   }
 }

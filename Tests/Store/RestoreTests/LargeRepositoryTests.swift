@@ -27,7 +27,7 @@ import Testing
     (restoring.keys, restoring.isPlan) = ([bench.key], true)
     restoring.points = Dictionary(uniqueKeysWithValues: Self.nations.map { ($0, .end) })
     let begun = Clock.now()
-    restoring.repositories = try Repository.all(in: Bench.repository, files: generator.storage)
+    restoring.repositories = try BackupRepository.all(in: Bench.repository, files: generator.storage)
     let reports = try restoring.run(in: bench.newPath()).reports.dropLast()
 
     let (files, opened, listed) = generator.storage.counts
@@ -85,7 +85,8 @@ import Testing
       return row
     }
 
-    private func write(_ step: Int, as number: Int, of nation: String, in folder: String) throws -> LabelledFile.Written
+    private func write(_ step: Int, as number: Int, of nation: String, in folder: String) throws
+      -> LabelledFile.FileWriteResult
     {
       // A full backup also contains the last row of the previous series.
       let first = number == 0 ? max(1, step - 1) : step

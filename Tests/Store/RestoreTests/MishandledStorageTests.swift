@@ -140,8 +140,8 @@ struct MishandledStorageTests {
       return (named.map { Revision($0) } + marks.flatMap(\.entries).map(\.revision)).max() ?? .zero
     }
 
-    private func restore(_ point: RestoreJob.Point) throws -> RestoreJob.Report {
-      let sources = repositories.flatMap { (try? Repository.all(in: $0, files: bench.disk)) ?? [] }
+    private func restore(_ point: RestoreJob.RequestedRecoveryPoint) throws -> RestoreJob.KeyspaceOutcome {
+      let sources = repositories.flatMap { (try? BackupRepository.all(in: $0, files: bench.disk)) ?? [] }
       let (report, state) = try bench.restore(point) { $0.repositories = sources }
       #expect(state.header.setHash == nodes[0].hashes[report.revision], "seed \(seed)")
       #expect(report.completeUntil?.milliseconds ?? 0 <= bench.time, "seed \(seed)")

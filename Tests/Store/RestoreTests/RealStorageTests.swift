@@ -44,7 +44,7 @@ struct RealStorageTests {
   @Test("Two series of one name in one directory each keep their moments")
   func namesakes() throws {
     try save("a", "b")
-    let time = RestoreJob.Point.time(WallTime(milliseconds: bench.time))
+    let time = RestoreJob.RequestedRecoveryPoint.time(WallTime(milliseconds: bench.time))
     try save("c")
     let old = try bench.replaceStorage()
     try bench.write(.delete("a"), on: node)
@@ -249,7 +249,7 @@ struct RealStorageTests {
     try save("a")
     try bench.copy(bench.snapshot, to: "/mnt/backup/quartet")
     for path in ["/mnt", "/mnt/backup/quartet/\(Bench.cluster.hex)/wales"] {
-      let error = #expect(throws: ArchiveError.self) { try Repository.all(in: path, files: bench.disk) }
+      let error = #expect(throws: ArchiveError.self) { try BackupRepository.all(in: path, files: bench.disk) }
       #expect(error?.description.contains("Did you mean '/mnt/backup/quartet'?") == true)
     }
     try bench.copy(bench.snapshot, to: Bench.repository + "/old")
@@ -259,7 +259,7 @@ struct RealStorageTests {
     let files = bench.snapshot.filter { $0.key.hasPrefix("/\(Bench.cluster.hex)/") }
     try bench.copy(Dictionary(uniqueKeysWithValues: files.map { (String($0.dropFirst(33)), $1) }), to: renamed)
     #expect(try bench.open().nested.contains(renamed))
-    #expect(try Repository.all(in: renamed, files: bench.disk).map(\.cluster) == [Bench.cluster])
+    #expect(try BackupRepository.all(in: renamed, files: bench.disk).map(\.cluster) == [Bench.cluster])
   }
 
   @Test("A restore goes into the root of an empty volume, but not beside other files")
@@ -299,7 +299,7 @@ struct RealStorageTests {
   @Test("Only AES-256-GCM with a nonce of 12 bytes reaches OpenSSL")
   func cipher() throws {
     let folder = ProjectFiles.folder() + "/Golden"
-    let key = try PrivateKey(try SmallFile(folder + "/test.key"))
+    let key = try PrivateKey(try SmallFileContents(folder + "/test.key"))
     // This file was encrypted for the test key with `openssl cms -encrypt -aes-128-gcm`, a cipher that must be
     // rejected.
     #expect(key.decrypt(try LocalFiles.contents(of: folder + "/other-cipher.der")) == nil)

@@ -97,7 +97,7 @@ struct RestoreTests {
       times[node.revision] = bench.time
       if step % 4 == 0 { node.backUp() }
     }
-    func point(_ revision: UInt64, _ offset: Int64) throws -> RestoreJob.Point {
+    func point(_ revision: UInt64, _ offset: Int64) throws -> RestoreJob.RequestedRecoveryPoint {
       .time(WallTime(milliseconds: try #require(times[Revision(revision)]) + offset))
     }
     #expect(try bench.restore(try point(7, 0)).report.revision == Revision(level == 2 ? 7 : 5))
@@ -135,7 +135,7 @@ struct RestoreTests {
     let bench = try Bench()
     let node = try Bench.Node("wales-1", bench)
     try bench.write(.put("a", "keep"), on: node)
-    let time = RestoreJob.Point.time(WallTime(milliseconds: bench.time))
+    let time = RestoreJob.RequestedRecoveryPoint.time(WallTime(milliseconds: bench.time))
     try bench.write(.delete("a"), on: node)
     try bench.write(.compact(node.revision), on: node)
     try bench.write(.put("later"), on: node)
@@ -180,8 +180,8 @@ struct RestoreTests {
       }
     }
     let (report, state) = try bench.restore {
-      $0.keys = [try PrivateKey(try SmallFile(folder + "/test.key"))]
-      $0.repositories = try Repository.all(in: folder + Bench.repository)
+      $0.keys = [try PrivateKey(try SmallFileContents(folder + "/test.key"))]
+      $0.repositories = try BackupRepository.all(in: folder + Bench.repository)
     }
     #expect(report.rows == 3 && report.confirmed == ["wales-1": Revision(4)] && report.completeUntil != nil)
     #expect(state.header.compacted == Revision(2) && state.header.liveKeys == 1 && state.header.remembered == 1)

@@ -51,8 +51,8 @@ struct SurvivorTests {
     return path
   }
 
-  private func restore(_ nodes: String..., to point: RestoreJob.Point = .end) throws -> (
-    keys: [Key], report: RestoreJob.Report
+  private func restore(_ nodes: String..., to point: RestoreJob.RequestedRecoveryPoint = .end) throws -> (
+    keys: [Key], report: RestoreJob.KeyspaceOutcome
   ) {
     let (report, state) = try bench.restore(point) { $0.nodeDirectories = nodes }
     return (try state.rows(.all, asOf: nil, limit: 99, keysOnly: true, reverse: false).map(\.key), report)

@@ -7,7 +7,7 @@ import QuartetTopology
 ///
 /// This type writes nothing. An empty list of changes means that the metadata is already as requested. The leader
 /// refuses a change that would lock the administrator out.
-package struct AccessChange {
+package struct AccessChangeBuilder {
   private let rows: ControlRows
 
   private static let overlapLevel: UInt16 = 4

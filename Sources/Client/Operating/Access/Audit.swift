@@ -5,7 +5,7 @@ import QuartetWire
 
 /// Finds the changes that a writer made in a period. It relies on each row's stamp, which records the writer and the
 /// time.
-package struct Audit {
+package struct AuditSearch {
   /// The changes of one revision.
   package struct Entry {
     package let revision: Revision
@@ -16,7 +16,7 @@ package struct Audit {
   }
 
   /// The parts of a keyspace's history in which the audit may have missed changes.
-  package struct Gaps {
+  package struct HistoryGaps {
     /// Compaction may have removed changes of the audited period, up to this revision.
     package var compacted: Revision?
     /// Up to this revision there are rows without a stamp or a writer's name, which may belong to the audited period.
@@ -66,8 +66,8 @@ package struct Audit {
   /// when the call began.
   package func run(
     _ keyspace: String, _ client: QuartetClient, progress: (Revision, _ of: Revision) -> Void, found: (Entry) -> Void
-  ) async throws -> Gaps {
-    var gaps = Gaps()
+  ) async throws -> HistoryGaps {
+    var gaps = HistoryGaps()
     let end = try await ChangeFeed.bounds(of: keyspace, client).newest
     let start = try await start(keyspace, through: end, client, &gaps)
     var query = ChangeQuery(after: start, through: end)
@@ -92,7 +92,7 @@ package struct Audit {
   }
 
   /// Returns the revision after which the audit must start reading: that of the last row before `since`, or zero.
-  func start(_ keyspace: String, through end: Revision, _ client: QuartetClient, _ gaps: inout Gaps) async throws
+  func start(_ keyspace: String, through end: Revision, _ client: QuartetClient, _ gaps: inout HistoryGaps) async throws
     -> Revision
   {
     let last = try await client.keyspace(keyspace).lastRow(before: since, through: end, options: .standard)

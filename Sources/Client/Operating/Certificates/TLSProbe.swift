@@ -4,7 +4,7 @@ package import QuartetNetwork
 
 /// Finds out which certificates nodes present, by making one TLS handshake with each.
 package final class TLSProbe: ReactorHandler {
-  package enum Answer: Sendable {
+  package enum HandshakeResult: Sendable {
     case node(TLSIdentity)
     case failed(TLSError)
     case unreachable(String)
@@ -12,7 +12,7 @@ package final class TLSProbe: ReactorHandler {
 
   private let reactor: Reactor
   private let deadline: Moment
-  private var answers: [ConnectionID: Answer] = [:]
+  private var answers: [ConnectionID: HandshakeResult] = [:]
 
   private init(within timeout: Interval) throws {
     reactor = try Reactor()
@@ -21,7 +21,7 @@ package final class TLSProbe: ReactorHandler {
 
   /// Makes a handshake with each address concurrently, and returns the results in the same order.
   package static func ask(_ addresses: [Address], as credentials: TLSCredentials, within timeout: Interval) async throws
-    -> [Answer]
+    -> [HandshakeResult]
   {
     try await withCheckedThrowingContinuation { waiter in
       do {
@@ -45,7 +45,7 @@ package final class TLSProbe: ReactorHandler {
     }
   }
 
-  private func run(_ addresses: [Address], _ credentials: TLSCredentials) -> [Answer] {
+  private func run(_ addresses: [Address], _ credentials: TLSCredentials) -> [HandshakeResult] {
     let options = ConnectionOptions(outputBytesMax: 1 << 20)
     let connections = addresses.map { reactor.connect(to: $0, options: options, tls: TLSOptions(credentials)) }
     reactor.run(self)

@@ -6,7 +6,7 @@ import QuartetWire
 /// The first lines of a status: what is wrong, what that means for writes, and what to do next.
 extension ClusterView {
   /// Why a node does not count as working. The cases are in the order in which an operator should deal with them.
-  private enum Fault: CaseIterable {
+  private enum NodeProblem: CaseIterable {
     case revoked
     case otherCluster
     case down
@@ -133,13 +133,13 @@ extension ClusterView {
 
   /// The faulty nodes, grouped by fault. An isolated supplier's nodes are left out, so that the operator is not advised
   /// to restart them.
-  private var faults: [(fault: Fault, names: [String])] {
+  private var faults: [(fault: NodeProblem, names: [String])] {
     let members: [NodeAnswer] = nodes.filter { !isolatedSuppliers.contains($0.file.supplier) }
-    let byFault: [Fault?: [NodeAnswer]] = Dictionary(grouping: members, by: fault)
-    return Fault.allCases.compactMap { fault in byFault[fault].map { (fault, $0.map(\.name)) } }
+    let byFault: [NodeProblem?: [NodeAnswer]] = Dictionary(grouping: members, by: fault)
+    return NodeProblem.allCases.compactMap { fault in byFault[fault].map { (fault, $0.map(\.name)) } }
   }
 
-  private func fault(of node: NodeAnswer) -> Fault? {
+  private func fault(of node: NodeAnswer) -> NodeProblem? {
     if revoked[node.name] != nil { return .revoked }
     if node.isOfOtherCluster { return .otherCluster }
     guard let status = node.status else {

@@ -7,7 +7,7 @@ import QuartetWire
 
 /// Tests on a running cluster that writes survive the loss of a supplier or the partition of a nation. The other nodes
 /// stop communicating with its nodes for a while, and the drill measures how long writes pause.
-package struct Drill {
+package struct FailureDrill {
   /// "supplier B" or "nation wales".
   package let subject: String
   package let silenced: [String]

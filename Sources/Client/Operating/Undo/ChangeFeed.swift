@@ -6,7 +6,7 @@ import QuartetWire
 /// Reads the changes of one keyspace in order, without the values' bytes.
 struct ChangeFeed {
   /// The range of revisions that a keyspace's history still covers.
-  struct Bounds {
+  struct RetainedRevisions {
     let newest: Revision
     /// The keyspace is compacted through this revision.
     let compacted: Revision
@@ -28,7 +28,7 @@ struct ChangeFeed {
   }
 
   /// A request to read a set of keys as of one revision.
-  struct Lookup: Sendable {
+  struct KeysAtRevision: Sendable {
     let keys: [Key]
     let asOf: Revision
   }
@@ -42,14 +42,14 @@ struct ChangeFeed {
   var position: Revision
   var range = KeyRange.all
 
-  static func bounds(of keyspace: String, _ client: QuartetClient) async throws -> Bounds {
+  static func bounds(of keyspace: String, _ client: QuartetClient) async throws -> RetainedRevisions {
     var query = ChangeQuery(after: .zero)
     query.keysOnly = true
     query.takesCompacted = true
     query.limit = 1
 
     let reply = try await client.changes(of: keyspace, query)
-    return Bounds(newest: reply.revision, compacted: reply.value.compacted)
+    return RetainedRevisions(newest: reply.revision, compacted: reply.value.compacted)
   }
 
   /// Calls `take` with the rows of each revision through `end`, or through the newest revision if `end` is nil.
@@ -84,7 +84,7 @@ struct ChangeFeed {
   /// Runs the lookups concurrently, and returns their results in the same order. `reduce` maps each row to the part
   /// that the caller needs, such as a digest.
   func values<Kept: Sendable>(
-    of lookups: [Lookup], _ reduce: @escaping @Sendable (KeyValue?) -> Kept
+    of lookups: [KeysAtRevision], _ reduce: @escaping @Sendable (KeyValue?) -> Kept
   ) async throws -> [[Kept]] {
     let store = client.keyspace(keyspace)
     var results = [[Kept]](repeating: [], count: lookups.count)

@@ -6,7 +6,7 @@ package import QuartetModel
 ///
 /// It uses ordinary transactions, so services keep running. Each write requires that its key is unchanged since the
 /// plan was made. If another client changes such a key, the revert plans again.
-package struct Revert {
+package struct TransactionReverter {
   /// A range of revisions, as `--after` and `--through` give it.
   package struct Span {
     package let after: Revision
@@ -25,14 +25,14 @@ package struct Revert {
   private static let revisionsPerProgressLine: UInt64 = 1_024
 
   package var keyspace: String { feed.keyspace }
-  package private(set) var plan: RevertLedger.Plan
+  package private(set) var plan: RevertPlanner.Plan
   /// The range of revisions that contains all selected transactions, or nil if none was selected.
   package private(set) var span: Span?
   /// The parts of the history that could not be examined.
-  package private(set) var gaps = Audit.Gaps()
+  package private(set) var gaps = AuditSearch.HistoryGaps()
   /// How many keys have been written.
   package private(set) var written = 0
-  private var ledger = RevertLedger()
+  private var ledger = RevertPlanner()
   private var feed: ChangeFeed
 
   // MARK: Planning
@@ -42,7 +42,7 @@ package struct Revert {
     _ selection: Selection, of keyspace: String, _ client: QuartetClient,
     progress: (String) -> Void
   ) async throws {
-    plan = RevertLedger.Plan()
+    plan = RevertPlanner.Plan()
     feed = ChangeFeed(client: client, keyspace: keyspace, position: .zero)
 
     let bounds = try await ChangeFeed.bounds(of: keyspace, client)
@@ -60,7 +60,7 @@ package struct Revert {
 
   /// Returns the revision after which to start searching for the selected transactions.
   private mutating func findStart(
-    of selection: Selection, through end: Revision, within bounds: ChangeFeed.Bounds
+    of selection: Selection, through end: Revision, within bounds: ChangeFeed.RetainedRevisions
   ) async throws -> Revision {
     if let after = selection.after { return after }
 
@@ -110,7 +110,7 @@ package struct Revert {
 
     switch selection.treatment(rows, isPassedOn) {
     case .plain:
-      for part in RevertLedger.parts(of: rows, keyByKey: selection.isKeyByKey) {
+      for part in RevertPlanner.parts(of: rows, keyByKey: selection.isKeyByKey) {
         select(part, ifIn: selection.range)
       }
     case .whole:
@@ -137,10 +137,10 @@ package struct Revert {
   private mutating func readEarlierDigests() async throws {
     let unread = Array(ledger.unread)
     let lookups = unread.map { revision, keys in
-      ChangeFeed.Lookup(keys: keys, asOf: revision.previous)
+      ChangeFeed.KeysAtRevision(keys: keys, asOf: revision.previous)
     }
     let results = try await feed.values(of: lookups) { row -> Digest? in
-      // Treat a leased key as absent, as ``RevertLedger`` does, so that the revert does not recreate a lock that would
+      // Treat a leased key as absent, as ``RevertPlanner`` does, so that the revert does not recreate a lock that would
       // never expire.
       guard let row, row.lease == nil else { return nil }
       return row.value?.digest
@@ -152,8 +152,8 @@ package struct Revert {
   }
 
   /// Returns the rows of each unit with their values, which the plan does not keep.
-  package func rows(of units: [RevertLedger.Unit]) async throws -> [[StateRow]] {
-    let lookups = units.map { ChangeFeed.Lookup(keys: $0.keys, asOf: $0.revision) }
+  package func rows(of units: [RevertPlanner.ChangeGroup]) async throws -> [[StateRow]] {
+    let lookups = units.map { ChangeFeed.KeysAtRevision(keys: $0.keys, asOf: $0.revision) }
     let results = try await feed.values(of: lookups) { $0 }
     return zip(units, results).map { unit, found in
       zip(unit.keys, found).map { key, row in
@@ -165,10 +165,10 @@ package struct Revert {
   }
 
   /// Returns, for each unit, the values that its keys had just before it. Only keys that satisfy `isWanted` are read.
-  package func earlierValues(of units: [RevertLedger.Unit], where isWanted: (Key) -> Bool) async throws
+  package func earlierValues(of units: [RevertPlanner.ChangeGroup], where isWanted: (Key) -> Bool) async throws
     -> [[Key: Value]]
   {
-    let lookups = units.map { ChangeFeed.Lookup(keys: $0.keys.filter(isWanted), asOf: $0.revision.previous) }
+    let lookups = units.map { ChangeFeed.KeysAtRevision(keys: $0.keys.filter(isWanted), asOf: $0.revision.previous) }
     return try await feed.values(of: lookups) { $0 }.map { rows in
       var values: [Key: Value] = [:]
       for case let row? in rows { values[row.key] = row.value }
@@ -205,7 +205,7 @@ package struct Revert {
   }
 
   private mutating func carryOut(
-    _ batch: [RevertLedger.Step], in attempt: inout Attempt, progress: (String) -> Void
+    _ batch: [RevertPlanner.Step], in attempt: inout Attempt, progress: (String) -> Void
   ) async throws {
     let loaded = try await loadEarlierValues(of: batch)
 
@@ -229,17 +229,17 @@ package struct Revert {
   }
 
   private func loadEarlierValues(
-    of steps: [RevertLedger.Step]
+    of steps: [RevertPlanner.Step]
   ) async throws -> [RevertTransactionBuilder.LoadedStep] {
     let lookups = steps.map { step in
-      ChangeFeed.Lookup(keys: step.keys.filter(\.existed).map(\.key), asOf: step.revision.previous)
+      ChangeFeed.KeysAtRevision(keys: step.keys.filter(\.existed).map(\.key), asOf: step.revision.previous)
     }
     let values = try await feed.values(of: lookups) { $0?.value }
     return zip(steps, values).map { RevertTransactionBuilder.LoadedStep(step: $0, earlierValues: $1) }
   }
 
   /// Postpones a batch, and the steps that share keys with it, to the next plan after one of its compares has failed.
-  private mutating func postpone(_ batch: [RevertLedger.Step], in attempt: inout Attempt) async throws {
+  private mutating func postpone(_ batch: [RevertPlanner.Step], in attempt: inout Attempt) async throws {
     let changedFamilies = try await catchUp(attempt.waiting)
     guard !changedFamilies.isEmpty else {
       throw OperatingError(

@@ -6,9 +6,9 @@ package import QuartetModel
 ///
 /// The plan writes each key at most once, directly to its last good value. So no reader sees an attacker's intermediate
 /// values again, and a repeated revert can recognise from the values which keys are already done.
-package struct RevertLedger {
+package struct RevertPlanner {
   /// Changes of one revision that are reverted together or not at all.
-  package struct Unit {
+  package struct ChangeGroup {
     package let revision: Revision
     package let stamp: Stamp?
     package let keys: [Key]
@@ -18,7 +18,7 @@ package struct RevertLedger {
   }
 
   /// A write that restores one key's earlier value.
-  package struct Write {
+  package struct RestoringWrite {
     package let key: Key
     /// The revision that the key must still have. It is zero if the key must be absent.
     package let expected: Revision
@@ -31,12 +31,12 @@ package struct RevertLedger {
     package let revision: Revision
     /// Identifies a group of related steps: those whose transactions share keys, directly or transitively.
     let family: Int
-    package var keys: [Write] = []
+    package var keys: [RestoringWrite] = []
   }
 
   /// A unit that is not reverted, because some of its keys were changed again later.
   package struct Conflict {
-    package let unit: Unit
+    package let unit: ChangeGroup
     /// The keys that were changed later.
     package let keys: [Key]
   }
@@ -45,10 +45,10 @@ package struct RevertLedger {
     /// The newest step comes first.
     package var steps: [Step] = []
     /// The units that this plan reverts, or that are already reverted.
-    package var undone: [Unit] = []
+    package var undone: [ChangeGroup] = []
     package var conflicts: [Conflict] = []
     /// The units that are only reported, because their `operation` is set.
-    package var operations: [Unit] = []
+    package var operations: [ChangeGroup] = []
 
     package var keyCount: Int { steps.reduce(0) { $0 + $1.keys.count } }
   }
@@ -61,7 +61,7 @@ package struct RevertLedger {
     var revision = Revision.zero
     /// The revision of the key's newest change that is not being reverted.
     var foreign = Revision.zero
-    /// The digests of the values that the key had before each change selected for reverting (each ``Unit``), oldest
+    /// The digests of the values that the key had before each change selected for reverting (each ``ChangeGroup``), oldest
     /// first.
     var earlier: [Digest?] = []
     /// The first index in `earlier` that equals the current digest. It is cached, because a key may have been changed
@@ -108,7 +108,7 @@ package struct RevertLedger {
     /// Maps each key to revert to a revision. The key gets the value that it had just before that revision.
     var targets: [Key: Revision] = [:]
 
-    mutating func blockedKeys(of unit: Unit) -> [Key] {
+    mutating func blockedKeys(of unit: ChangeGroup) -> [Key] {
       var blocked: [Key] = []
       for key in unit.keys {
         let isBlocked = trails[key]?.blocks(unit.revision)
@@ -117,19 +117,19 @@ package struct RevertLedger {
       return blocked
     }
 
-    mutating func undo(_ unit: Unit) {
+    mutating func undo(_ unit: ChangeGroup) {
       for key in unit.keys {
         let isRewound = trails[key]?.undoLastUnit(at: unit.revision)
         if isRewound == true { targets[key] = unit.revision }
       }
     }
 
-    mutating func keep(_ unit: Unit) {
+    mutating func keep(_ unit: ChangeGroup) {
       for key in unit.keys { trails[key]?.keepLastUnit(at: unit.revision) }
     }
   }
 
-  private var units: [Unit] = []
+  private var units: [ChangeGroup] = []
   private var trails: [Key: KeyDigestHistory] = [:]
   /// The keys whose original value the caller must still fetch, grouped by the revision of their first selected change.
   package private(set) var unread: [Revision: [Key]] = [:]
@@ -155,7 +155,7 @@ package struct RevertLedger {
   package mutating func select(_ rows: [StateRow], operation: String? = nil) {
     guard let first = rows.first else { return }
     let keys = rows.map(\.key)
-    units.append(Unit(revision: first.revision, stamp: first.stamp, keys: keys, operation: operation))
+    units.append(ChangeGroup(revision: first.revision, stamp: first.stamp, keys: keys, operation: operation))
     guard operation == nil else {
       pass(rows)
       return
@@ -216,7 +216,7 @@ package struct RevertLedger {
   }
 
   /// Returns the steps that change each key from its current value to its value in the simulated revert.
-  private func steps(undoing units: [Unit], to rewind: SimulatedRevert) -> [Step] {
+  private func steps(undoing units: [ChangeGroup], to rewind: SimulatedRevert) -> [Step] {
     var steps: [Step] = []
     for (unit, family) in zip(units, Self.families(of: units)) {
       var step = Step(revision: unit.revision, family: family)
@@ -224,7 +224,7 @@ package struct RevertLedger {
         guard let present = trails[key], let wanted = rewind.trails[key] else { continue }
         let isBackAlready = present.digest == wanted.digest
         if isBackAlready { continue }
-        step.keys.append(Write(key: key, expected: present.revision, existed: wanted.digest != nil))
+        step.keys.append(RestoringWrite(key: key, expected: present.revision, existed: wanted.digest != nil))
       }
       if !step.keys.isEmpty { steps.append(step) }
     }
@@ -232,7 +232,7 @@ package struct RevertLedger {
   }
 
   /// Returns a group id for each unit. Units that share a key, directly or transitively, get the same id (union-find).
-  private static func families(of units: [Unit]) -> [Int] {
+  private static func families(of units: [ChangeGroup]) -> [Int] {
     var parents = Array(units.indices)
 
     func root(of start: Int) -> Int {

@@ -5,7 +5,7 @@ import QuartetModel
 enum RevertTransactionBuilder {
   /// One step of a revert plan, together with the earlier values that it will write back.
   struct LoadedStep {
-    let step: RevertLedger.Step
+    let step: RevertPlanner.Step
     /// The values to write back, in the order of `step.keys`. Keys that the step deletes have no element.
     let earlierValues: [Value?]
   }
@@ -20,8 +20,8 @@ enum RevertTransactionBuilder {
     - 2 * Limits.transactionOperationsMax * (Limits.keyBytesMax + overheadBytes)
 
   /// Groups neighbouring steps as long as their keys fit into one transaction.
-  static func batches(of steps: [RevertLedger.Step]) -> [[RevertLedger.Step]] {
-    var batches: [[RevertLedger.Step]] = []
+  static func batches(of steps: [RevertPlanner.Step]) -> [[RevertPlanner.Step]] {
+    var batches: [[RevertPlanner.Step]] = []
     var keyCount = 0
     for step in steps {
       let fits = keyCount + step.keys.count <= Limits.transactionOperationsMax
@@ -86,7 +86,7 @@ enum RevertTransactionBuilder {
   }
 
   private static func add(
-    _ write: RevertLedger.Write, of value: Value?, to transaction: inout Transaction
+    _ write: RevertPlanner.RestoringWrite, of value: Value?, to transaction: inout Transaction
   ) {
     let isUnchanged = Compare(key: write.key, relation: .equal, target: .modRevision(write.expected))
     transaction.compares.append(isUnchanged)

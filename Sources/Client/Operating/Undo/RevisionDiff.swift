@@ -38,7 +38,7 @@ package struct RevisionDiff {
       }
     }
 
-    let lookup = ChangeFeed.Lookup(keys: olderKeys, asOf: after)
+    let lookup = ChangeFeed.KeysAtRevision(keys: olderKeys, asOf: after)
     let digests = try await feed.values(of: [lookup]) { $0?.value?.digest }[0]
     let digestsBefore = Dictionary(uniqueKeysWithValues: zip(olderKeys, digests))
 

@@ -37,12 +37,12 @@ enum AuditCommand {
     ],
     action: .asynchronous { try await run($0) })
 
-  static func audit(_ invocation: Invocation) throws(CommandFailure) -> Audit {
+  static func audit(_ invocation: Invocation) throws(CommandFailure) -> AuditSearch {
     let writer = invocation.text("--by").map(Invocation.principalText)
-    if let writer, !Audit.isWriter(writer) {
+    if let writer, !AuditSearch.isWriter(writer) {
       throw CommandFailure.usage("--by takes SUPPLIER/KIND/NAME, a prefix such as b/service/, or a supplier")
     }
-    return Audit(by: writer, since: try time("--since", invocation), until: try time("--until", invocation))
+    return AuditSearch(by: writer, since: try time("--since", invocation), until: try time("--until", invocation))
   }
 
   private static func run(_ invocation: Invocation) async throws -> ExitCode {
@@ -96,7 +96,7 @@ enum AuditCommand {
     var entries: [JSONValue] = []
     var warnings: [String] = []
 
-    mutating func print(_ entry: Audit.Entry, of keyspace: String) {
+    mutating func print(_ entry: AuditSearch.Entry, of keyspace: String) {
       revisions += 1
       keys += entry.rows.count
       if entry.compactedThrough != nil { compactions += 1 }
@@ -108,7 +108,7 @@ enum AuditCommand {
       }
     }
 
-    private func json(_ entry: Audit.Entry, _ keyspace: String) -> JSONValue {
+    private func json(_ entry: AuditSearch.Entry, _ keyspace: String) -> JSONValue {
       let keys = entry.rows.map { row -> JSONValue in
         .object([ByteForm.automatic.member("key", row.key.bytes), JSONMember("deleted", .bool(row.value == nil))])
       }
@@ -120,7 +120,7 @@ enum AuditCommand {
           ])
     }
 
-    mutating func note(_ gaps: Audit.Gaps, of keyspace: String) {
+    mutating func note(_ gaps: AuditSearch.HistoryGaps, of keyspace: String) {
       if let revision = gaps.compacted {
         warnings.append(
           "\(keyspace) is compacted through revision \(revision): up to that revision, only each key's latest put is listed"

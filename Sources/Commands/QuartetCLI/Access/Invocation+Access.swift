@@ -25,11 +25,11 @@ extension Invocation {
 
   /// Writes the permission changes that `edit` returns, waits for the nodes to apply them, and warns of any node that
   /// has not. Returns false if there was nothing to change.
-  func changeAccess(_ edit: (AccessChange) throws -> [ControlRows.Change]) async throws -> Bool {
+  func changeAccess(_ edit: (AccessChangeBuilder) throws -> [ControlRows.Change]) async throws -> Bool {
     let caller = try credentials()?.name.principal
     return try await withClient { client, _ in
       let editor = try await ControlEditor(client)
-      let changes = try edit(AccessChange(editor.rows))
+      let changes = try edit(AccessChangeBuilder(editor.rows))
       guard !changes.isEmpty else { return false }
       let revision = try await editor.write(changes, as: caller)
       await warnOfNodesBehind(revision, editor)
@@ -56,7 +56,7 @@ extension Invocation {
 
   /// After `holder` has lost access, warns of other tokens and certificates with a similar name, and prints the
   /// commands that revoke them. For example, `a/person/jones` and `a/token/jones` probably belong to the same person.
-  func warnOfSimilarNames(of holder: Principal, _ access: AccessChange) {
+  func warnOfSimilarNames(of holder: Principal, _ access: AccessChangeBuilder) {
     for command in access.revokeCommandsForSameName(of: holder) {
       console.say("Access remains under a similar name. If both belong to the same person or service, run '\(command)'")
     }

@@ -20,7 +20,7 @@ enum RoleCommands {
     "list", "List the roles, and who has them", options: options,
     examples: [.init("quartet role list", "List all roles, the built-in ones first.")],
     action: .asynchronous { invocation in
-      let access = AccessChange(try await invocation.controlRows())
+      let access = AccessChangeBuilder(try await invocation.controlRows())
       var table = TextTable(["ROLE", "BUILT IN", "HELD BY"])
       for role in access.roles {
         let holders = access.holders(of: role.name)
@@ -35,7 +35,7 @@ enum RoleCommands {
     "show", "Print a role's permissions", arguments: [name], options: options,
     examples: [.init("quartet role show dispatch", "One permission per line, as 'role set' takes them.")],
     action: .asynchronous { invocation in
-      let access = AccessChange(try await invocation.controlRows())
+      let access = AccessChangeBuilder(try await invocation.controlRows())
       let role = try access.role(try roleName(invocation))
       let rights = role.rights.map { "\($0.access.word):\($0.keyspace ?? "*"):\($0.prefix)" }
       return invocation.report(json(role, access), rights + QuotaOptions.lines(of: role.share))
@@ -103,7 +103,7 @@ enum RoleCommands {
     return name
   }
 
-  private static func json(_ role: Role, _ access: AccessChange) -> JSONValue {
+  private static func json(_ role: Role, _ access: AccessChangeBuilder) -> JSONValue {
     [
       "role": .string(role.name), "built_in": .bool(Role.builtIn.contains(role)), "rights": role.rightsJSON,
       "share": role.shareJSON, "held_by": .array(access.holders(of: role.name).map { .string($0) }),

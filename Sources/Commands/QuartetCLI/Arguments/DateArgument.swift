@@ -16,7 +16,7 @@ struct DateArgument: Hashable, CustomStringConvertible {
 
   /// One run of digits or letters. Its kind is `y` for four digits, `n` for one or two digits, and `m` for a month's
   /// name.
-  private struct Part {
+  private struct DateToken {
     var kind: Character
     var number: Int
   }
@@ -49,7 +49,7 @@ struct DateArgument: Hashable, CustomStringConvertible {
   }
 
   /// Splits the text into numbers and month names, ignoring the separators between them.
-  private static func parts(_ text: String) throws(ValueKind.Problem) -> [Part] {
+  private static func parts(_ text: String) throws(ValueKind.Problem) -> [DateToken] {
     var runs: [String] = []
     var wasNumber: Bool?
     for character in text {
@@ -59,7 +59,7 @@ struct DateArgument: Hashable, CustomStringConvertible {
       }
       wasNumber = isNumber
     }
-    var parts: [Part] = []
+    var parts: [DateToken] = []
     for run in runs {
       let word = run.lowercased()
       if let number = Int(run) {
@@ -67,7 +67,7 @@ struct DateArgument: Hashable, CustomStringConvertible {
       } else if parts.last?.kind == "n", ["st", "nd", "rd", "th"].contains(word) {
         continue
       } else if word.utf8.count >= 3, let place = months.firstIndex(where: { $0.hasPrefix(word) }) {
-        parts.append(Part(kind: "m", number: place + 1))
+        parts.append(DateToken(kind: "m", number: place + 1))
       } else {
         throw Problem("takes a date, \(form)")
       }
@@ -75,23 +75,25 @@ struct DateArgument: Hashable, CustomStringConvertible {
     return parts
   }
 
-  private static func digits(_ run: String, _ number: Int) throws(ValueKind.Problem) -> [Part] {
+  private static func digits(_ run: String, _ number: Int) throws(ValueKind.Problem) -> [DateToken] {
     let (upper, middle, lower) = (number / 10_000, number / 100 % 100, number % 100)
     let isMonth = (1...12).contains(middle)
     switch run.utf8.count {
-    case 1, 2: return [Part(kind: "n", number: number)]
-    case 4: return [Part(kind: "y", number: number)]
+    case 1, 2: return [DateToken(kind: "n", number: number)]
+    case 4: return [DateToken(kind: "y", number: number)]
     // Six digits are read as YYYYMM, unless they could also be DDMMYY. That is ambiguous, and the next case refuses it.
     case 6 where !isMonth && (1...12).contains(lower):
-      return [Part(kind: "y", number: number / 100), Part(kind: "n", number: lower)]
+      return [DateToken(kind: "y", number: number / 100), DateToken(kind: "n", number: lower)]
     case 6: throw Problem("takes a year of four digits, \(form)")
     // Eight digits are YYYYMMDD or DDMMYYYY. They cannot be confused, because a century (18, 19 or 20) is not a month.
     case 8 where (1800...2099).contains(upper) && isMonth:
-      return [Part(kind: "y", number: upper), Part(kind: "n", number: middle), Part(kind: "n", number: lower)]
+      return [
+        DateToken(kind: "y", number: upper), DateToken(kind: "n", number: middle), DateToken(kind: "n", number: lower),
+      ]
     case 8:
       return [
-        Part(kind: "n", number: number / 1_000_000), Part(kind: "n", number: upper % 100),
-        Part(kind: "y", number: number % 10_000),
+        DateToken(kind: "n", number: number / 1_000_000), DateToken(kind: "n", number: upper % 100),
+        DateToken(kind: "y", number: number % 10_000),
       ]
     default: throw Problem("takes a date, \(form)")
     }

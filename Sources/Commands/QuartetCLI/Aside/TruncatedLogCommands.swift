@@ -7,13 +7,13 @@ import QuartetStorage
 struct TruncatedLogCommands {
   static let mark = "perhaps never acknowledged"
 
-  let name: TruncatedFiles.Name
+  let name: TruncatedFiles.FileName
   let records: [TruncatedFiles.Record]
   let isDamaged: Bool
   let export: String?
 
   /// Returns nil if the running node has dropped the file since it was listed.
-  init?(_ name: TruncatedFiles.Name, in files: TruncatedFiles) throws(StorageError) {
+  init?(_ name: TruncatedFiles.FileName, in files: TruncatedFiles) throws(StorageError) {
     self.name = name
     export = try files.export(of: name)
     do throws(StorageError) { (records, isDamaged) = try files.read(name) } catch {

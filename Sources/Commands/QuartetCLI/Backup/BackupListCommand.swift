@@ -16,7 +16,7 @@ enum BackupListCommand {
     action: .blocking { try run($0) })
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {
-    let repositories = try Repository.all(in: invocation.required(0))
+    let repositories = try BackupRepository.all(in: invocation.required(0))
     if invocation.isJSON {
       invocation.console.json(["clusters": .array(repositories.map(json))])
     } else {
@@ -25,9 +25,9 @@ enum BackupListCommand {
     return .ok
   }
 
-  private static func text(_ repository: Repository) -> String {
+  private static func text(_ repository: BackupRepository) -> String {
     var lines = ["Cluster \(repository.cluster), last written \(UTCText.time(repository.written))"]
-    lines += Series.table(repository.allSeries).lines
+    lines += BackupSeries.table(repository.allSeries).lines
 
     let warnings = warnings(repository)
     if !warnings.isEmpty {
@@ -38,7 +38,7 @@ enum BackupListCommand {
     return lines.page
   }
 
-  private static func json(_ repository: Repository) -> JSONValue {
+  private static func json(_ repository: BackupRepository) -> JSONValue {
     [
       "cluster": .string(repository.cluster.description),
       "directory": .string(repository.directory),
@@ -47,7 +47,7 @@ enum BackupListCommand {
     ]
   }
 
-  private static func warnings(_ repository: Repository) -> [String] {
+  private static func warnings(_ repository: BackupRepository) -> [String] {
     var warnings = repository.unreadWarnings
     for series in repository.allSeries {
       let name = "\(series.keyspace)/\(series.name)"
@@ -58,6 +58,6 @@ enum BackupListCommand {
   }
 }
 
-extension Repository {
-  fileprivate var allSeries: [Series] { keyspaces.flatMap { series[$0] ?? [] } }
+extension BackupRepository {
+  fileprivate var allSeries: [BackupSeries] { keyspaces.flatMap { series[$0] ?? [] } }
 }

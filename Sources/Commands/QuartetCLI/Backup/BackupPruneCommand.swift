@@ -33,7 +33,7 @@ enum BackupPruneCommand {
   private static func run(_ invocation: Invocation) throws -> ExitCode {
     let console = invocation.console
     let keep = try invocation.interval("--keep") ?? defaultKeep
-    let repositories = try Repository.all(in: invocation.required(0))
+    let repositories = try BackupRepository.all(in: invocation.required(0))
     let now = Clock.wall()
     let plans = try repositories.map { try BackupPruner($0, keep: keep, at: now) }
     for warning in Set(repositories.flatMap(\.unreadWarnings)).sorted() { console.say("warning: \(warning)") }
@@ -45,7 +45,7 @@ enum BackupPruneCommand {
     let amount = "\(series.count) series with \(Quantities.bytes(bytes))"
     if !invocation.isJSON {
       console.line("The cut-off is \(cutoff). Everything needed to restore to a later time is kept.")
-      if !series.isEmpty { console.write(Series.table(series).text) }
+      if !series.isEmpty { console.write(BackupSeries.table(series).text) }
     }
     if !series.isEmpty {
       for warning in warnings(keep: keep, cutoff: plans[0].cutoff, repositories) { console.say("warning: \(warning)") }
@@ -54,7 +54,9 @@ enum BackupPruneCommand {
     let removes = !invocation.has("--plan")
     if removes {
       let needsConfirmation = !series.isEmpty && !invocation.has("--yes")
-      if needsConfirmation { try Confirmation("This removes \(amount), which ended before \(cutoff).").obtain(console) }
+      if needsConfirmation {
+        try ConfirmationPrompt("This removes \(amount), which ended before \(cutoff).").obtain(console)
+      }
       for plan in plans { try plan.run() }
     }
 
@@ -67,7 +69,7 @@ enum BackupPruneCommand {
   }
 
   /// Returns warnings for mistakes that would remove nearly all backups: a very short `--keep`, or a wrong clock.
-  private static func warnings(keep: Interval, cutoff: WallTime, _ repositories: [Repository]) -> [String] {
+  private static func warnings(keep: Interval, cutoff: WallTime, _ repositories: [BackupRepository]) -> [String] {
     if keep < day {
       return ["--keep is less than a day (\(Quantities.text(keep))). The unit m means minutes; use mo for months"]
     }
@@ -77,7 +79,7 @@ enum BackupPruneCommand {
 
   /// Warns of each keyspace without a recent successful test restore, and throws if no keyspace has had one.
   private static func requireRecentTestRestore(
-    of repositories: [Repository], _ plans: [BackupPruner], _ console: Console
+    of repositories: [BackupRepository], _ plans: [BackupPruner], _ console: Console
   ) throws(CommandFailure) {
     var warnings: [String] = []
     var isAnyProven = false

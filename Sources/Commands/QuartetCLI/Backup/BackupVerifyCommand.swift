@@ -39,14 +39,14 @@ enum BackupVerifyCommand {
 
   /// The results for all repositories together.
   private struct VerificationTotals {
-    var verdict = Repository.Verdict()
+    var verdict = BackupRepository.FileVerificationResult()
     /// The number of rows that the test restores produced, or nil if none was run.
     var restoredRows: Int?
     /// The latest time to which every keyspace of one repository can be restored.
     var recoveryPoint: WallTime?
     var hasCheckedKeyFile = false
 
-    mutating func add(_ other: Repository.Verdict) {
+    mutating func add(_ other: BackupRepository.FileVerificationResult) {
       verdict.fileCount += other.fileCount
       verdict.faults += other.faults
       verdict.notes += other.notes
@@ -73,7 +73,7 @@ enum BackupVerifyCommand {
     if wantsTrial { try RestoreCommand.removeOnSignal(scratch) }
 
     var findings = VerificationTotals()
-    for repository in try Repository.all(in: invocation.required(0)) {
+    for repository in try BackupRepository.all(in: invocation.required(0)) {
       var verdict = try repository.verify(keyspaces, keys: keys) { count in
         guard count.isMultiple(of: filesPerProgressLine) else { return }
         console.progress("\(count) files checked", isMilestone: false)
@@ -110,7 +110,7 @@ enum BackupVerifyCommand {
   // MARK: The trial restore
 
   private static func trial(
-    of keyspaces: [String], from repository: Repository, keys: [PrivateKey], _ console: Console
+    of keyspaces: [String], from repository: BackupRepository, keys: [PrivateKey], _ console: Console
   ) -> RestoreJob {
     var trial = RestoreJob()
     trial.repositories = [repository]
@@ -123,11 +123,11 @@ enum BackupVerifyCommand {
   /// Runs the test restore, and records its success in the repository for `backup prune`. Faults are added to
   /// `verdict`. Returns an empty array if the restore failed.
   private static func prove(
-    _ repository: Repository, by trial: RestoreJob, _ keyFile: IndexKeyFile?, in work: WorkDirectory,
-    _ verdict: inout Repository.Verdict
-  ) throws -> [RestoreJob.Report] {
+    _ repository: BackupRepository, by trial: RestoreJob, _ keyFile: IndexKeyFile?, in work: WorkDirectory,
+    _ verdict: inout BackupRepository.FileVerificationResult
+  ) throws -> [RestoreJob.KeyspaceOutcome] {
     defer { withExtendedLifetime(work) {} }
-    let reports: [RestoreJob.Report]
+    let reports: [RestoreJob.KeyspaceOutcome]
     do {
       reports = try trial.run(in: work.path).reports
     } catch let error as ArchiveError {

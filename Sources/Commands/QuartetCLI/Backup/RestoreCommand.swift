@@ -223,7 +223,7 @@ enum RestoreCommand {
       } else if expectsOnlyNodes {
         throw CommandFailure.badData("'\(path)' is not a node's data directory: it has no raft.db")
       } else {
-        restoring.repositories += try Repository.all(in: path)
+        restoring.repositories += try BackupRepository.all(in: path)
       }
     }
   }
@@ -242,7 +242,9 @@ enum RestoreCommand {
   }
 
   /// Returns the recovery point of each keyspace to restore. `--at` overrides `--time`.
-  private static func points(_ invocation: Invocation) throws(CommandFailure) -> [String: RestoreJob.Point] {
+  private static func points(_ invocation: Invocation) throws(CommandFailure) -> [String: RestoreJob
+    .RequestedRecoveryPoint]
+  {
     let common = try commonPoint(invocation)
     var points = Dictionary(uniqueKeysWithValues: try keyspaces(invocation).map { ($0, common) })
     guard let list = invocation.text("--at") else { return points }
@@ -262,7 +264,8 @@ enum RestoreCommand {
     return points
   }
 
-  private static func commonPoint(_ invocation: Invocation) throws(CommandFailure) -> RestoreJob.Point {
+  private static func commonPoint(_ invocation: Invocation) throws(CommandFailure) -> RestoreJob.RequestedRecoveryPoint
+  {
     guard let time = try AuditCommand.time("--time", invocation) else { return .end }
     let isInFuture = time.milliseconds > Clock.wall().milliseconds
     if isInFuture {

@@ -6,7 +6,7 @@ import QuartetRestore
 /// The report that `quartet restore` prints and saves as `report.txt`. With `--plan` it is only printed.
 struct RestoreReport {
   let outcome: RestoreJob.Outcome
-  let points: [String: RestoreJob.Point]
+  let points: [String: RestoreJob.RequestedRecoveryPoint]
   let undone: UndoneRequestCounter
   /// The output directory (`--into`), or nil with `--plan`.
   let directory: String?
@@ -14,10 +14,10 @@ struct RestoreReport {
   /// The reasons why services could not read the restored data with the given key file. Empty if none were found.
   var keyMisfits: [String] = []
 
-  private var keyspaces: [RestoreJob.Report] { outcome.reports }
+  private var keyspaces: [RestoreJob.KeyspaceOutcome] { outcome.reports }
   private var access: RestoredAccessReport? { keyspaces.lazy.compactMap(\.access).first }
   private var isPlan: Bool { directory == nil }
-  private var restored: [RestoreJob.Report] { keyspaces.filter { points[$0.keyspace] != nil } }
+  private var restored: [RestoreJob.KeyspaceOutcome] { keyspaces.filter { points[$0.keyspace] != nil } }
   private var rows: Int { keyspaces.reduce(0) { $0 + $1.rows } }
 
   /// The time given with `--time`, if any. It is read from the recovery point of the keyspace `system`, because every
@@ -39,14 +39,14 @@ struct RestoreReport {
   // MARK: Losses and warnings
 
   /// Returns the report's sentences on which writes of a keyspace are undone or may be lost.
-  private static func statement(of report: RestoreJob.Report) -> String {
+  private static func statement(of report: RestoreJob.KeyspaceOutcome) -> String {
     let statement = report.isBeforeEnd ? statementBeforeEnd(of: report) : statementAtEnd(of: report)
     guard report.seen > report.known else { return statement }
     return "\(statement) The cluster had reached revision \(report.seen), but no intact file has the revisions after "
       + "\(report.known): add any other source that you have."
   }
 
-  private static func statementBeforeEnd(of report: RestoreJob.Report) -> String {
+  private static func statementBeforeEnd(of report: RestoreJob.KeyspaceOutcome) -> String {
     let firstUndone = report.revision.rawValue + 1
     let limit = text(report.completeUntil) ?? "revision \(report.known)"
     return "\(report.keyspace): the revisions \(firstUndone) to \(report.known) are undone. "
@@ -54,7 +54,7 @@ struct RestoreReport {
       + "so it would run again if retried."
   }
 
-  private static func statementAtEnd(of report: RestoreJob.Report) -> String {
+  private static func statementAtEnd(of report: RestoreJob.KeyspaceOutcome) -> String {
     var certainty = "\(report.keyspace): certain through revision \(report.certain)"
     if let until = text(report.completeUntil) { certainty += " and until \(until)" }
 
@@ -140,7 +140,7 @@ struct RestoreReport {
 
   /// Says how far a second source confirms the restored data, as "SOURCE through REVISION". If several sources do, it
   /// names the one that reaches the highest revision. Returns "nobody" if there is none.
-  private static func witness(of report: RestoreJob.Report) -> String {
+  private static func witness(of report: RestoreJob.KeyspaceOutcome) -> String {
     let others = report.confirmed.filter { $0.key != report.source }
     // The name breaks a tie, so that the text does not depend on the dictionary's order.
     let furthest = others.max { ($0.value, $0.key) < ($1.value, $1.key) }
@@ -160,7 +160,7 @@ struct RestoreReport {
       ]
     }
 
-    let counts = UndoneOperation.Effect.allCases.compactMap { effect in
+    let counts = UndoneOperation.RealWorldEffect.allCases.compactMap { effect in
       undone.effects[effect].map { "\(effect.rawValue): \($0)" }
     }
     if !counts.isEmpty {
@@ -176,7 +176,7 @@ struct RestoreReport {
   // MARK: JSON
 
   var json: JSONValue {
-    let effects = UndoneOperation.Effect.allCases.map {
+    let effects = UndoneOperation.RealWorldEffect.allCases.map {
       JSONMember($0.rawValue, .integer(undone.effects[$0] ?? 0))
     }
     let common: JSONValue = [
@@ -196,7 +196,7 @@ struct RestoreReport {
   /// Returns null with `--plan`, which does not read enough data to count rows and keys.
   private func unlessPlan(_ count: JSONValue) -> JSONValue { isPlan ? .null : count }
 
-  private func json(of report: RestoreJob.Report) -> JSONValue {
+  private func json(of report: RestoreJob.KeyspaceOutcome) -> JSONValue {
     let confirmed = report.confirmed.sorted { $0.key < $1.key }.map {
       JSONMember($0.key, .integer($0.value.rawValue))
     }
@@ -223,7 +223,7 @@ struct RestoreReport {
   }
 }
 
-extension RestoreJob.Report {
+extension RestoreJob.KeyspaceOutcome {
   /// True if the sources have revisions after the recovery point. The restore undoes those.
   fileprivate var isBeforeEnd: Bool { revision < known }
 }

@@ -4,12 +4,12 @@ import QuartetJSON
 import QuartetRestore
 
 /// Formats backup series as a table or as JSON, for `backup list` and `backup prune`.
-extension Series {
+extension BackupSeries {
   var bytes: UInt64 { UInt64(files.reduce(0) { $0 + $1.bytes }) }
 
   private var isRestorable: Bool { hasCaughtUp && reach > .zero && reach >= floor }
 
-  static func table(_ all: [Series]) -> TextTable {
+  static func table(_ all: [BackupSeries]) -> TextTable {
     var table = TextTable(["KEYSPACE", "SERIES", "FROM", "UNTIL", "REVISIONS", ">FILES", ">SIZE"])
     for series in all {
       let names = [series.keyspace, "\(series.name)"]

@@ -9,7 +9,7 @@ final class UndoneRequestCounter {
   private let list: UndoneRequestsFile?
   private(set) var requests: Int = 0
   /// The number of undone requests for each kind of real-world effect, such as a call or a cancellation.
-  private(set) var effects: [UndoneOperation.Effect: Int] = [:]
+  private(set) var effects: [UndoneOperation.RealWorldEffect: Int] = [:]
 
   /// The number of undone requests whose record cannot be decrypted. Their lines in the list lack most details.
   private(set) var unreadable: Int = 0
@@ -37,7 +37,7 @@ final class UndoneRequestCounter {
   /// does not run it again.
   func add(_ keyspace: String, _ stored: [StateRow]) throws -> (key: Key, value: Value)? {
     guard let nation = Nation(keyspace) else {
-      for row in stored { holds[row.key] = row.value == nil ? nil : LegalHolds.patient(heldBy: row.key) }
+      for row in stored { holds[row.key] = row.value == nil ? nil : LegalHoldStore.patient(heldBy: row.key) }
       return nil
     }
     var rows = stored

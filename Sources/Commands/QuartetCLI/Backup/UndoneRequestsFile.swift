@@ -32,7 +32,7 @@ final class UndoneRequestsFile {
     case cancellation = 100
     case other, call
 
-    init(_ effects: [UndoneOperation.Effect]) {
+    init(_ effects: [UndoneOperation.RealWorldEffect]) {
       if effects.contains(.cancellation) {
         self = .cancellation
       } else {

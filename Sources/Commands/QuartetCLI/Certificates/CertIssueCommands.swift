@@ -124,10 +124,10 @@ enum CertIssueCommands {
 
   private static func issue(
     into directory: String, _ stem: String, _ invocation: Invocation,
-    _ make: (CertificateIssuance) throws -> CertificateIssuance.IssuedCertificate
+    _ make: (CertificateFolderIssuer) throws -> CertificateFolderIssuer.IssuedCertificate
   ) throws -> ExitCode {
     let directory = invocation.has("--out") ? try need("--out", invocation) : directory
-    var issuing = CertificateIssuance(into: CertificateFolder(directory, stem: stem))
+    var issuing = CertificateFolderIssuer(into: CertificateFolder(directory, stem: stem))
     issuing.days = try invocation.integer("--days", in: 1...36_500)
     issuing.wantsNewKey = invocation.has("--new-key")
     issuing.allowsAnyName = invocation.has("--any-name")

@@ -21,7 +21,7 @@ enum CertShowCommand {
     var chain = try Certificate.all(in: files.certificate)
     var problems: [String] = []
     do {
-      _ = try Certificate.chain(in: try SmallFile(files.certificate))
+      _ = try Certificate.chain(in: try SmallFileContents(files.certificate))
     } catch {
       problems.append("\(error)")
       // Put the authorities last, so that the remaining checks can run despite the file's wrong order.

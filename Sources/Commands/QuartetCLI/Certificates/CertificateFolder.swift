@@ -16,12 +16,12 @@ struct CertificateFolder {
 
   /// Returns the folder's existing certificate, or nil if it has none.
   func present() throws -> Certificate? {
-    LocalFiles.exists(files.certificate) ? try Certificate.chain(in: try SmallFile(files.certificate))[0] : nil
+    LocalFiles.exists(files.certificate) ? try Certificate.chain(in: try SmallFileContents(files.certificate))[0] : nil
   }
 
   /// Loads this folder's root or intermediate CA for signing. Throws unless its key matches and its certificate is
   /// valid.
-  func issuer() throws -> (issuer: Issuer, host: String, root: Certificate) {
+  func issuer() throws -> (issuer: CertificateIssuer, host: String, root: Certificate) {
     guard LocalFiles.exists(files.certificate) else {
       throw CommandFailure.badData(
         "cannot find '\(files.certificate)': give the directory that 'quartet cert \(stem)' wrote its files to")
@@ -31,7 +31,7 @@ struct CertificateFolder {
     guard let certificate = chain.first(where: key.belongs) else {
       throw CommandFailure.badData("the key '\(files.key)' does not belong to '\(files.certificate)'")
     }
-    let issuer = Issuer(certificate, key: key)
+    let issuer = CertificateIssuer(certificate, key: key)
     guard certificate.isAuthority, let host = issuer.host else {
       throw CommandFailure.badData("'\(files.certificate)' was not made by 'quartet cert \(stem)'")
     }

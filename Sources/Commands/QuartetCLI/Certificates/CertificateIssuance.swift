@@ -3,7 +3,7 @@ import QuartetNetwork
 import QuartetSystem
 
 /// Issues or renews the certificate in one `CertificateFolder`.
-struct CertificateIssuance {
+struct CertificateFolderIssuer {
   let folder: CertificateFolder
   /// The lifetime in days, or nil for the default of that kind of certificate.
   var days: Int?
@@ -33,7 +33,7 @@ struct CertificateIssuance {
       throw CommandFailure(
         .notApplied, "exists", "'\(path)' exists, and a root is never replaced: choose another --out")
     }
-    let root = try Issuer(rootOf: cluster, Validity(days: days ?? 3_650))
+    let root = try CertificateIssuer(rootOf: cluster, Validity(days: days ?? 3_650))
     _ = try folder.store([root.certificate], key: root.key, root: root.certificate)
     return IssuedCertificate(certificate: root.certificate, hasNewKey: true)
   }
@@ -54,7 +54,7 @@ struct CertificateIssuance {
     let previous = try previous { $0.permittedHosts == [host] }
     if previous == nil { try requireDomain(label, isWhole: false) }
     let (subject, key) =
-      try request.map { (.request(try SmallFile($0)), nil) } ?? subject(after: previous, isNew: wantsNewKey)
+      try request.map { (.request(try SmallFileContents($0)), nil) } ?? subject(after: previous, isNew: wantsNewKey)
     let made = try issuer.authority(
       of: host, subject, Validity(days: days ?? 730), permitting: permitting, previous: previous,
       ofAdministrators: ofAdministrators || previous?.certifiesAdministrators == true)
@@ -105,7 +105,9 @@ struct CertificateIssuance {
   }
 
   /// Chooses the key to certify. Also returns the private key if it is newly generated and must be saved.
-  private func subject(after previous: Certificate?, isNew: Bool) throws -> (Issuer.Subject, PrivateKey?) {
+  private func subject(after previous: Certificate?, isNew: Bool) throws -> (
+    CertificateIssuer.PublicKeySource, PrivateKey?
+  ) {
     let hasKey = LocalFiles.exists(folder.files.key)
     if hasKey, !isNew { return (.key(try PrivateKey(path: folder.files.key)), nil) }
     // This is a renewal, but the private key is not in this folder: only its holder has it. Reuse the previous

@@ -47,7 +47,9 @@ enum RenewCommand {
 
     let writes = dueCount > 0 && !invocation.has("--plan")
     if writes {
-      if !invocation.has("--yes") { try Confirmation("This renews \(dueCount) of these certificates.").obtain(console) }
+      if !invocation.has("--yes") {
+        try ConfirmationPrompt("This renews \(dueCount) of these certificates.").obtain(console)
+      }
       for index in items.indices {
         do {
           try renew(items[index])
@@ -99,7 +101,7 @@ enum RenewCommand {
     }
   }
 
-  private static func renew(_ item: RenewalPlan.Item) throws {
+  private static func renew(_ item: RenewalPlan.PlannedCertificate) throws {
     guard case .renew(let validity) = item.action else { return }
     let (issuer, _, root) = try item.authority.issuer()
     let made = try issuer.certificate(
@@ -108,7 +110,7 @@ enum RenewCommand {
     _ = try item.folder.store([made, issuer.certificate], key: nil, root: root)
   }
 
-  private static func table(_ items: [RenewalPlan.Item]) -> TextTable {
+  private static func table(_ items: [RenewalPlan.PlannedCertificate]) -> TextTable {
     var table = TextTable(["NAME", "EXPIRES", "PLAN"])
     for item in items {
       var plan = item.action.reason.isEmpty ? item.action.word : "\(item.action.word): \(item.action.reason)"
@@ -118,7 +120,7 @@ enum RenewCommand {
     return table
   }
 
-  private static func json(_ item: RenewalPlan.Item) -> JSONValue {
+  private static func json(_ item: RenewalPlan.PlannedCertificate) -> JSONValue {
     [
       "name": .string("\(item.name.principal)"), "file": .string(item.folder.files.certificate),
       "action": .string(item.action.word), "reason": item.action.reason.isEmpty ? .null : .string(item.action.reason),

@@ -16,7 +16,7 @@ struct RenewalPlan {
     case fail(String)
   }
 
-  struct Item {
+  struct PlannedCertificate {
     let authority: CertificateFolder
     let folder: CertificateFolder
     let certificate: Certificate
@@ -37,7 +37,7 @@ struct RenewalPlan {
   static let lifetimes: ClosedRange<Int> = 90...110
   private static let dayMilliseconds: Int64 = 86_400_000
 
-  private(set) var items: [Item] = []
+  private(set) var items: [PlannedCertificate] = []
   private(set) var warnings: [String] = []
   /// An error message for each certificate file that could not be read.
   private(set) var unreadable: [String] = []
@@ -72,7 +72,7 @@ struct RenewalPlan {
         // Record an unreadable file and continue, so that it does not block the renewal of all other certificates.
         do {
           guard let certificate = try folder.present(), let name = certificate.name else { continue }
-          items.append(Item(authority: authority, folder: folder, certificate: certificate, name: name))
+          items.append(PlannedCertificate(authority: authority, folder: folder, certificate: certificate, name: name))
         } catch {
           unreadable.append("\(error)")
         }
@@ -80,7 +80,7 @@ struct RenewalPlan {
     }
   }
 
-  private func action(for item: Item, people: [String], rows: ControlRows) throws -> Action {
+  private func action(for item: PlannedCertificate, people: [String], rows: ControlRows) throws -> Action {
     guard let authority = try item.authority.present() else { return .fail("its authority's certificate is missing") }
     if let reason = Self.exclusion(of: item, under: authority, rows: rows) { return .exclude(reason) }
     guard daysLeft(item.certificate) < Self.dueDays else { return .keep }
@@ -107,14 +107,15 @@ struct RenewalPlan {
 
   /// Returns true if the certificate was deliberately issued with a short lifetime. A lifetime that was merely capped
   /// by its authority's expiry does not count.
-  private static func isTemporary(_ item: Item) throws -> Bool {
+  private static func isTemporary(_ item: PlannedCertificate) throws -> Bool {
     let validity = item.certificate.validity
     let days = (validity.until.milliseconds - validity.from.milliseconds) / dayMilliseconds
     let authorities = try Certificate.all(in: item.folder.files.certificate).filter(\.isAuthority)
     return days < lifetimes.lowerBound && !authorities.contains { $0.validity.until == validity.until }
   }
 
-  private static func exclusion(of item: Item, under authority: Certificate, rows: ControlRows) -> String? {
+  private static func exclusion(of item: PlannedCertificate, under authority: Certificate, rows: ControlRows) -> String?
+  {
     if rows.suppliers[item.name.supplier]?.state == .isolated { return "its supplier is isolated" }
     let identity = TLSIdentity(
       name: item.name, keyHash: item.certificate.keyHash, authorityHashes: [authority.keyHash],

@@ -14,7 +14,7 @@ enum RevokeByNameCommand {
       throw CommandFailure.usage(
         "to revoke a certificate, you must authenticate with a person's certificate; see 'quartet help tls'")
     }
-    let successor = try invocation.text("--accept").map { try Certificate.chain(in: try SmallFile($0))[0] }
+    let successor = try invocation.text("--accept").map { try Certificate.chain(in: try SmallFileContents($0))[0] }
     if let successor, successor.name?.principal != name {
       throw CommandFailure.badData(
         "the --accept file contains \(successor.title), but must contain a certificate for \(name)")
@@ -75,7 +75,7 @@ enum RevokeByNameCommand {
   /// revocation is already committed, so a failure to read the tokens is only a warning.
   private static func reportRemainingAccess(of name: Principal, _ editor: ControlEditor, _ invocation: Invocation) async
   {
-    invocation.warnOfSimilarNames(of: name, AccessChange(editor.rows))
+    invocation.warnOfSimilarNames(of: name, AccessChangeBuilder(editor.rows))
     guard let issuers = try? await editor.tokenIssuers() else {
       return invocation.console.say("warning: see 'quartet token list' for any tokens that \(name) has issued")
     }

@@ -101,7 +101,7 @@ enum RevokeCommands {
     if let hash = Digest(hexadecimal: word.lowercased()) { return (hash, nil) }
     // Revoke the file's first certificate. Load it with `chain(in:)`, which throws if the file lists the authority
     // before the holder, because revoking the authority by mistake would lock out a whole supplier.
-    let certificate = try Certificate.chain(in: try SmallFile(word))[0]
+    let certificate = try Certificate.chain(in: try SmallFileContents(word))[0]
     return (certificate.keyHash, certificate)
   }
 

@@ -32,25 +32,25 @@ struct DevCertificates {
   /// Issues missing certificates, and renews the others except the root. Keys are kept, so revocations stay in force.
   func issue(for nodes: [NodeDescription]) throws {
     let root = CertificateFolder(directory, stem: "root")
-    if !LocalFiles.exists(root.files.certificate) { try CertificateIssuance(into: root).root(of: Self.cluster) }
+    if !LocalFiles.exists(root.files.certificate) { try CertificateFolderIssuer(into: root).root(of: Self.cluster) }
     func authority(_ supplier: String) -> CertificateFolder {
       CertificateFolder("\(directory)/\(TLSName.label(ofSupplier: supplier))", stem: "authority")
     }
     for supplier in Set(nodes.map(\.supplier.name) + [Self.administrators]) {
-      var issuing = CertificateIssuance(into: authority(supplier))
+      var issuing = CertificateFolderIssuer(into: authority(supplier))
       issuing.allowsAnyName = true
       try issuing.authority(of: supplier, ofAdministrators: supplier == Self.administrators, by: root)
     }
     for node in nodes {
       // Normalise the host name for the certificate: lower case, and no trailing dot.
       let host = try Address(parsing: node.httpAddress).host.lowercased().split(separator: ".").joined(separator: ".")
-      try CertificateIssuance(into: folder(node.supplier.name, node.id.name, .node)).holder(
+      try CertificateFolderIssuer(into: folder(node.supplier.name, node.id.name, .node)).holder(
         .node, node.id.name, nation: node.nation, addresses: [host],
         by: authority(node.supplier.name))
     }
-    try CertificateIssuance(into: folder(Self.administrators, "developer", .person))
+    try CertificateFolderIssuer(into: folder(Self.administrators, "developer", .person))
       .holder(.person, "developer", by: authority(Self.administrators))
-    try CertificateIssuance(into: folder(Self.administrators, "serve", .service))
+    try CertificateFolderIssuer(into: folder(Self.administrators, "serve", .service))
       .holder(.service, "serve", by: authority(Self.administrators))
   }
 }

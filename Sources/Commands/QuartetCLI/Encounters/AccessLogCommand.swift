@@ -28,7 +28,7 @@ extension PatientCommands {
       OptionSpec("--refused", nil, "Only refusals."),
       OptionSpec(
         "--group", "BY", "Count all entries by patient, reader (the token or certificate) or user.",
-        .word(AccessLogTally.Grouping.allCases.map(\.rawValue))),
+        .word(AccessLogTally.GroupByField.allCases.map(\.rawValue))),
       OptionSpec("--all", nil, "List all pages."), DeskWords.limit,
       OptionSpec("--after", "CURSOR", "Continue where a page has ended."), DeskWords.maxAge,
     ] + DeskWords.reading,
@@ -80,7 +80,9 @@ extension EncounterDesk {
 
   fileprivate func searchAccessLog() async throws -> ExitCode {
     let (query, timeout) = (try await accessQuery(), try invocation.timeout())
-    var tally = invocation.text("--group").flatMap(AccessLogTally.Grouping.init).map { AccessLogTally(grouping: $0) }
+    var tally = invocation.text("--group").flatMap(AccessLogTally.GroupByField.init).map {
+      AccessLogTally(grouping: $0)
+    }
     let limit = invocation.has("--all") || tally != nil ? .max : try limit()
     let silent = try await store.silentNations(within: min(timeout / 2, .seconds(3)))
     var (next, count) = (invocation.text("--after"), 0)
@@ -168,9 +170,9 @@ private struct AccessLogTally {
     var last: Instant
   }
 
-  enum Grouping: String, CaseIterable { case patient, reader, user }
+  enum GroupByField: String, CaseIterable { case patient, reader, user }
 
-  let grouping: Grouping
+  let grouping: GroupByField
   var groups: [String: Counts] = [:]
 
   mutating func add(_ access: RecordedAccess) {

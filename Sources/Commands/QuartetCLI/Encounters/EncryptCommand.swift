@@ -52,7 +52,7 @@ enum EncryptCommand {
     if !desk.invocation.has("--yes") {
       let risk =
         "Every service and FHIR server whose key file lacks the key \(DataKeys.text(ofKeyID: keyID)) will stop."
-      try Confirmation(risk).obtain(desk.console)
+      try ConfirmationPrompt(risk).obtain(desk.console)
     }
     let nations: [EncryptionProgress]
     let timeout = try desk.invocation.timeout()

@@ -3,7 +3,7 @@ import QuartetOperating
 import QuartetTopology
 
 /// A yes/no prompt that a command shows on a terminal before an irreversible action.
-struct Confirmation {
+struct ConfirmationPrompt {
   /// The consequences that the user must accept, one per line.
   let risks: [String]
 

@@ -40,8 +40,10 @@ extension MembershipChange {
         let placement =
           (price.isEmpty ? [] : ["This gives a nation a local quorum, with the trade-offs listed above."])
           + nationsLosingLocalQuorum.map { "Afterwards \($0) cannot write when it is cut off." }
-        try Confirmation(removed: removed, goalsBefore: record.rows.goals, goalsAfter: goals, placement: placement)
-          .obtain(invocation.console)
+        try ConfirmationPrompt(
+          removed: removed, goalsBefore: record.rows.goals, goalsAfter: goals, placement: placement
+        )
+        .obtain(invocation.console)
       }
       let revision = try await write(accepting: losses)
       state = "recorded"

@@ -131,8 +131,9 @@ enum SupplierCommands {
       }
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
       if !invocation.has("--yes") {
-        try Confirmation("Supplier \(isolation.supplier) can come back only with new keys and empty disks.").obtain(
-          console)
+        try ConfirmationPrompt("Supplier \(isolation.supplier) can come back only with new keys and empty disks.")
+          .obtain(
+            console)
       }
       let begun = Clock.now()
       let outcome = try await isolation.run(reason: reason, trusting: trusting) { console.say($0) }
@@ -228,16 +229,17 @@ enum SupplierCommands {
     return try await invocation.withClient { client, file in
       let drill =
         if let nation {
-          try await Drill(nation: nation, client, file)
+          try await FailureDrill(nation: nation, client, file)
         } else {
-          try await Drill(supplier: name, client, file)
+          try await FailureDrill(supplier: name, client, file)
         }
       let step = "block the peer connections of \(WriteProblem.list(drill.silenced)) for \(Quantities.text(length))"
       var json = show([step], [], invocation)
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
       if !invocation.has("--yes") {
-        try Confirmation("Writes will pause for about a second in the keyspaces that \(drill.subject) leads.").obtain(
-          invocation.console)
+        try ConfirmationPrompt("Writes will pause for about a second in the keyspaces that \(drill.subject) leads.")
+          .obtain(
+            invocation.console)
       }
       let pause = try await drill.run(for: length) { invocation.console.say($0) }
       json.setMember("pause_ms", to: .integer(pause.milliseconds))

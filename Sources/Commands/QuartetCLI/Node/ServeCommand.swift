@@ -134,9 +134,9 @@ enum ServeCommand {
     return json
   }
 
-  private static func survey(_ client: QuartetClient, _ cluster: ClusterFile) async -> FHIRServer.NodeSurvey {
+  private static func survey(_ client: QuartetClient, _ cluster: ClusterFile) async -> FHIRServer.NodeStatusReplies {
     let answers: [NodeAnswer] = await ClusterView.answers(client, cluster.nodes)
-    var survey = FHIRServer.NodeSurvey()
+    var survey = FHIRServer.NodeStatusReplies()
     survey.nodes = answers.map { ($0.name, $0.file.supplier, $0.status == nil ? $0.failure : nil) }
     survey.lackOfRoom = await ClusterView.diskSpaceRefusals(client, cluster, given: answers)
     return survey

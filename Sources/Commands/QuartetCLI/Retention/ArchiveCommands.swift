@@ -95,7 +95,7 @@ extension EncounterDesk {
 
   fileprivate func verifyArchive() async throws -> ExitCode {
     let show: (@autoclosure () -> String) -> Void = progressLine()
-    let report: VerificationReport = try await resumable {
+    let report: ArchiveVerificationReport = try await resumable {
       try await retention().verify(archiveStorage(invocation.command.arguments)) {
         show("\($0.stubs) archived calls found, \($0.files) files read")
       }

@@ -14,7 +14,7 @@ extension ArchiveReport {
     "\(counted(calls, "call")), \(counted(slots, "free slot")) and \(counted(listReads, "logged list read"))"
   }
 
-  private var sortedKept: [(key: NotArchivedReason, value: NotArchivedCalls)] {
+  private var sortedKept: [(key: ArchiveSkipReason, value: SkippedCalls)] {
     kept.sorted { $0.key.name < $1.key.name }
   }
 

@@ -56,14 +56,14 @@ extension EncounterDesk {
     return storage
   }
 
-  /// Asks for confirmation unless `--yes` is given. Unlike `Confirmation.obtain`, it throws if there is no terminal.
+  /// Asks for confirmation unless `--yes` is given. Unlike `ConfirmationPrompt.obtain`, it throws if there is no terminal.
   func confirm(_ risk: String) throws(CommandFailure) {
     guard !invocation.has("--yes") else { return }
     guard console.isInteractive, isatty(STDIN_FILENO) == 1 else {
       throw CommandFailure(
         .notApplied, "notConfirmed", "\(risk) Nothing was changed: run it on a terminal, or add --yes")
     }
-    try Confirmation(risk).obtain(console)
+    try ConfirmationPrompt(risk).obtain(console)
   }
 
   /// Returns a function that prints progress, at most every 200 ms on a terminal and otherwise once a minute.
@@ -80,7 +80,7 @@ extension EncounterDesk {
   /// that the user does not assume that nothing was changed.
   func resumable<Report>(_ job: () async throws -> Report) async throws(CommandFailure) -> Report {
     defer { console.clearProgress() }
-    do { return try await job() } catch let interruption as JobInterruption {
+    do { return try await job() } catch let interruption as JobInterruptedError {
       var failure: CommandFailure = CommandFailure(interruption.cause)
       failure.exit = .partly
       failure.outcome = .unknown

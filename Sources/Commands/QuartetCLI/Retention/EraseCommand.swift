@@ -37,7 +37,7 @@ extension EncounterDesk {
     let reason: String = isPlan ? "" : try reference("the reference of the decision to erase")
     let storage: ArchiveStorage = try archiveStorage(Array(invocation.command.arguments.dropFirst()))
     let cluster: RetentionClient<AnyKeyspace> = try retention()
-    let holds: LegalHolds = try legalHolds()
+    let holds: LegalHoldStore = try legalHolds()
     try await cluster.requireErasable(with: storage, holds: holds)
     let plan: ErasurePlan = try await cluster.planErasure(of: patientToErase(in: cluster), holds: holds)
     let remains: ErasedDataExpiry = ErasedDataExpiry(

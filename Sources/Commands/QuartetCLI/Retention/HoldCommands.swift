@@ -33,11 +33,11 @@ extension PatientCommands {
 }
 
 extension EncounterDesk {
-  func legalHolds() throws -> LegalHolds {
+  func legalHolds() throws -> LegalHoldStore {
     guard let system else {
       throw CommandFailure.internal("the legal holds cannot be read without the keyspace 'system'")
     }
-    return LegalHolds(system: system, timeout: try invocation.timeout())
+    return LegalHoldStore(system: system, timeout: try invocation.timeout())
   }
 
   func patientAddress() async throws(CommandFailure) -> ResourceAddress {
@@ -55,7 +55,7 @@ extension EncounterDesk {
   fileprivate func changeHold() async throws -> ExitCode {
     let reason: String = try reference("the case's reference")
     let patient: ResourceAddress = try await patientAddress()
-    let holds: LegalHolds = try legalHolds()
+    let holds: LegalHoldStore = try legalHolds()
     let records: [ResourceAddress] = try await retention().records(of: patient)
     let same: [LegalHold] = try await holds.list(of: records).filter { $0.reason.lowercased() == reason.lowercased() }
     if invocation.has("--release") {

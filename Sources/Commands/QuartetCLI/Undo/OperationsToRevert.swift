@@ -28,7 +28,7 @@ struct OperationsToRevert {
   /// Decides whether a selected transaction is reverted or only listed. Encounter operations and forwarded writes may
   /// be legitimate work, so they are reverted only if `--operations` covers them.
   /// - Parameter isPassedOn: true if the selected writer only forwarded the transaction for another caller.
-  mutating func treatment(of rows: [StateRow], isPassedOn: Bool) -> Revert.Treatment {
+  mutating func treatment(of rows: [StateRow], isPassedOn: Bool) -> TransactionReverter.TransactionAction {
     let trace = LibraryWriteKind(rows)
     let mayBeRealWork = trace != nil || isPassedOn
     guard mayBeRealWork else { return .plain }

@@ -80,12 +80,12 @@ enum RevertCommand {
   }
 
   private static func plan(
-    _ selection: Revert.Selection, in keyspaces: [String], _ client: QuartetClient,
+    _ selection: TransactionReverter.Selection, in keyspaces: [String], _ client: QuartetClient,
     _ console: Console
-  ) async throws -> [Revert] {
-    var reverts: [Revert] = []
+  ) async throws -> [TransactionReverter] {
+    var reverts: [TransactionReverter] = []
     for keyspace in keyspaces {
-      let revert = try await Revert(selection, of: keyspace, client) {
+      let revert = try await TransactionReverter(selection, of: keyspace, client) {
         console.progress($0, isMilestone: false)
       }
       reverts.append(revert)
@@ -95,7 +95,8 @@ enum RevertCommand {
   }
 
   /// Reads the rows of each encounter operation in the plan, and returns a description of each, by revision.
-  private static func accounts(of revert: Revert, _ invocation: Invocation) async throws -> [Revision: OperationSummary]
+  private static func accounts(of revert: TransactionReverter, _ invocation: Invocation) async throws -> [Revision:
+    OperationSummary]
   {
     let (console, cipher) = (invocation.console, try invocation.cipher(of: revert.keyspace))
     let plan = revert.plan
@@ -116,11 +117,11 @@ enum RevertCommand {
     return accounts
   }
 
-  private static func carryOut(_ reverts: inout [Revert], _ invocation: Invocation) async throws {
+  private static func carryOut(_ reverts: inout [TransactionReverter], _ invocation: Invocation) async throws {
     let console = invocation.console
     let planned = reverts.reduce(0) { $0 + $1.plan.keyCount }
     let needsConfirmation = planned > 0 && !invocation.has("--yes")
-    if needsConfirmation { try Confirmation("This reverts \(planned) keys.").obtain(console) }
+    if needsConfirmation { try ConfirmationPrompt("This reverts \(planned) keys.").obtain(console) }
 
     do {
       for place in reverts.indices {
@@ -146,8 +147,8 @@ enum RevertCommand {
 
   // MARK: Options
 
-  private static func selection(_ invocation: Invocation) throws(CommandFailure) -> Revert.Selection {
-    var selection = Revert.Selection()
+  private static func selection(_ invocation: Invocation) throws(CommandFailure) -> TransactionReverter.Selection {
+    var selection = TransactionReverter.Selection()
     selection.after = try invocation.integer("--after", in: 0...UInt64.max).map { Revision($0) }
     selection.through = try invocation.integer("--through", in: 1...UInt64.max).map { Revision($0) }
     try checkLimits(of: selection, invocation)
@@ -166,7 +167,7 @@ enum RevertCommand {
   }
 
   private static func checkLimits(
-    of selection: Revert.Selection, _ invocation: Invocation
+    of selection: TransactionReverter.Selection, _ invocation: Invocation
   ) throws(CommandFailure) {
     let hasStart = selection.after != nil || invocation.has("--since")
     guard hasStart else {

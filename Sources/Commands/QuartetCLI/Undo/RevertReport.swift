@@ -15,13 +15,13 @@ struct RevertReport {
   /// A description of each selected encounter operation, by keyspace and revision.
   var accounts: [String: [Revision: OperationSummary]] = [:]
 
-  private func account(of unit: RevertLedger.Unit, in revert: Revert) -> OperationSummary? {
+  private func account(of unit: RevertPlanner.ChangeGroup, in revert: TransactionReverter) -> OperationSummary? {
     accounts[revert.keyspace]?[unit.revision]
   }
 
   // MARK: The plan
 
-  func showPlan(_ reverts: [Revert]) {
+  func showPlan(_ reverts: [TransactionReverter]) {
     for revert in reverts {
       for warning in revert.warnings { invocation.console.say("warning: \(warning)") }
       if invocation.isJSON { continue }
@@ -29,7 +29,7 @@ struct RevertReport {
     }
   }
 
-  private func planLines(_ revert: Revert) -> [String] {
+  private func planLines(_ revert: TransactionReverter) -> [String] {
     let plan = revert.plan
     let isEmpty = plan.undone.isEmpty && plan.conflicts.isEmpty && plan.operations.isEmpty
     if isEmpty { return [] }
@@ -54,7 +54,7 @@ struct RevertReport {
   }
 
   /// Counts the operations that are not reverted, grouped by kind, so that a flood of one kind stands out.
-  private func tallyLines(_ revert: Revert) -> [String] {
+  private func tallyLines(_ revert: TransactionReverter) -> [String] {
     var counts: [String: Int] = [:]
     for unit in revert.plan.operations {
       counts[account(of: unit, in: revert)?.name ?? "others", default: 0] += 1
@@ -65,7 +65,7 @@ struct RevertReport {
   }
 
   /// Returns one line per writer, with the number of its transactions and their range of revisions.
-  private func writerLines(_ units: [RevertLedger.Unit]) -> [String] {
+  private func writerLines(_ units: [RevertPlanner.ChangeGroup]) -> [String] {
     let unitsByWriter = Dictionary(grouping: units) { $0.stamp?.writer.description ?? "" }
     return unitsByWriter.sorted { $0.key < $1.key }.map { writer, units in
       let name = writer.isEmpty ? "unnamed writers" : writer
@@ -78,7 +78,7 @@ struct RevertReport {
 
   // MARK: The result
 
-  func finish(_ reverts: [Revert], isDone: Bool) -> ExitCode {
+  func finish(_ reverts: [TransactionReverter], isDone: Bool) -> ExitCode {
     let keyCount = reverts.reduce(0) { $0 + $1.keyCount(isDone: isDone) }
     let hasConflicts = reverts.contains { !$0.plan.conflicts.isEmpty }
     let needsMending = isDone && hasConflicts
@@ -105,7 +105,7 @@ struct RevertReport {
     return needsMending ? .no : .ok
   }
 
-  private func nothingWrittenLine(_ reverts: [Revert]) -> String {
+  private func nothingWrittenLine(_ reverts: [TransactionReverter]) -> String {
     let isAnythingLeft = reverts.contains { !$0.plan.conflicts.isEmpty || !$0.plan.operations.isEmpty }
     let hasWarnings = reverts.contains { !$0.warnings.isEmpty }
     if isAnythingLeft || hasWarnings { return "No key is reverted. See the skipped transactions and warnings above." }
@@ -113,7 +113,7 @@ struct RevertReport {
   }
 
   /// Lists the transactions that are not reverted: skipped operations, and those that conflict with later writes.
-  private func skippedTransactionLines(_ revert: Revert) -> [String] {
+  private func skippedTransactionLines(_ revert: TransactionReverter) -> [String] {
     var lines = operationLines(revert.plan.operations, of: revert, heading: "Skipped")
     for conflict in revert.plan.conflicts {
       let keys = conflict.keys.map { ByteText.oneLine($0.bytes) }.joined(separator: ", ")
@@ -124,7 +124,7 @@ struct RevertReport {
   }
 
   /// Describes the changes that stay in place because a conflicting transaction is not reverted, with any remedies.
-  private func remainingEffectLines(_ conflict: RevertLedger.Conflict, of revert: Revert) -> [String] {
+  private func remainingEffectLines(_ conflict: RevertPlanner.Conflict, of revert: TransactionReverter) -> [String] {
     guard let account = account(of: conflict.unit, in: revert) else {
       let kept = conflict.unit.keys.filter { !conflict.keys.contains($0) }
       return kept.isEmpty ? [] : ["  The transaction's other keys are not reverted either: \(text(of: kept))"]
@@ -134,7 +134,9 @@ struct RevertReport {
   }
 
   /// Returns a line for each operation, with what it did.
-  private func operationLines(_ units: [RevertLedger.Unit], of revert: Revert, heading: String) -> [String] {
+  private func operationLines(_ units: [RevertPlanner.ChangeGroup], of revert: TransactionReverter, heading: String)
+    -> [String]
+  {
     let shown = invocation.has("--plan") ? units[...] : units.prefix(Self.operationsShown)
     var lines = shown.map { unit in
       let name = unit.operation.map { "operation \($0)  " } ?? ""
@@ -150,7 +152,7 @@ struct RevertReport {
   }
 
   /// Returns the first columns of a transaction's line.
-  private func place(of unit: RevertLedger.Unit, in revert: Revert) -> String {
+  private func place(of unit: RevertPlanner.ChangeGroup, in revert: TransactionReverter) -> String {
     let revision = "\(revert.keyspace)@\(unit.revision)  "
     guard let stamp = unit.stamp else { return revision }
     return revision + "\(stamp.timeText)  \(stamp.writerText)  "
@@ -163,7 +165,7 @@ struct RevertReport {
 
   // MARK: JSON
 
-  private func json(_ revert: Revert, isDone: Bool) -> JSONValue {
+  private func json(_ revert: TransactionReverter, isDone: Bool) -> JSONValue {
     let plan = revert.plan
     let conflicts = plan.conflicts.map {
       json($0.unit, in: revert, reason: JSONMember("changed_since", json(keys: $0.keys)))
@@ -185,7 +187,8 @@ struct RevertReport {
     ]
   }
 
-  private func json(_ unit: RevertLedger.Unit, in revert: Revert, reason: JSONMember?) -> JSONValue {
+  private func json(_ unit: RevertPlanner.ChangeGroup, in revert: TransactionReverter, reason: JSONMember?) -> JSONValue
+  {
     var members = [JSONMember("revision", json(revision: unit.revision))]
     members += Stamp.members(unit.stamp)
     members.append(JSONMember("keys", json(keys: unit.keys)))
@@ -204,7 +207,7 @@ struct RevertReport {
   }
 }
 
-extension Revert {
+extension TransactionReverter {
   /// Returns how many keys have been written, or would be.
   fileprivate func keyCount(isDone: Bool) -> Int { isDone ? written : plan.keyCount }
 

@@ -17,9 +17,11 @@ package final class Certificate: @unchecked Sendable {
   deinit { X509_free(pointer) }
 
   /// All certificates of a PEM file, at least one.
-  package static func all(in path: String) throws(TLSError) -> [Certificate] { try all(in: try SmallFile(path)) }
+  package static func all(in path: String) throws(TLSError) -> [Certificate] {
+    try all(in: try SmallFileContents(path))
+  }
 
-  static func all(in file: SmallFile) throws(TLSError) -> [Certificate] {
+  static func all(in file: SmallFileContents) throws(TLSError) -> [Certificate] {
     var found: [Certificate] = []
     let isWhole = OpenSSL.reading(file.bytes) { source in
       while let next = PEM_read_bio_X509(source, nil, OpenSSL.noPassword, nil) {
@@ -33,7 +35,7 @@ package final class Certificate: @unchecked Sendable {
   }
 
   /// Reads a certificate chain from a PEM file. The leaf certificate must come first, followed by its authorities.
-  package static func chain(in file: SmallFile) throws(TLSError) -> [Certificate] {
+  package static func chain(in file: SmallFileContents) throws(TLSError) -> [Certificate] {
     let chain = try all(in: file)
     if chain[0].isAuthority, let own = chain.first(where: { !$0.isAuthority }) {
       throw TLSError(

@@ -7,7 +7,7 @@ package struct EncryptionRecipients: Sendable {
 
   package init(paths: [String]) throws(TLSError) {
     for path in paths {
-      let file = try SmallFile(path)
+      let file = try SmallFileContents(path)
       guard (try? PrivateKey(file)) == nil else {
         throw TLSError(
           "'\(path)' holds a private key, which must not be stored on a node: keep only the certificate in this file")
@@ -32,8 +32,8 @@ package struct EncryptionRecipients: Sendable {
     let key = if let key { key } else { try PrivateKey() }
     let now = Clock.wall()
     let validity = Validity(from: now, until: WallTime(milliseconds: now.milliseconds + 3_650 * 86_400_000))
-    let certificate = try Issuer.draft("Quartet backups", .key(key), validity)
-    try Issuer(certificate, key: key).sign(certificate, [])
+    let certificate = try CertificateIssuer.draft("Quartet backups", .key(key), validity)
+    try CertificateIssuer(certificate, key: key).sign(certificate, [])
     return (key, certificate)
   }
 

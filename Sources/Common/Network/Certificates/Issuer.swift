@@ -2,15 +2,15 @@ import CQuartetTLS
 import QuartetBase
 
 /// A root or intermediate certificate authority, with the private key that it signs certificates with.
-package struct Issuer: Sendable {
+package struct CertificateIssuer: Sendable {
   package let certificate: Certificate
   package let key: PrivateKey
 
   /// The source of a new certificate's public key.
-  package enum Subject: Sendable {
+  package enum PublicKeySource: Sendable {
     case key(PrivateKey)
     /// A certificate signing request. Only its public key, subject and key identifier are copied to the certificate.
-    case request(SmallFile)
+    case request(SmallFileContents)
     /// An existing certificate to renew. Its public key and subject are reused, so its private key is not needed.
     case holder(Certificate)
   }
@@ -40,7 +40,7 @@ package struct Issuer: Sendable {
   ///   - previous: the certificate being renewed. Its name constraints are kept if `permitting` is empty. If the key is
   ///     unchanged, its key identifier and subject are kept too, unless a signing request supplies them.
   package func authority(
-    of host: String, _ subject: Subject, _ validity: Validity, permitting: [String] = [],
+    of host: String, _ subject: PublicKeySource, _ validity: Validity, permitting: [String] = [],
     previous: Certificate? = nil, ofAdministrators: Bool = false
   ) throws(TLSError) -> Certificate {
     let made = try Self.draft("authority of \(host)", subject, bounded(validity))
@@ -68,7 +68,7 @@ package struct Issuer: Sendable {
   /// Certifies a node, a service or a person.
   /// - Parameter addresses: IP addresses and DNS names, which HTTP clients compare with what they dialled.
   package func certificate(
-    of name: TLSName, _ subject: Subject, _ validity: Validity, addresses: [String] = []
+    of name: TLSName, _ subject: PublicKeySource, _ validity: Validity, addresses: [String] = []
   ) throws(TLSError) -> Certificate {
     let others = addresses.map { IPNetwork.isAddress($0) ? "IP:\($0)" : "DNS:\($0)" }
     return try certificate(
@@ -76,7 +76,7 @@ package struct Issuer: Sendable {
   }
 
   func certificate(
-    _ title: String, names: [String], serves: Bool, _ subject: Subject, _ validity: Validity
+    _ title: String, names: [String], serves: Bool, _ subject: PublicKeySource, _ validity: Validity
   ) throws(TLSError) -> Certificate {
     let made = try Self.draft(title, subject, bounded(validity))
     let extensions: Extensions = [
@@ -104,7 +104,7 @@ package struct Issuer: Sendable {
 
   /// Creates an unsigned certificate.
   /// - Parameter title: the common name. It must contain a space, or OpenSSL would check it as a DNS name.
-  static func draft(_ title: String, _ subject: Subject, _ validity: Validity) throws(TLSError) -> Certificate {
+  static func draft(_ title: String, _ subject: PublicKeySource, _ validity: Validity) throws(TLSError) -> Certificate {
     let made = Certificate(owning: OpenSSL.allocated(X509_new()))
     let serial = BN_new()
     defer { BN_free(serial) }

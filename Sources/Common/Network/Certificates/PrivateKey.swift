@@ -17,9 +17,9 @@ package final class PrivateKey: @unchecked Sendable {
     pointer = made
   }
 
-  package convenience init(path: String) throws(TLSError) { try self.init(try SmallFile(path, isSecret: true)) }
+  package convenience init(path: String) throws(TLSError) { try self.init(try SmallFileContents(path, isSecret: true)) }
 
-  init(_ file: SmallFile) throws(TLSError) {
+  init(_ file: SmallFileContents) throws(TLSError) {
     guard let read = OpenSSL.reading(file.bytes, { PEM_read_bio_PrivateKey($0, nil, OpenSSL.noPassword, nil) }) else {
       throw TLSError("'\(file.path)' holds no private key in PEM form, or the key is password-protected")
     }

@@ -1,7 +1,7 @@
 import Glibc
 
 /// The content of a small file, such as a certificate or a key.
-package struct SmallFile: Hashable, Sendable {
+package struct SmallFileContents: Hashable, Sendable {
   let path: String
   package private(set) var bytes: [UInt8] = []
 

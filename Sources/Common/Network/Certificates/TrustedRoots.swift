@@ -17,9 +17,9 @@ package final class TrustedRoots: @unchecked Sendable {
     let reason: String
   }
 
-  package convenience init(path: String) throws(TLSError) { try self.init(try SmallFile(path)) }
+  package convenience init(path: String) throws(TLSError) { try self.init(try SmallFileContents(path)) }
 
-  convenience init(_ file: SmallFile) throws(TLSError) {
+  convenience init(_ file: SmallFileContents) throws(TLSError) {
     let certificates = try Certificate.all(in: file)
     if let other = certificates.first(where: { !$0.isRoot }) {
       throw TLSError(
@@ -94,7 +94,7 @@ package final class TrustedRoots: @unchecked Sendable {
         code: X509_V_ERR_PERMITTED_VIOLATION,
         reason: "\(chain[0].title) was not issued by an authority whose name constraint is limited to \(name.host)")
     }
-    let parts = chain.map { TLSIdentity.Part(keyHash: $0.keyHash, validity: $0.validity) }
+    let parts = chain.map { TLSIdentity.CertificateSummary(keyHash: $0.keyHash, validity: $0.validity) }
     var identity = TLSIdentity(
       name: name, keyHash: parts[0].keyHash, authorityHashes: parts.dropFirst().dropLast().map(\.keyHash),
       expires: WallTime(milliseconds: parts.map(\.validity.until.milliseconds).min() ?? 0),

@@ -13,7 +13,7 @@ final class Handshakes {
     case revoked
   }
 
-  private struct Step: Sendable {
+  private struct HandshakeStep: Sendable {
     let connection: ConnectionID
     let link: TLSLink
     let received: [UInt8]
@@ -27,12 +27,12 @@ final class Handshakes {
 
   private final class PendingSteps: Sendable {
     /// The queued steps, at most one per connection.
-    let steps = Mutex(HandshakeQueue<Step>())
+    let steps = Mutex(HandshakeQueue<HandshakeStep>())
     /// Wakes the thread.
     let signal = BlockingQueue<Void>(capacity: 1)
 
     /// Blocks until a handshake step is queued, and returns it. Returns nil once the reactor has shut down.
-    func next() -> Step? {
+    func next() -> HandshakeStep? {
       repeat {
         let step = steps.withLock { $0.next(dropping: { $0.isGone }, isStarving: { $0.starvesAt <= Clock.now() }) }
         if let step { return step }
@@ -61,7 +61,7 @@ final class Handshakes {
     precondition(!link.isAway, "\(connection) already has a handshake step in progress")
     link.isAway = true
     link.handedOver = Clock.now()
-    let step = Step(connection: connection, link: link, received: received)
+    let step = HandshakeStep(connection: connection, link: link, received: received)
     waiting.steps.withLock { $0.add(step, isUrgent: link.options.isUrgent, isBegun: link.hasSent) }
     waiting.signal.put(())
   }

@@ -20,17 +20,17 @@ public final class TLSCredentials: Sendable {
   }
 
   private struct PEMFileContents: Equatable {
-    let root: SmallFile
-    let certificate: SmallFile
-    let key: SmallFile
+    let root: SmallFileContents
+    let certificate: SmallFileContents
+    let key: SmallFileContents
 
     init(_ files: TLSFiles) throws(TLSError) {
-      certificate = try SmallFile(files.certificate)
+      certificate = try SmallFileContents(files.certificate)
       if certificate.hasPEMBlock("PRIVATE KEY"), !certificate.hasPEMBlock("CERTIFICATE") {
         throw TLSError("'\(files.certificate)' holds no certificate, only a private key: give the matching .pem file")
       }
-      key = try SmallFile(files.key, isSecret: true)
-      root = try SmallFile(files.root)
+      key = try SmallFileContents(files.key, isSecret: true)
+      root = try SmallFileContents(files.root)
     }
 
     func load() throws(TLSError) -> (context: TLSContext, name: TLSName) {
@@ -90,7 +90,8 @@ public final class TLSCredentials: Sendable {
   /// trust. Client certificates are verified against the roots of `own`.
   package func show(certificate: String, key: String, trustingAs own: TLSCredentials) throws(TLSError) {
     let (chain, secret) = (
-      try Certificate.chain(in: try SmallFile(certificate)), try PrivateKey(try SmallFile(key, isSecret: true))
+      try Certificate.chain(in: try SmallFileContents(certificate)),
+      try PrivateKey(try SmallFileContents(key, isSecret: true))
     )
     guard secret.belongs(to: chain[0]) else {
       throw TLSError("the key '\(key)' does not belong to the certificate '\(certificate)'")

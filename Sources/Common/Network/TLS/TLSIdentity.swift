@@ -12,9 +12,9 @@ public struct TLSIdentity: Hashable, Sendable {
   /// True if the holder is a person whose authority is marked by the root as one for administrators.
   public let isAdministrator: Bool
   /// The certificate, its authorities and the root, in that order.
-  package var chain: [Part] = []
+  package var chain: [CertificateSummary] = []
 
-  package struct Part: Hashable, Sendable {
+  package struct CertificateSummary: Hashable, Sendable {
     package let keyHash: Digest
     package let validity: Validity
 

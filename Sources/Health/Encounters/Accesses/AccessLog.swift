@@ -11,7 +11,7 @@ private struct PendingAccess {
 }
 
 /// The accesses that have not yet been written to one nation's keyspace.
-private struct Queue {
+private struct PendingAccessQueue {
   var waiting: ArraySlice<PendingAccess> = []
   var unreportedDrops: Int = 0
   /// The number of accesses that were removed from `waiting` and are being converted to records.
@@ -24,8 +24,8 @@ private struct Queue {
   var count: Int { waiting.count + takenCount + batch.count }
 }
 
-private struct State {
-  var queues: [Nation: Queue] = [:]
+private struct AccessLogState {
+  var queues: [Nation: PendingAccessQueue] = [:]
   /// Recent accesses with their times, for deduplication. `young` covers the current period, and `old` the previous
   /// one.
   var young: [Access: ContinuousClock.Instant] = [:]
@@ -44,7 +44,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
 
   private let store: EncounterStore<Store>
   private let waitingMax: Int
-  private let state: Mutex<State> = Mutex(State())
+  private let state: Mutex<AccessLogState> = Mutex(AccessLogState())
 
   /// - Parameter waitingMax: if more accesses wait for one nation, the oldest are dropped and counted.
   public init(_ store: EncounterStore<Store>, waitingMax: Int = 100_000) {
@@ -78,7 +78,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
         state.youngSince = now
       }
       state.young[name] = now
-      var queue = state.queues.removeValue(forKey: access.subject.nation) ?? Queue()
+      var queue = state.queues.removeValue(forKey: access.subject.nation) ?? PendingAccessQueue()
       if queue.waiting.count >= waitingMax {
         // The queue is full. Prefer to drop an ordinary read, so that a flood of them cannot evict a break-glass
         // access.
@@ -117,7 +117,8 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
   /// Writes the queued accesses of the given nations. Any that are not written within `timeout` stay queued.
   /// - Throws: if a write fails or times out.
   public func flush(_ wanted: [Nation] = Nation.allCases, timeout: Interval) async throws(EncounterError) {
-    let nations = state.withLock { state in wanted.filter { state.queues[$0, default: Queue()].count > 0 } }
+    let nations = state.withLock { state in wanted.filter { state.queues[$0, default: PendingAccessQueue()].count > 0 }
+    }
     guard !nations.isEmpty else { return }
     let (ends, sink) = AsyncStream<EncounterError?>.makeStream()
     for nation in nations { Task { sink.yield(await write(nation, timeout: timeout)) } }
@@ -144,7 +145,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
         self.state.withLock { [failure] in $0.queues[nation]?.isFailing = failure != nil }
         return failure
       }
-      state.queues[nation, default: Queue()].writing = task
+      state.queues[nation, default: PendingAccessQueue()].writing = task
       return task
     }
     return await task.value
@@ -179,7 +180,7 @@ public final class AccessLog<Store: KeyValueStore>: Sendable {
 
   private func take(from nation: Nation) -> [PendingAccess] {
     state.withLock { state in
-      var queue = state.queues.removeValue(forKey: nation) ?? Queue()
+      var queue = state.queues.removeValue(forKey: nation) ?? PendingAccessQueue()
       defer { state.queues[nation] = queue }
       var taken: [PendingAccess] = []
       if queue.unreportedDrops > 0 {

@@ -2,7 +2,7 @@ package import QuartetBase
 import QuartetJSON
 
 /// Whether a person's data is restricted.
-package enum Restriction: Hashable, Sendable {
+package enum RestrictionStatus: Hashable, Sendable {
   case unrestricted
   /// The records could not be read in time.
   case unchecked
@@ -11,7 +11,7 @@ package enum Restriction: Hashable, Sendable {
   case restricted(by: [ResourceID])
 
   /// Combines several results into the strictest of them.
-  package init(_ all: some Sequence<Restriction>) {
+  package init(_ all: some Sequence<RestrictionStatus>) {
     self = all.reduce(.unrestricted) { strictest, next in
       switch (strictest, next) {
       case (.restricted(let some), .restricted(let more)): .restricted(by: Set(some + more).sorted())
@@ -31,7 +31,8 @@ extension EncounterStore {
   /// For an unreachable nation, related records are searched with stale reads, so that its outage does not block access
   /// to everybody's data. If the person's own record is in that nation, a stale read can prove a restriction but cannot
   /// rule one out, so the result is at best `unchecked`.
-  package func restrictions(of subjects: Set<Access.Subject>, timeout: Interval) async -> [Access.Subject: Restriction]
+  package func restrictions(of subjects: Set<Access.Subject>, timeout: Interval) async -> [Access.Subject:
+    RestrictionStatus]
   {
     guard !subjects.isEmpty else { return [:] }
     let clock = Deadline(timeout)
@@ -44,16 +45,16 @@ extension EncounterStore {
     let labelled = await Set(
       named.values.flatMap(\.records).map { Access.Subject.patient($0, near: $0.home ?? .england) }
     )
-    .results { subject -> Restriction? in
+    .results { subject -> RestrictionStatus? in
       guard case .patient(let id, let home) = subject else { return nil }
       let found = await copies.checking { (store) async throws(EncounterError) in
         try await store.restrictedRecords(relatedTo: id, clock)
       }
       guard found.records.isEmpty else { return .restricted(by: found.records) }
-      return Restriction([found.doubt, silent.contains(home) ? .unchecked : .unrestricted])
+      return RestrictionStatus([found.doubt, silent.contains(home) ? .unchecked : .unrestricted])
     }
     return named.mapValues { records, doubt in
-      Restriction([doubt] + records.map { labelled[.patient($0, near: $0.home ?? .england)] ?? .unchecked })
+      RestrictionStatus([doubt] + records.map { labelled[.patient($0, near: $0.home ?? .england)] ?? .unchecked })
     }
   }
 
@@ -71,7 +72,7 @@ extension EncounterStore {
   }
 
   private func checking(_ search: (Self) async throws(EncounterError) -> [ResourceID]) async
-    -> (records: [ResourceID], doubt: Restriction)
+    -> (records: [ResourceID], doubt: RestrictionStatus)
   {
     let damage = CorruptRowLog()
     do {

@@ -31,7 +31,7 @@ package enum ArchivableResources {
 }
 
 /// Work that keeps a call from being archived, and its patient from being erased.
-package enum OpenWork: String, Sendable {
+package enum UnfinishedCareWork: String, Sendable {
   case call = "open-call"
   case task = "open-task"
   case message = "unsent-message"

@@ -58,7 +58,7 @@ extension EncounterStore {
 
 /// The prepare step of a rebooking across nations: copies the booking into a slot of the destination nation. Its
 /// arguments are only ids, so that a retry is recognised as the same request even after the old booking was cancelled.
-package struct TakeOverBooking: EncounterOperation {
+package struct CreateReplacementBooking: EncounterOperation {
   package static let name = "takeOverBooking"
   package var origin: ResourceID
   package var slot: ResourceID

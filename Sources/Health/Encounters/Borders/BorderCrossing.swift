@@ -45,7 +45,7 @@ import QuartetJSON
 /// a duplicate patient record stays active until the surviving record refers to it.
 struct BorderCrossing: Sendable {
   /// The next action that the driver of this state machine must take.
-  enum Demand: Sendable {
+  enum NextAction: Sendable {
     /// Run this operation, and pass its result to ``BorderCrossing/learn(_:)``.
     case perform(any EncounterOperation, as: Request)
     case done(Swift.Result<Decided, EncounterError>)
@@ -103,7 +103,7 @@ struct BorderCrossing: Sendable {
   private let plan: BorderPlan
   private let request: Request
   private var phase: Phase
-  private(set) var demand: Demand
+  private(set) var demand: NextAction
   /// The result of the prepare step, or nil while it is unknown whether that step has run.
   private var made: Step?
 
@@ -174,7 +174,7 @@ struct BorderCrossing: Sendable {
     case (.givingUp(let refusal), .success):
       let reason = refusal.code == .requestReused ? Self.givenUp(refusal) : refusal
       if made == nil {
-        go(.forgoing(reason), FenceOffStep(nation: plan.nation), as: request.step(plan.labels.prepare))
+        go(.forgoing(reason), BlockDelayedStep(nation: plan.nation), as: request.step(plan.labels.prepare))
       } else {
         undo(reason)
       }

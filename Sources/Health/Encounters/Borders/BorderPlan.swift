@@ -44,8 +44,8 @@ enum BorderPlan: Sendable {
   func prepare(_ request: Identifier) -> any EncounterOperation {
     switch self {
     case .task(let task, let service, let reason):
-      TakeOverTask(origin: task, service: service, reason: reason, for: request)
-    case .booking(let booking, let slot, _): TakeOverBooking(origin: booking, slot: slot)
+      CreateReplacementTask(origin: task, service: service, reason: reason, for: request)
+    case .booking(let booking, let slot, _): CreateReplacementBooking(origin: booking, slot: slot)
     case .record(let duplicate, let survivor): AnnounceMerge(of: duplicate, into: survivor)
     }
   }
@@ -63,7 +63,7 @@ enum BorderPlan: Sendable {
   /// Step 4, in the destination nation: unlocks the new task for all clients. Returns nil for bookings and patient
   /// records, whose replacements are not locked.
   func free(_ made: ResourceID) -> (any EncounterOperation)? {
-    if case .task = self { ReceiveTask(task: made) } else { nil }
+    if case .task = self { UnlockReplacementTask(task: made) } else { nil }
   }
 
   // MARK: Rollback

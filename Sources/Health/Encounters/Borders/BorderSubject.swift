@@ -95,7 +95,7 @@ struct AbortCrossing<Subject: BorderSubject>: EncounterOperation {
 }
 
 /// A no-op that uses up the request id of a step that has not run, so that a delayed copy of the step is refused.
-struct FenceOffStep: EncounterOperation {
+struct BlockDelayedStep: EncounterOperation {
   static let name = "forgoStep"
   var nation: Nation
 

@@ -24,7 +24,7 @@ extension DecisionView {
   /// A transaction cannot write to another nation, so each task there gets the warning `not-updated` instead. After the
   /// commit, the operation's `followUp` updates that task and removes the warning.
   ///
-  /// The pending change is also saved in this nation, as a ``RequestedChange``. For a task that was handed over from
+  /// The pending change is also saved in this nation, as a ``PendingTaskChange``. For a task that was handed over from
   /// here, it is saved on the original task. If the call belongs to another nation, the changes for the ambulance tasks
   /// listed there are saved on the task `change.own`, if that is set.
   @discardableResult
@@ -43,7 +43,7 @@ extension DecisionView {
       for entry in try work(of: encounter, in: origin) where change.concerns(entry) {
         guard let id = HandedOver(entry.value)?.successor ?? ResourceID(entry.id) else { continue }
         warnOnce(.notUpdated(id))
-        // Save a pending change (`RequestedChange`) for ambulance tasks, but not for callbacks. A server later applies
+        // Save a pending change (`PendingTaskChange`) for ambulance tasks, but not for callbacks. A server later applies
         // pending changes with its own permissions, which would let a dispatcher change a callback without permission.
         guard let own = change.own, entry.value.string != R4.Task.Kind.callback.rawValue else { continue }
         try requestChange(of: id, to: change.priority, reason: CallChange.reason, on: own.task)

@@ -102,7 +102,7 @@ public struct CheckMark: Sendable, CustomStringConvertible {
       tally.restore(fault)
     }
     for item in json["index_rows"]?.array ?? [] {
-      guard let row = RowFault(item) else { return nil }
+      guard let row = IndexRowMismatch(item) else { return nil }
       tally.rows[row.key] = row
     }
     for item in json["unclaimed"]?.array ?? [] {
@@ -130,7 +130,7 @@ extension CheckFault {
   }
 }
 
-extension RowFault {
+extension IndexRowMismatch {
   fileprivate var json: JSONValue {
     [
       "key": .string(String(decoding: key.bytes, as: UTF8.self)), "rule": .integer(rule), "message": .string(message),

@@ -5,7 +5,7 @@ struct CheckTally {
   var report = CheckReport()
   /// The faulty index rows of the current keyspace. Each row counts as one fault, however many resources contribute to
   /// it.
-  var rows: [Key: RowFault] = [:]
+  var rows: [Key: IndexRowMismatch] = [:]
   /// Reserved patient or prescription numbers whose resource does not exist. Recent ones may belong to requests in
   /// progress.
   var unclaimed: [(at: Instant, fault: CheckFault)] = []
@@ -18,7 +18,7 @@ struct CheckTally {
 
   init() {}
 
-  mutating func take(_ found: Findings) {
+  mutating func take(_ found: RowCheckResult) {
     report.resources += found.resources
     report.versions += found.versions
     report.requests += found.requests
@@ -52,7 +52,7 @@ struct CheckTally {
     report.add(fault)
   }
 
-  private mutating func add(_ row: RowFault) {
+  private mutating func add(_ row: IndexRowMismatch) {
     if rows[row.key] != nil {
       rows[row.key]?.add(row)
     } else if rows.count < CheckReport.limit {

@@ -32,7 +32,7 @@ struct CheckedFields {
   var places: [ResourceID] = []
   var focus: ResourceID?
   var scene: SceneSafety?
-  var requestedChanges: [RequestedChange] = []
+  var requestedChanges: [PendingTaskChange] = []
   var appliedChanges: [ResourceID: Instant] = [:]
   var duplicateOf: ResourceID?
   /// The unfinished cross-nation request that is stored in this resource, if any.

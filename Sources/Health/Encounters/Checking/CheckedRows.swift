@@ -9,7 +9,7 @@ import QuartetModel
 /// recently are evicted when the cache is full.
 struct CheckedRows {
   /// The parsed current version of a resource.
-  struct Body {
+  struct ParsedResource {
     var facts: CheckedFields
     var entries: [IndexEntry]
     /// The resources that this one refers to.
@@ -19,7 +19,7 @@ struct CheckedRows {
   }
 
   /// A parsed head row, which holds the metadata of one version of a resource.
-  struct Head {
+  struct ParsedHeadRow {
     /// Nil if the row cannot be parsed.
     var head: ResourceHead?
     /// The revision that created the row. For the current head, that is when the resource was created. For an earlier
@@ -64,9 +64,9 @@ struct CheckedRows {
     case row(KeyValue)
     /// The row belongs to a resource or request (not an index), and its value cannot be decrypted.
     case unopened
-    case body(Body?)
+    case body(ParsedResource?)
     case oldBody(CheckedFields?)
-    case head(Head)
+    case head(ParsedHeadRow)
     case record(RequestRecord?)
     case call(RecentCallEntries)
     case shared(SharedRowSummary?)
@@ -121,7 +121,7 @@ struct CheckedRows {
   }
 
   /// Returns a resource's parsed current version. Nil if it is missing, or is not JSON with the type and id in its key.
-  mutating func body(_ name: ResourceName, of nation: Nation) -> Body? {
+  mutating func body(_ name: ResourceName, of nation: Nation) -> ParsedResource? {
     let address = RowAddress(nation, Keys.body(name.type, name.id))
     switch find(address) {
     case .body(let body)?: return body
@@ -133,10 +133,10 @@ struct CheckedRows {
     }
   }
 
-  private static func body(_ name: ResourceName, _ bytes: [UInt8], _ index: IndexEntries) -> Body? {
+  private static func body(_ name: ResourceName, _ bytes: [UInt8], _ index: IndexEntries) -> ParsedResource? {
     guard let json = try? JSONValue(parsing: bytes), json.resourceType == name.type, json["id"]?.string == name.id.text
     else { return nil }
-    return Body(
+    return ParsedResource(
       facts: CheckedFields(name.type, bytes, json), entries: index.of(name.type, name.id, json),
       references: json.localReferences, gap: ListingGap(ofStored: json))
   }
@@ -155,19 +155,19 @@ struct CheckedRows {
     }
   }
 
-  mutating func head(_ name: ResourceName, of nation: Nation) -> Head? {
+  mutating func head(_ name: ResourceName, of nation: Nation) -> ParsedHeadRow? {
     head(RowAddress(nation, Keys.head(name.type, name.id)))
   }
 
-  mutating func oldHead(_ name: ResourceName, _ version: UInt64, of nation: Nation) -> Head? {
+  mutating func oldHead(_ name: ResourceName, _ version: UInt64, of nation: Nation) -> ParsedHeadRow? {
     head(RowAddress(nation, Keys.oldHead(name.type, name.id, version)))
   }
 
-  private mutating func head(_ address: RowAddress) -> Head? {
+  private mutating func head(_ address: RowAddress) -> ParsedHeadRow? {
     switch find(address) {
     case .head(let head)?: return head
     case .row(let row)?:
-      let head = Head(
+      let head = ParsedHeadRow(
         head: ResourceHead(row.value?.bytes ?? []), created: row.createRevision, changed: row.modRevision)
       keep(.head(head), at: address)
       return head

@@ -18,7 +18,7 @@ extension EncounterStore {
   /// if neither it nor its source resources have changed since they were read.
   public func rebuildIndexes(timeout: Interval = .seconds(10)) async throws(EncounterError) -> Rebuilt {
     try await requireOwnKeys(timeout: timeout)
-    var rebuild = IndexRebuild(self, timeout)
+    var rebuild = IndexRebuilder(self, timeout)
     for nation in Nation.allCases { try await rebuild.run(nation) }
     return rebuild.done
   }
@@ -26,7 +26,7 @@ extension EncounterStore {
 
 /// Rebuilds a nation's indexes. It first scans the resources to write missing or wrong index rows, and then scans the
 /// indexes to delete orphaned rows.
-struct IndexRebuild<Store: KeyValueStore> {
+struct IndexRebuilder<Store: KeyValueStore> {
   private let store: EncounterStore<Store>
   private let timeout: Interval
   private var pages: PageCheck<Store>
@@ -59,7 +59,7 @@ struct IndexRebuild<Store: KeyValueStore> {
     }
   }
 
-  private mutating func mend(_ found: [Findings], of nation: Nation) async throws(EncounterError) {
+  private mutating func mend(_ found: [RowCheckResult], of nation: Nation) async throws(EncounterError) {
     var wrong: [Key: Set<String>] = [:]
     for row in found.flatMap({ $0.rows + $0.plainRows }) {
       wrong[row.key, default: []].formUnion(row.about.union(row.holders))
@@ -130,7 +130,9 @@ struct IndexRebuild<Store: KeyValueStore> {
   }
 
   /// Restores the missing reservation of a resource's patient or prescription number, unless another resource holds it.
-  private mutating func register(_ claim: Findings.Claim, _ home: Nation) async throws(EncounterError) {
+  private mutating func register(_ claim: RowCheckResult.MissingNumberReservation, _ home: Nation)
+    async throws(EncounterError)
+  {
     guard claim.isFree else {
       done.left += 1
       return

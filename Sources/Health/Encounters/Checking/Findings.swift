@@ -1,13 +1,13 @@
 import QuartetBase
 
 /// The result of applying the checker's rules to one row.
-struct Findings {
+struct RowCheckResult {
   var faults: [CheckFault] = []
   /// Index rows that disagree with the stored resources.
-  var rows: [RowFault] = []
+  var rows: [IndexRowMismatch] = []
   /// Mismatches in the newer indexes: resources by patient, and patients by unaccented name. These do not count as
   /// faults, because older clients do not maintain those indexes.
-  var plainRows: [RowFault] = []
+  var plainRows: [IndexRowMismatch] = []
   /// Slots that are busy without an appointment, keyed by the index row that should name the appointment.
   var idle: [Key: CheckFault] = [:]
   var unfinished: [Unfinished] = []
@@ -19,7 +19,7 @@ struct Findings {
   /// fault.
   var forgetful: Set<Key> = []
   /// Patient or prescription numbers that a resource uses, but that are not reserved for it.
-  var claims: [Claim] = []
+  var claims: [MissingNumberReservation] = []
   /// The time of the request, if the row is a request record.
   var at: Instant?
   var resources = 0
@@ -27,7 +27,7 @@ struct Findings {
   var requests = 0
 
   /// A patient or prescription number that should be reserved for the resource `owner`, but is not.
-  struct Claim: Hashable {
+  struct MissingNumberReservation: Hashable {
     var registry: Nation
     var key: Key
     var owner: String
@@ -38,7 +38,7 @@ struct Findings {
   var isClean: Bool { faults.isEmpty && rows.isEmpty && idle.isEmpty && unclaimed.isEmpty && unfinished.isEmpty }
 
   /// Returns the findings of a second check of the same row, keeping only the faults that both checks found.
-  func confirmed(by other: Findings) -> Findings {
+  func confirmed(by other: RowCheckResult) -> RowCheckResult {
     var both = other
     both.faults = other.faults.filter { faults.contains($0) }
     both.rows = other.rows.filter { rows.contains($0) }
@@ -48,7 +48,7 @@ struct Findings {
 }
 
 /// An index row that disagrees with the stored resources. The checks of several resources may report the same row.
-struct RowFault: Hashable {
+struct IndexRowMismatch: Hashable {
   var key: Key
   var rule: Int
   var message: String
@@ -59,7 +59,7 @@ struct RowFault: Hashable {
   /// True if the row appears to be orphaned. `add` clears this when a resource turns out to need the row.
   var isUnwanted = false
 
-  mutating func add(_ other: RowFault) {
+  mutating func add(_ other: IndexRowMismatch) {
     if isUnwanted, !other.isUnwanted {
       (message, rule, isUnwanted) = (other.message, other.rule, false)
       about = []

@@ -10,19 +10,19 @@ struct PageCheck<Store: KeyValueStore> {
   /// A page of rows with its findings.
   struct Page {
     var reply: Reply<RangeResult>
-    var found: [Findings] = []
+    var found: [RowCheckResult] = []
     /// The interrupted cross-nation requests that were completed or rolled back while checking this page.
     var settled: [Identifier: Settlement] = [:]
   }
 
-  private(set) var reader: RowReader<Store>
+  private(set) var reader: RowCheckRunner<Store>
   /// The user on whose behalf interrupted cross-nation requests are completed or rolled back. If nil, they are left as
   /// they are.
   private let settler: Agent?
   private var check: RowCheck
 
   init(_ store: EncounterStore<Store>, settler: Agent?, timeout: Interval, _ limits: CheckLimits = CheckLimits()) {
-    reader = RowReader(store: store, timeout: timeout, limits: limits)
+    reader = RowCheckRunner(store: store, timeout: timeout, limits: limits)
     self.settler = settler
     check = RowCheck(CheckedRows(store.secrets, keptMax: limits.kept), now: store.clock())
   }
@@ -56,7 +56,7 @@ struct PageCheck<Store: KeyValueStore> {
 
   private mutating func look(at rows: [KeyValue], of nation: Nation, _ page: inout Page) async throws(EncounterError) {
     try await prefetchBodyExistence(of: rows, nation)
-    var doubtful: [RowReader<Store>.RowWithFindings] = []
+    var doubtful: [RowCheckRunner<Store>.RowWithFindings] = []
     var place = 0
     while place < rows.count {
       let judged = try await store.reading { () async throws(QuartetError) in
@@ -97,7 +97,7 @@ struct PageCheck<Store: KeyValueStore> {
   // MARK: Rechecking suspect rows
 
   private mutating func recheckRows(
-    at doubtful: [RowReader<Store>.RowWithFindings], of nation: Nation, _ page: inout Page
+    at doubtful: [RowCheckRunner<Store>.RowWithFindings], of nation: Nation, _ page: inout Page
   ) async throws(EncounterError) {
     var now = try await reader.asItIs(doubtful.map(\.row.key), of: nation)
     let left = now.values.flatMap(\.unfinished)

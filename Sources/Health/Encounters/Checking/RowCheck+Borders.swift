@@ -43,18 +43,18 @@ extension RowCheck {
   /// Reports a booking that was moved to another nation, but whose old appointment still holds its slot.
   ///
   /// The new appointment does not name the old one. To find it, this tries each appointment of the call as the argument
-  /// of `TakeOverBooking`, and compares the digest with the one recorded for the request that created the new
+  /// of `CreateReplacementBooking`, and compares the digest with the one recorded for the request that created the new
   /// appointment.
   private mutating func checkBookedTwice(_ name: ResourceName, _ facts: CheckedFields) {
     guard let first = versionHead(name, 1), let record = rows.record(first.request, of: nation),
-      record.operation == TakeOverBooking.name, facts.status == AppointmentStatus.booked.rawValue,
+      record.operation == CreateReplacementBooking.name, facts.status == AppointmentStatus.booked.rawValue,
       let slot = facts.slot,
       let encounter = facts.encounter
     else { return }
     for nation in Nation.allCases {
       for key in rows.keys(Keys.ofEncounter(encounter, name.type), of: nation) {
         guard let id = key.lastPart.flatMap({ ResourceID($0, at: nation) }), id != name.id,
-          ArgumentDigest.of(TakeOverBooking(origin: id, slot: slot)) == record.arguments,
+          ArgumentDigest.of(CreateReplacementBooking(origin: id, slot: slot)) == record.arguments,
           let other = rows.body(ResourceName(type: name.type, id: id), of: nation)?.facts, other.intent == nil,
           other.status == AppointmentStatus.booked.rawValue
         else { continue }

@@ -35,7 +35,7 @@ extension RowCheck {
   private mutating func checkHolder(_ key: Key, _ rule: Int, _ owner: String) {
     let named = rows.bytes(key, of: nation).map { String(decoding: $0, as: UTF8.self) }
     guard named != owner else { return }
-    var fault = RowFault(
+    var fault = IndexRowMismatch(
       key: key, rule: rule, message: "an index row that should point to this resource is missing or points elsewhere",
       about: [owner])
     fault.holders = [owner]
@@ -99,17 +99,17 @@ extension RowCheck {
     // Mention the key's last component only if it is a generated id. Some keys end with the hash of a patient's number
     // instead, which would not help the reader.
     if let last = key.lastPart, let id = ResourceID(last), id.isMadeHere { about = [last] }
-    var fault = RowFault(
+    var fault = IndexRowMismatch(
       key: key, rule: Self.rule(of: key), message: "an index row belongs to no stored resource", about: about)
     fault.isUnwanted = true
     add(fault)
   }
 
   private mutating func report(_ key: Key, _ message: String, _ about: Set<String>) {
-    add(RowFault(key: key, rule: Self.rule(of: key), message: message, about: about))
+    add(IndexRowMismatch(key: key, rule: Self.rule(of: key), message: message, about: about))
   }
 
-  private mutating func add(_ fault: RowFault) {
+  private mutating func add(_ fault: IndexRowMismatch) {
     if fault.key.isOfPlainSpelling || fault.key.isFiling {
       found.plainRows.append(fault)
     } else {

@@ -83,7 +83,8 @@ extension RowCheck {
   mutating func checkRegistered(_ key: Key, at registry: Nation, rule: Int, owner: String) {
     let claim = rows.bytes(key, of: registry).flatMap { ClaimRow($0) }
     guard claim?.isOf(owner, at: nation) != true else { return }
-    found.claims.append(Findings.Claim(registry: registry, key: key, owner: owner, isFree: claim == nil))
+    found.claims.append(
+      RowCheckResult.MissingNumberReservation(registry: registry, key: key, owner: owner, isFree: claim == nil))
     let message =
       claim == nil
       ? "the resource's number is not registered" : "the resource's number is registered for another resource"

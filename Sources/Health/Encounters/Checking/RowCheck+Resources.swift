@@ -81,7 +81,7 @@ extension RowCheck {
 
   // MARK: References (invariant 11)
 
-  private mutating func checkReferences(_ name: ResourceName, _ body: CheckedRows.Body, isImported: Bool) {
+  private mutating func checkReferences(_ name: ResourceName, _ body: CheckedRows.ParsedResource, isImported: Bool) {
     for reference in body.references where reference.mustExist || isImported {
       let homes = reference.id.home.map { [$0] } ?? ([nation] + Nation.allCases.filter { $0 != nation })
       let head = Keys.head(reference.type, reference.id)

@@ -4,7 +4,7 @@ import QuartetJSON
 // Checks each version of a resource, and its changes from the previous version (invariants 5 to 9).
 extension RowCheck {
   /// The version of a resource that is being checked.
-  private struct Version {
+  private struct CheckedVersion {
     var number: UInt64
     var head: ResourceHead
     var facts: CheckedFields
@@ -40,7 +40,7 @@ extension RowCheck {
     guard let head, head.version == version, let facts = rows.oldFacts(name, version, of: nation),
       let current = rows.head(name, of: nation)?.head
     else { return }
-    check(name, Version(number: version, head: head, facts: facts, current: current))
+    check(name, CheckedVersion(number: version, head: head, facts: facts, current: current))
   }
 
   /// Checks that a version in the history belongs to an existing resource, and is older than its current version.
@@ -58,12 +58,12 @@ extension RowCheck {
 
   /// Checks the current version of a resource.
   mutating func checkVersion(_ name: ResourceName, _ head: ResourceHead, _ facts: CheckedFields) {
-    check(name, Version(number: head.version, head: head, facts: facts, current: head))
+    check(name, CheckedVersion(number: head.version, head: head, facts: facts, current: head))
   }
 
   // MARK: By version
 
-  private mutating func check(_ name: ResourceName, _ version: Version) {
+  private mutating func check(_ name: ResourceName, _ version: CheckedVersion) {
     checkRecord(name, version.head)
     var before: CheckedFields?
     var chain = Digest.zero
@@ -84,7 +84,7 @@ extension RowCheck {
     checkBooking(name, version.number, version.head, version.facts, since: before)
   }
 
-  private mutating func checkChange(_ name: ResourceName, _ version: Version, since before: CheckedFields) {
+  private mutating func checkChange(_ name: ResourceName, _ version: CheckedVersion, since before: CheckedFields) {
     let (number, now) = (version.number, version.facts)
     if !Self.allows(name.type, before, now) {
       report(6, "version \(number) makes an invalid status transition", name)

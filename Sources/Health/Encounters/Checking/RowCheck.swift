@@ -11,7 +11,7 @@ struct RowCheck {
   var rows: CheckedRows
   /// Maps revisions of the current keyspace to cluster time.
   var timeline = ClusterTimeline()
-  var found = Findings()
+  var found = RowCheckResult()
   var isEncrypted = false
 
   init(_ rows: CheckedRows, now: Instant, of nation: Nation = .england) {
@@ -30,9 +30,9 @@ struct RowCheck {
   }
 
   /// Applies the rules to one row. Returns nil if other rows must be fetched first.
-  mutating func judge(_ row: KeyValue, of nation: Nation) -> Findings? {
+  mutating func judge(_ row: KeyValue, of nation: Nation) -> RowCheckResult? {
     self.nation = nation
-    found = Findings()
+    found = RowCheckResult()
     rows.isComplete = true
     rows.hasMetUnopened = false
     if let fault = RowCipher.Fault(standIn: row.value?.bytes), RowCipher.covers(row.key) {

@@ -13,7 +13,7 @@ struct CheckLimits: Sendable {
 }
 
 /// Runs the checker's rules on rows, and fetches the other rows that they need in batches.
-struct RowReader<Store: KeyValueStore>: Sendable {
+struct RowCheckRunner<Store: KeyValueStore>: Sendable {
   let store: EncounterStore<Store>
   let timeout: Interval
   let limits: CheckLimits
@@ -40,7 +40,7 @@ struct RowReader<Store: KeyValueStore>: Sendable {
   }
 
   /// A row with the findings of one check.
-  typealias RowWithFindings = (row: KeyValue, found: Findings)
+  typealias RowWithFindings = (row: KeyValue, found: RowCheckResult)
 
   /// Checks one batch from the start of `rows`, and returns those rows with their findings. Checking a row can require
   /// other rows that are not cached, and the batch ends once `limits.lacking` such rows are waiting to be fetched.
@@ -53,7 +53,7 @@ struct RowReader<Store: KeyValueStore>: Sendable {
       check.rows.learn(RowAddress(nation, row.key), row)
       let found = check.judge(row, of: nation)
       if found == nil { waiting.append(judged.count) }
-      judged.append((row, found ?? Findings()))
+      judged.append((row, found ?? RowCheckResult()))
       if check.rows.lacking.count >= limits.lacking { break }
     }
     while !waiting.isEmpty {
@@ -82,7 +82,7 @@ struct RowReader<Store: KeyValueStore>: Sendable {
   }
 
   /// Reads the given rows again, and checks them against a single, current revision of their keyspace.
-  func asItIs(_ keys: [Key], of nation: Nation) async throws(EncounterError) -> [Key: Findings] {
+  func asItIs(_ keys: [Key], of nation: Nation) async throws(EncounterError) -> [Key: RowCheckResult] {
     try await store.reading { () async throws(QuartetError) in
       var attempt = 0
       while true {
@@ -97,13 +97,13 @@ struct RowReader<Store: KeyValueStore>: Sendable {
     }
   }
 
-  private func asOfOneRevision(_ keys: [Key], of nation: Nation) async throws(QuartetError) -> [Key: Findings] {
+  private func asOfOneRevision(_ keys: [Key], of nation: Nation) async throws(QuartetError) -> [Key: RowCheckResult] {
     let reply = try await store.store(of: nation).get(keys, options: ReadOptions(timeout: timeout))
     let rows = reply.value.compactMap { $0 }
     var check = RowCheck(CheckedRows(store.secrets), now: await now(of: nation))
     check.timeline = timeline
     check.isEncrypted = store.store(of: nation).cipher.currentKeyID != 0
-    var found: [Key: Findings] = [:]
+    var found: [Key: RowCheckResult] = [:]
     var place = 0
     while place < rows.count {
       let judged = try await judge(rows[place...], of: nation, asOf: reply.revision, &check)

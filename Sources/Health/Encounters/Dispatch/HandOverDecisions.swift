@@ -5,7 +5,7 @@ import QuartetJSON
 
 /// The prepare step of a handover: creates the replacement task in the destination nation, with the original's
 /// priority, waiting time and deadline. The new task is queued at once, but is locked until the handover commits.
-struct TakeOverTask: EncounterOperation {
+struct CreateReplacementTask: EncounterOperation {
   static let name = "takeOverTask"
   var origin: ResourceID
   var service: Service
@@ -97,7 +97,7 @@ struct HandOverTask: EncounterOperation {
 
 /// The last step of a handover: unlocks the new task, so that it waits in its queue like any other. Does nothing if a
 /// dispatcher has already claimed it.
-struct ReceiveTask: EncounterOperation {
+struct UnlockReplacementTask: EncounterOperation {
   static let name = "receiveTask"
   var task: ResourceID
 

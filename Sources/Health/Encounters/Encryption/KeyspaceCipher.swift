@@ -9,7 +9,7 @@ import Synchronization
 package final class KeyspaceCipher: Sendable {
   /// The digests of a row's plaintext and of its ciphertext. Callers put the plaintext's digest into transaction
   /// conditions, but nodes see only ciphertext, so `plain` is replaced by `stored` before the transaction is sent.
-  private struct Digests {
+  private struct RowDigestPair {
     let plain: Digest
     let stored: Digest
   }
@@ -20,9 +20,9 @@ package final class KeyspaceCipher: Sendable {
     /// decreases.
     var place: Int?
     /// The digests of the key fingerprint row, or nil if the keyspace has none.
-    var seal: Digests?
-    var young: [Key: Digests] = [:]
-    var old: [Key: Digests] = [:]
+    var seal: RowDigestPair?
+    var young: [Key: RowDigestPair] = [:]
+    var old: [Key: RowDigestPair] = [:]
   }
 
   /// The capacity of each half of the digest cache (`young` and `old`). It is larger than the number of rows that
@@ -66,7 +66,7 @@ package final class KeyspaceCipher: Sendable {
       // a row that fails to decrypt, because somebody without any key could have forged that row.
       let place = stored.flatMap { plain == nil ? nil : rows.keys.place(ofKeyID: $0.isEncrypted ? $0.keyID : 0) } ?? 0
       state.place = max(state.place ?? 0, stored == nil && !rows.keys.acceptsClear ? rows.keys.count - 1 : place)
-      state.seal = stored.map { Digests(plain: plain?.digest ?? .zero, stored: $0.digest) }
+      state.seal = stored.map { RowDigestPair(plain: plain?.digest ?? .zero, stored: $0.digest) }
     }
   }
 
@@ -79,7 +79,7 @@ package final class KeyspaceCipher: Sendable {
     let rows = rows
     let plain = try rows.open(stored, at: key)
     if rows.keys.newestKeyID != nil, RecentRows.keeps(key) {
-      remember([(key, Digests(plain: plain.digest, stored: stored.digest))])
+      remember([(key, RowDigestPair(plain: plain.digest, stored: stored.digest))])
     }
     return plain
   }
@@ -102,13 +102,13 @@ package final class KeyspaceCipher: Sendable {
       }
       return (state.rows, form)
     }
-    var written: [(Key, Digests)] = []
+    var written: [(Key, RowDigestPair)] = []
     func encrypt(_ operation: Operation) -> Operation {
       guard case .put(let key, let plain, let wantsPrevious) = operation, RowCipher.covers(key) else {
         return operation
       }
       let stored = rows.stored(plain, at: key, in: form)
-      if RecentRows.keeps(key) { written.append((key, Digests(plain: plain.digest, stored: stored.digest))) }
+      if RecentRows.keeps(key) { written.append((key, RowDigestPair(plain: plain.digest, stored: stored.digest))) }
       return .put(key: key, value: stored, wantsPrevious: wantsPrevious)
     }
     sent.success = transaction.success.map(encrypt)
@@ -117,7 +117,7 @@ package final class KeyspaceCipher: Sendable {
     return sent
   }
 
-  private func remember(_ digests: [(Key, Digests)]) {
+  private func remember(_ digests: [(Key, RowDigestPair)]) {
     state.withLock { state in
       for (key, pair) in digests { state.young[key] = pair }
       if state.young.count > Self.generationMax { state.old = exchange(&state.young, with: [:]) }

@@ -4,7 +4,7 @@ import Synchronization
 
 /// Caches the cluster time that each keyspace's nodes last reported, and advances it with the local monotonic clock.
 final class ClusterTimes: Sendable {
-  enum Answer {
+  enum ClusterTimeLookup {
     case time(Instant)
     /// The nodes run an earlier version, which does not report the cluster time.
     case none
@@ -26,11 +26,11 @@ final class ClusterTimes: Sendable {
 
   /// Returns the estimated cluster time, which lags the true one by the network delay. Nil if there is no recent
   /// reading.
-  func now(of nation: Nation) -> Answer? {
+  func now(of nation: Nation) -> ClusterTimeLookup? {
     guard let reading = readings.withLock({ $0[nation] }) else { return nil }
     let passed = ContinuousClock.now - reading.at
     guard passed < Self.validity else { return nil }
-    guard let time = reading.time else { return Answer.none }
+    guard let time = reading.time else { return ClusterTimeLookup.none }
     let (seconds, attoseconds) = passed.components
     return .time(time.adding(milliseconds: seconds * 1_000 + attoseconds / 1_000_000_000_000_000))
   }

@@ -9,7 +9,7 @@ package import QuartetModel
 /// and codes, but no personal details or free text.
 package struct OperationSummary: Sendable {
   /// What has happened to one resource or unit.
-  package struct Effect: Sendable {
+  package struct ResourceChange: Sendable {
     package let key: Key
     package let text: String
     /// Advice in case the change was unwanted: its consequence, and how to repair it.
@@ -22,7 +22,7 @@ package struct OperationSummary: Sendable {
   private static let encrypted: String = "encrypted"
 
   package let name: String
-  package let effects: [Effect]
+  package let effects: [ResourceChange]
   package let putCount: Int
   package let deletionCount: Int
 
@@ -52,36 +52,36 @@ package struct OperationSummary: Sendable {
     effects = resources + rows.compactMap(Self.effect(onUnit:))
   }
 
-  private static func effect(onResource row: StateRow, was earlier: Value?) -> Effect? {
+  private static func effect(onResource row: StateRow, was earlier: Value?) -> ResourceChange? {
     guard let reference = name(in: row.key, after: bodyPrefix, orElse: "row with an invalid key") else { return nil }
     let oldBody = json(earlier)
     guard row.value != nil else {
-      return Effect(key: row.key, text: "\(reference) deleted", remedy: remedy(before: oldBody, after: nil))
+      return ResourceChange(key: row.key, text: "\(reference) deleted", remedy: remedy(before: oldBody, after: nil))
     }
 
     guard row.value?.isEncrypted != true else {
       let text = earlier == nil ? "new \(reference)" : "\(reference) changed"
       let mayHaveEnded = earlier != nil && reference.hasPrefix("\(R4.Task.type)/")
-      return Effect(
+      return ResourceChange(
         key: row.key, text: text,
         remedy: mayHaveEnded ? "Add --index-keys to see whether this change ended a task." : nil)
     }
     let body = json(row.value)
     let after = state(of: body)
     if earlier == nil {
-      return Effect(key: row.key, text: "new \(reference)" + (after.isEmpty ? "" : " (\(after))"), remedy: nil)
+      return ResourceChange(key: row.key, text: "new \(reference)" + (after.isEmpty ? "" : " (\(after))"), remedy: nil)
     }
 
     let before = state(of: oldBody)
     let states = [before, after].map { $0.isEmpty ? "no status" : $0 }
     let change = before == after ? "changed" : "(\(states.joined(separator: " → ")))"
-    return Effect(key: row.key, text: "\(reference) \(change)", remedy: remedy(before: oldBody, after: body))
+    return ResourceChange(key: row.key, text: "\(reference) \(change)", remedy: remedy(before: oldBody, after: body))
   }
 
-  private static func effect(onUnit row: StateRow) -> Effect? {
+  private static func effect(onUnit row: StateRow) -> ResourceChange? {
     guard let unit = name(in: row.key, after: unitPrefix, orElse: "with an invalid key") else { return nil }
     let change = row.value == nil ? "freed" : "sent"
-    return Effect(key: row.key, text: "unit \(unit) \(change)", remedy: nil)
+    return ResourceChange(key: row.key, text: "unit \(unit) \(change)", remedy: nil)
   }
 
   /// Returns a resource's status. A task's state also has its priority and its service.

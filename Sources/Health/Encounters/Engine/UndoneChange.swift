@@ -5,7 +5,7 @@ import QuartetModel
 /// A change to one resource that a restore from backup has undone. An operation writes the new version and a copy of
 /// the previous one in the same revision, so that revision's rows are enough to derive the change.
 struct UndoneChange {
-  typealias Effect = UndoneOperation.Effect
+  typealias RealWorldEffect = UndoneOperation.RealWorldEffect
 
   static let cancelledStatuses: Set<String> = ["cancelled", "stopped", "revoked", "entered-in-error"]
   static let completedStatuses: Set<String> = ["completed", "finished"]
@@ -63,9 +63,9 @@ struct UndoneChange {
   }
 
   /// The real-world effects of this change, which people may have acted on but the restored cluster has lost.
-  var effects: [Effect] {
+  var effects: [RealWorldEffect] {
     guard let before else { return effectsOfCreation }
-    var effects: [Effect] = []
+    var effects: [RealWorldEffect] = []
 
     if let old = Self.urgency(of: before).rank, let new = rank, old != new {
       effects.append(new < old ? .upgrade : .downgrade)
@@ -87,7 +87,7 @@ struct UndoneChange {
     return effects
   }
 
-  private var effectsOfCreation: [Effect] {
+  private var effectsOfCreation: [RealWorldEffect] {
     if type == R4.Encounter.type { return [.call] }
     switch task?.kind {
     case .dispatch?: return [.ambulanceRequest]

@@ -6,7 +6,7 @@ package import QuartetModel
 /// An operation that a restore from backup undoes, because it ran after the recovery point.
 package struct UndoneOperation {
   /// A real-world consequence of an operation, which somebody may have acted on or be waiting for.
-  package enum Effect: String, CaseIterable {
+  package enum RealWorldEffect: String, CaseIterable {
     case ambulanceRequest = "ambulance request"
     case unit
     case prescription
@@ -35,7 +35,7 @@ package struct UndoneOperation {
   package let name: String
   package let agent: Agent
   package let at: WallTime
-  package let effects: [Effect]
+  package let effects: [RealWorldEffect]
   /// The units that the operation dispatched, as SERVICE/CALLSIGN.
   package let units: [String]
   /// The patient, the encounter and the resources that the operation wrote, as Type/id.
@@ -90,7 +90,7 @@ package struct UndoneOperation {
       marker = nil
     } else {
       let found = Set(Self.effects(of: record.operation, rows: rows) + changes.flatMap(\.effects))
-      effects = Effect.allCases.filter(found.contains)
+      effects = RealWorldEffect.allCases.filter(found.contains)
       marker = (row.key, Value(Self.marked(record, id: id, undoneAt: row.revision).bytes))
     }
   }
@@ -107,8 +107,8 @@ package struct UndoneOperation {
 
   /// Returns the real-world effects that can be inferred from the operation's name and the rows that it created. For
   /// example, a new unit row means that a unit was dispatched. ``UndoneChange`` finds the other effects.
-  private static func effects(of operation: String, rows: [StateRow]) -> [Effect] {
-    var effects: [Effect] = []
+  private static func effects(of operation: String, rows: [StateRow]) -> [RealWorldEffect] {
+    var effects: [RealWorldEffect] = []
     if operation == RequestAmbulance.name { effects.append(.ambulanceRequest) }
     if operation == IssuePrescription.name { effects.append(.prescription) }
     if operation == RecordDispense.name { effects.append(.dispense) }

@@ -53,12 +53,12 @@ extension LinkPatient: FollowedUp {
 
 /// An operation that fulfils a prescription or booking, and then completes any pending patient link of its call. The
 /// user who linked the call may have lacked permission to update the order.
-protocol CompletesPatientLink: FollowedUp, Reducible {}
+protocol LinkCompletingOperation: FollowedUp, Reducible {}
 
-extension RecordDispense: CompletesPatientLink {}
-extension MarkAttendance: CompletesPatientLink {}
+extension RecordDispense: LinkCompletingOperation {}
+extension MarkAttendance: LinkCompletingOperation {}
 
-extension CompletesPatientLink {
+extension LinkCompletingOperation {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Result>
   ) async {

@@ -23,7 +23,7 @@ package enum PatientLinkStatus: Hashable, Sendable {
 }
 
 /// One change of a call's patient.
-struct CallLink {
+struct PatientLinkChange {
   var formerSubject: JSONValue
   var request: Identifier
 
@@ -52,7 +52,7 @@ extension PatientLinkRows {
   private static var versionsMax: UInt64 { 4_096 }
 
   /// Returns the patient links of a call, oldest first, or nil if its history is corrupt.
-  mutating func links(of encounter: ResourceID, in nation: Nation) -> [CallLink]? {
+  mutating func links(of encounter: ResourceID, in nation: Nation) -> [PatientLinkChange]? {
     guard let last = head(of: encounter, version: nil, in: nation)?.version, last <= Self.versionsMax else {
       return nil
     }
@@ -64,7 +64,7 @@ extension PatientLinkRows {
       guard let before = subjects[place - 1], before != subjects[place],
         operation(of: heads[place].request, in: nation) == LinkPatient.name
       else { return nil }
-      return CallLink(formerSubject: before, request: heads[place].request)
+      return PatientLinkChange(formerSubject: before, request: heads[place].request)
     }
   }
 

@@ -12,7 +12,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
   private(set) var written: [VersionedID] = []
   private(set) var warnings: [EncounterWarning] = []
   private var parts: CallResources = CallResources()
-  private var link: CallLink?
+  private var link: PatientLinkChange?
 
   private static var stepsAtOnce: Int { 16 }
 
@@ -89,7 +89,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
 
   /// Queues a patient correction for each order's pharmacy or clinic. Returns the orders for which that failed
   /// transiently.
-  private mutating func notifyRecipients(of candidates: [StoredJSON], _ link: CallLink) async -> [String] {
+  private mutating func notifyRecipients(of candidates: [StoredJSON], _ link: PatientLinkChange) async -> [String] {
     let live = candidates.filter { !["cancelled", "entered-in-error"].contains($0.json["status"]?.string) }
       .filter { $0.type == R4.Appointment.type || R4.MedicationRequest(json: $0.json)?.pharmacy != nil }
     // The request that made the link also sends notifications for orders that it cannot read (`parts.unread`). A later
@@ -132,7 +132,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
 
   /// Warns of an item or message that went out under the wrong patient's name, and stops a message that is still
   /// queued. Returns false if stopping failed, in which case the resource must not be relinked yet.
-  private mutating func recall(_ part: StoredJSON, _ link: CallLink) async -> Bool {
+  private mutating func recall(_ part: StoredJSON, _ link: PatientLinkChange) async -> Bool {
     if let item = R4.MedicationRequest(json: part.json) {
       if item.status == .completed || item.isPartlyGiven {
         warn("the item was dispensed in the previous patient's name: check who received it", [part.reference])
@@ -265,7 +265,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
   }
 
   /// Runs the steps in concurrent batches, and returns the errors keyed by resource name.
-  private mutating func perform<Step: EncounterOperation>(_ steps: [(String, Step)], _ link: CallLink) async
+  private mutating func perform<Step: EncounterOperation>(_ steps: [(String, Step)], _ link: PatientLinkChange) async
     -> [String: EncounterError]
   {
     var failures: [String: EncounterError] = [:]

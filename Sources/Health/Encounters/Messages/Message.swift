@@ -36,7 +36,7 @@ extension R4 {
 
     /// The action that a message about an order requests. It is stored explicitly, because the order's status may have
     /// changed by the time the message is sent.
-    enum Topic: String {
+    enum RequestedAction: String {
       case issue = "issue-prescription"
       case cancel = "cancel-prescription"
       case cancelItem = "cancel-item"
@@ -44,13 +44,15 @@ extension R4 {
       case correctPatient = "correct-patient"
     }
 
-    var topic: Topic? { json["topic"]?.code(in: Vocabulary.topic).flatMap { Topic(rawValue: $0) } }
+    var topic: RequestedAction? { json["topic"]?.code(in: Vocabulary.topic).flatMap { RequestedAction(rawValue: $0) } }
 
     /// True if the message must not be sent once its call is entered in error. Cancellations and corrections are still
     /// sent.
     var endsWithItsCall: Bool { topic == .issue || channel == .postEvent && json["topic"] == nil }
 
-    mutating func setTopic(_ topic: Topic) { json.setMember("topic", to: .concept(Vocabulary.topic, topic.rawValue)) }
+    mutating func setTopic(_ topic: RequestedAction) {
+      json.setMember("topic", to: .concept(Vocabulary.topic, topic.rawValue))
+    }
 
     mutating func setDue(_ due: Instant) { json.setExtension(Self.dueURL, "valueInstant", .instant(due)) }
     mutating func setStatus(_ status: MessageStatus, reason: String? = nil) {

@@ -39,7 +39,7 @@ struct DemographicPair: Hashable {
 /// match in both fields of the pair.
 struct Likeness {
   /// The hash of one pair of demographic values, under which the index lists people.
-  struct Row: Hashable {
+  struct DemographicPairHash: Hashable {
     var code: String
     var pair: DemographicPair
     /// True if both of the hashed values are spelled without accents.
@@ -47,12 +47,12 @@ struct Likeness {
   }
 
   /// The index hashes under which to look for similar people, without duplicates.
-  let rows: [Row]
+  let rows: [DemographicPairHash]
   /// For each of the five demographic fields, the hashes of all its spellings.
   private let codes: [Set<String>]
 
   init(_ person: SpelledDemographics, _ secrets: IndexKeys) {
-    var rows: [Row] = []
+    var rows: [DemographicPairHash] = []
     var seen: Set<String> = []
     for pair in DemographicPair.all {
       guard let ones = person.fields[pair.one], let others = person.fields[pair.other] else { continue }
@@ -61,7 +61,7 @@ struct Likeness {
           let isPlain = place < ones.plainTexts.count && otherPlace < others.plainTexts.count
           guard isPlain || pair.isIndexed else { continue }
           let code = pair.code(one, other, secrets)
-          if seen.insert(code).inserted { rows.append(Row(code: code, pair: pair, isPlain: isPlain)) }
+          if seen.insert(code).inserted { rows.append(DemographicPairHash(code: code, pair: pair, isPlain: isPlain)) }
         }
       }
     }

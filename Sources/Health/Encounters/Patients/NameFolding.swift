@@ -1,5 +1,5 @@
 /// Normalises names and other short texts, so that different spellings can be compared.
-enum NameFolding {
+enum NameNormaliser {
   /// Lowercases the text and keeps only letters and digits. Accents stay as typed. Every release builds index rows from
   /// this form, so it must not change.
   static func indexed(_ text: String) -> String { text.lowercased().filter { $0.isLetter || $0.isNumber } }

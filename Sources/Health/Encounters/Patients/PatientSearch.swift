@@ -27,13 +27,13 @@ struct PatientSearch {
     var pair: DemographicPair?
   }
 
-  private struct Hit {
+  private struct MatchedPatient {
     var patient: String
     var agreed: Set<Int>
     var isByPlain: Bool
   }
 
-  private typealias Answer = (hits: [Hit], revision: Revision)
+  private typealias Answer = (hits: [MatchedPatient], revision: Revision)
 
   private var parts: [IndexRange] {
     var parts: [IndexRange] = []
@@ -118,11 +118,11 @@ struct PatientSearch {
     }
   }
 
-  private func hit(_ row: KeyValue, in part: IndexRange) -> Hit? {
+  private func hit(_ row: KeyValue, in part: IndexRange) -> MatchedPatient? {
     guard let patient = keyPart(row.key.lastPart) else { return nil }
     let json = row.json
     var agreed = likeness.agreed(CallerMarks.fields(json?["fields"] ?? json))
     for variant in json?["variants"]?.array ?? [] { agreed.formUnion(likeness.agreed(CallerMarks.fields(variant))) }
-    return Hit(patient: patient, agreed: agreed.union(part.pair?.places ?? []), isByPlain: part.pair != nil)
+    return MatchedPatient(patient: patient, agreed: agreed.union(part.pair?.places ?? []), isByPlain: part.pair != nil)
   }
 }

@@ -11,10 +11,10 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   public private(set) var verified: Set<PatientNumber>
   private let formerNumbers: [PatientNumber]
   /// Present and former names.
-  private var names: [Name]
+  private var names: [NormalisedName]
   /// Names that are given as unstructured text. The role of each word is uncertain, so only ``contradictions(with:)``
   /// uses these names.
-  private var namesInText: [Name]
+  private var namesInText: [NormalisedName]
   /// The date of birth in FHIR's format, which may be just a year, or a year and month.
   private var birthDate: String?
   /// Nil unless the gender is male or female.
@@ -22,8 +22,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   private var birthOrder: Int16?
   package let isActive: Bool
 
-  /// A name whose parts are stripped of titles and normalised by ``NameFolding/plain(_:)``.
-  private struct Name: Hashable, Sendable {
+  /// A name whose parts are stripped of titles and normalised by ``NameNormaliser/plain(_:)``.
+  private struct NormalisedName: Hashable, Sendable {
     var given: String?
     var allGiven: String?
     var family: String?
@@ -36,7 +36,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
     /// Returns true if `other`'s given name matches this name. A middle name or an initial counts as a match, because
     /// people also go by those.
-    func hasGivenName(of other: Name) -> Bool {
+    func hasGivenName(of other: NormalisedName) -> Bool {
       guard allGiven != other.allGiven else { return true }
       guard let first = other.words.first, !Self.placeholders.contains(first) else { return false }
       return given == other.given || words.contains(first) || first.count == 1 && words.first?.hasPrefix(first) == true
@@ -56,9 +56,9 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
       let given = (name["given"]?.array ?? []).compactMap(\.string)
       let all = given.joined(separator: " ")
       let words = (SpelledDemographics.untitled(all).first ?? all).split(whereSeparator: \.isWhitespace)
-      return Name(
+      return NormalisedName(
         given: Self.plain(given.first), allGiven: Self.plain(all), family: Self.plain(name["family"]?.string),
-        words: words.map { NameFolding.plain(String($0)) }.filter { !$0.isEmpty })
+        words: words.map { NameNormaliser.plain(String($0)) }.filter { !$0.isEmpty })
     }.filter { $0.given != nil || $0.family != nil }
     namesInText = (patient?.names ?? []).prefix(16).filter { $0["given"] == nil }.compactMap { Self.name(inText: $0) }
     let date = json["birthDate"]?.string
@@ -72,19 +72,19 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
   /// Extracts the given names from a name in unstructured text. The first given name is the first word, or the first
   /// word after a comma. Words that equal the `family` field are skipped.
-  private static func name(inText name: JSONValue) -> Name? {
+  private static func name(inText name: JSONValue) -> NormalisedName? {
     guard let text = name["text"]?.string?.shortened(to: TextLimit.name) else { return nil }
     let ordered = text.split(separator: ",", maxSplits: 1).reversed().joined(separator: " ")
     let all = (SpelledDemographics.untitled(ordered).first ?? ordered).split(whereSeparator: \.isWhitespace)
-      .map { NameFolding.plain(String($0)) }.filter { !$0.isEmpty }
+      .map { NameNormaliser.plain(String($0)) }.filter { !$0.isEmpty }
     let words = all.filter { $0 != plain(name["family"]?.string) }
     guard all.count > 1, let given = words.first, !all.contains("unknown") else { return nil }
-    return Name(given: given, allGiven: words.joined(), family: nil, words: words)
+    return NormalisedName(given: given, allGiven: words.joined(), family: nil, words: words)
   }
 
   private static func plain(_ name: String?) -> String? {
     guard let name else { return nil }
-    let plain = NameFolding.plain(SpelledDemographics.untitled(name).first ?? name)
+    let plain = NameNormaliser.plain(SpelledDemographics.untitled(name).first ?? name)
     return plain.isEmpty ? nil : plain
   }
 
@@ -164,7 +164,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     names.flatMap { name in other.names.map { Self.compare(name, $0) } }.min() ?? .unknown
   }
 
-  private static func compare(_ one: Name, _ other: Name) -> NameMatch {
+  private static func compare(_ one: NormalisedName, _ other: NormalisedName) -> NameMatch {
     var parts: [Bool] = []
     if let given = one.given, let theirs = other.given {
       parts.append(given == theirs || one.allGiven == other.allGiven)
@@ -177,7 +177,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   // MARK: Contradictions between records
 
   /// A detail that, if it differs, suggests that two records describe different people.
-  package enum Contradiction: String, Sendable {
+  package enum ConflictingDetail: String, Sendable {
     case birthDate = "date of birth"
     case givenName = "given name"
     case gender
@@ -186,8 +186,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
   /// Returns the details in which the two records contradict each other. Given name, gender and birth order are
   /// compared to distinguish twins, who share a date of birth and a family name, and sometimes by mistake a number.
-  package func contradictions(with other: PersonIdentity) -> [Contradiction] {
-    var found: [Contradiction] = []
+  package func contradictions(with other: PersonIdentity) -> [ConflictingDetail] {
+    var found: [ConflictingDetail] = []
     if agreesInBirthDate(with: other) == false { found.append(.birthDate) }
     let mine = names.filter { $0.given != nil } + namesInText
     let theirs = other.names.filter { $0.given != nil } + other.namesInText
@@ -254,7 +254,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-extension [PersonIdentity.Contradiction] {
+extension [PersonIdentity.ConflictingDetail] {
   /// The list as a phrase for messages, such as "given name and gender". Nil if the list is empty.
   package var text: String? {
     guard let last else { return nil }

@@ -2,7 +2,7 @@ import QuartetJSON
 
 /// A person's five demographic fields, each in all the normalised spellings that are used for matching.
 struct SpelledDemographics {
-  struct Field {
+  struct FieldSpellings {
     /// The value as typed, in lower case and without punctuation. Every release writes and reads this form in index
     /// rows.
     let indexed: String
@@ -19,20 +19,20 @@ struct SpelledDemographics {
     /// - Parameter others: alternative spellings of the same value.
     init?(_ text: String?, others: [String] = []) {
       guard let text else { return nil }
-      indexed = NameFolding.indexed(text)
+      indexed = NameNormaliser.indexed(text)
       guard !indexed.isEmpty else { return nil }
-      let plain = NameFolding.plain(text)
+      let plain = NameNormaliser.plain(text)
       self.plain = plain.isEmpty ? indexed : plain
-      texts = Self.unique([self.plain] + others.map { NameFolding.plain($0) })
+      texts = Self.unique([self.plain] + others.map { NameNormaliser.plain($0) })
       plainCount = texts.count
-      texts = Self.unique(texts + ([text] + others).flatMap { NameFolding.indexedUnicodeForms($0) })
+      texts = Self.unique(texts + ([text] + others).flatMap { NameNormaliser.indexedUnicodeForms($0) })
     }
 
     /// Creates the field for a date of birth, which need not be in FHIR's format.
     init?(birthDate text: String?) {
       self.init(text)
       guard let iso = text.flatMap({ BirthDateText.iso($0) }) else { return }
-      plain = NameFolding.indexed(iso)
+      plain = NameNormaliser.indexed(iso)
       texts = Self.unique([plain, indexed])
       plainCount = 1
     }
@@ -52,14 +52,14 @@ struct SpelledDemographics {
 
   /// Given name, family name, date of birth, gender and postcode, in that order. Missing values and the gender
   /// `unknown` are nil.
-  let fields: [Field?]
+  let fields: [FieldSpellings?]
 
   /// - Parameter furtherGiven: the given names after the first. Only the first is indexed.
   init(_ person: Demographics, furtherGiven: [String] = []) {
     fields = [
-      Self.given(person.given, furtherGiven), Field(person.family, others: Self.untitled(person.family ?? "")),
-      Field(birthDate: person.birthDate), person.gender == "unknown" ? nil : Field(person.gender),
-      Field(person.postcode),
+      Self.given(person.given, furtherGiven), FieldSpellings(person.family, others: Self.untitled(person.family ?? "")),
+      FieldSpellings(birthDate: person.birthDate), person.gender == "unknown" ? nil : FieldSpellings(person.gender),
+      FieldSpellings(person.postcode),
     ]
   }
 
@@ -73,11 +73,11 @@ struct SpelledDemographics {
 
   // MARK: Names
 
-  private static func given(_ first: String?, _ further: [String]) -> Field? {
+  private static func given(_ first: String?, _ further: [String]) -> FieldSpellings? {
     guard let first else { return nil }
     let untitled = untitled(first)
     let names = words(untitled.first ?? first)
-    return Field(
+    return FieldSpellings(
       first,
       others: untitled + names.prefix(names.count > 1 ? 1 : 0) + (further.isEmpty ? [] : [([first] + further).joined()])
     )
@@ -87,7 +87,7 @@ struct SpelledDemographics {
   /// no title.
   static func untitled(_ name: String) -> [String] {
     let words = words(name)
-    let rest = words.dropLast().drop { titles.contains(NameFolding.indexed($0)) } + words.suffix(1)
+    let rest = words.dropLast().drop { titles.contains(NameNormaliser.indexed($0)) } + words.suffix(1)
     return rest.count == words.count ? [] : [rest.joined(separator: " ")]
   }
 

@@ -170,7 +170,9 @@ public struct RecordDispense: EncounterOperation {
 extension DecisionView {
   /// Queues a message that notifies the pharmacy of a cancellation, and returns its id. Paper prescriptions need no
   /// message.
-  fileprivate mutating func notifyPharmacy(_ topic: R4.Communication.Topic, of item: Loaded<R4.MedicationRequest>)
+  fileprivate mutating func notifyPharmacy(
+    _ topic: R4.Communication.RequestedAction, of item: Loaded<R4.MedicationRequest>
+  )
     throws(DecisionStop)
     -> [VersionedID]
   {

@@ -3,7 +3,7 @@ import QuartetJSON
 
 /// Compares items of prescriptions with a patient's allergies and other items.
 struct MedicineCheck {
-  struct Item {
+  struct MedicineItem {
     /// The name of the item in warnings.
     var name: String
     var resource: R4.MedicationRequest
@@ -13,9 +13,9 @@ struct MedicineCheck {
   }
 
   /// The items that are checked.
-  var items: [Item]
+  var items: [MedicineItem]
   /// The patient's stored items that are open or were recently dispensed.
-  var current: [Item]
+  var current: [MedicineItem]
 
   /// Returns a warning for every active allergy, in the order of the safety summary, whether or not it matches a
   /// prescribed item. A match by code or name only appends a hint to the same text. The lack of a match must not sound
@@ -44,7 +44,7 @@ struct MedicineCheck {
     ]
   }
 
-  func items(matching allergy: R4.AllergyIntolerance) -> [Item] {
+  func items(matching allergy: R4.AllergyIntolerance) -> [MedicineItem] {
     items.filter { $0.medicine.map(allergy.matchesMedicine) == true }
   }
 
@@ -65,17 +65,19 @@ struct MedicineCheck {
 
 extension EncounterStore {
   /// - Parameter found: a safety summary that was requested with the patient's prescription items (`.items`).
-  func medicineCheck(of items: [MedicineCheck.Item], _ found: SafetySummary, near home: Nation, _ clock: Deadline)
+  func medicineCheck(
+    of items: [MedicineCheck.MedicineItem], _ found: SafetySummary, near home: Nation, _ clock: Deadline
+  )
     async -> MedicineCheck
   {
     let now = await now(orElse: self.clock(), of: home, within: clock) ?? self.clock()
-    let current = found.items.compactMap { entry -> MedicineCheck.Item? in
+    let current = found.items.compactMap { entry -> MedicineCheck.MedicineItem? in
       guard let item = R4.MedicationRequest(json: entry.resource.json), item.isCurrent(at: now) else { return nil }
-      return MedicineCheck.Item(name: entry.reference, resource: item, isCertain: entry.isCertain)
+      return MedicineCheck.MedicineItem(name: entry.reference, resource: item, isCertain: entry.isCertain)
     }
     let ids = (items + current).compactMap(\.resource.medication)
     let stored = (try? await without(found.silent).bodies("Medication", ids, near: home, clock)) ?? [:]
-    func named(_ item: MedicineCheck.Item) -> MedicineCheck.Item {
+    func named(_ item: MedicineCheck.MedicineItem) -> MedicineCheck.MedicineItem {
       var item = item
       item.medicine = item.resource.medicine ?? item.resource.medication.flatMap { stored[$0]?["code"] }
       return item

@@ -10,7 +10,7 @@ extension IssuePrescription: Advised {
     guard let home else { return Advice() }
     let clock = Deadline(clock.rest / 2)
     let found = await store.safetySummary(about: .call(encounter), adding: [.items], clock)
-    let named = items.enumerated().map { MedicineCheck.Item(name: "items[\($0)]", resource: $1) }
+    let named = items.enumerated().map { MedicineCheck.MedicineItem(name: "items[\($0)]", resource: $1) }
     return await store.advice(on: named, found, near: home, clock)
   }
 }
@@ -26,7 +26,7 @@ extension RecordDispense: Advised {
     let subject: SafetySummarySubject = await store.subject(ofOrder: json, in: home, clock)
     let found = await store.safetySummary(about: subject, adding: [.items], clock)
     return await store.advice(
-      on: [MedicineCheck.Item(name: "\(type)/\(item)", resource: resource)], found, near: home, clock)
+      on: [MedicineCheck.MedicineItem(name: "\(type)/\(item)", resource: resource)], found, near: home, clock)
   }
 }
 
@@ -51,7 +51,9 @@ extension SaveResources: Advised {
 }
 
 extension EncounterStore {
-  fileprivate func advice(on items: [MedicineCheck.Item], _ found: SafetySummary, near home: Nation, _ clock: Deadline)
+  fileprivate func advice(
+    on items: [MedicineCheck.MedicineItem], _ found: SafetySummary, near home: Nation, _ clock: Deadline
+  )
     async -> Advice
   {
     let check = await medicineCheck(of: items, found, near: home, clock)

@@ -31,7 +31,7 @@ extension EncounterStore {
   ///
   /// - Parameters:
   ///   - priority: the requested priority. The warning is kept if the task is still less urgent. This happens after an
-  ///     interrupted request of an earlier release, which stored no ``RequestedChange``.
+  ///     interrupted request of an earlier release, which stored no ``PendingTaskChange``.
   ///   - hasChanged: whether the request changed something that the crew must be told about.
   ///   - warnsIfEnded: whether the caller relies on the task still being open.
   @discardableResult

@@ -9,7 +9,7 @@ import QuartetJSON
 /// ``SyncTask`` later applies the change to the target task, and records the change's sequence number there, so that it
 /// is applied only once. Otherwise an old request for a higher priority could be applied again after somebody had
 /// lowered the priority.
-struct RequestedChange: Hashable, Sendable {
+struct PendingTaskChange: Hashable, Sendable {
   /// The task to change. If that task has since been handed over, the change applies to its successor.
   var target: ResourceID
   /// Orders the changes that are stored on one task. This is a timestamp rather than a counter, so that it keeps
@@ -23,7 +23,7 @@ struct RequestedChange: Hashable, Sendable {
   fileprivate static let url: String = Vocabulary.extensionBase + "requested-change"
   fileprivate static let appliedURL: String = Vocabulary.extensionBase + "applied-changes"
 
-  fileprivate func supersedes(_ earlier: RequestedChange) -> Bool {
+  fileprivate func supersedes(_ earlier: PendingTaskChange) -> Bool {
     guard target == earlier.target else { return false }
     guard let priority, let other = earlier.priority else { return priority == earlier.priority }
     return priority.rank <= other.rank
@@ -43,7 +43,7 @@ struct RequestedChange: Hashable, Sendable {
   }
 }
 
-extension RequestedChange {
+extension PendingTaskChange {
   fileprivate init?(_ json: JSONValue) {
     guard let target = json.extension("task")?["valueId"]?.string.flatMap({ ResourceID($0) }),
       let sequence = json.extension("sequence")?["valueInstant"]?.instant,
@@ -58,13 +58,15 @@ extension RequestedChange {
 
 extension R4.Task {
   /// The changes for other tasks that are stored on this task, oldest first.
-  var requestedChanges: [RequestedChange] { json.extensions(RequestedChange.url).compactMap { RequestedChange($0) } }
+  var requestedChanges: [PendingTaskChange] {
+    json.extensions(PendingTaskChange.url).compactMap { PendingTaskChange($0) }
+  }
 
-  /// Records which ``RequestedChange``s this task has already received. The key is the task on which the changes are
+  /// Records which ``PendingTaskChange``s this task has already received. The key is the task on which the changes are
   /// stored, and the value is the sequence number of the last one applied.
   var appliedChanges: [ResourceID: Instant] {
     get {
-      json.extensions(RequestedChange.appliedURL).reduce(into: [:]) { applied, entry in
+      json.extensions(PendingTaskChange.appliedURL).reduce(into: [:]) { applied, entry in
         guard let holder = entry.extension("task")?["valueId"]?.string.flatMap({ ResourceID($0) }) else { return }
         applied[holder] = entry.extension("sequence")?["valueInstant"]?.instant
       }
@@ -74,9 +76,9 @@ extension R4.Task {
         let parts: JSONValue = [
           ["url": "task", "valueId": .string(holder.text)], ["url": "sequence", "valueInstant": .instant(sequence)],
         ]
-        return ["url": .string(RequestedChange.appliedURL), "extension": parts]
+        return ["url": .string(PendingTaskChange.appliedURL), "extension": parts]
       }
-      json.setExtensions(RequestedChange.appliedURL, to: entries)
+      json.setExtensions(PendingTaskChange.appliedURL, to: entries)
     }
   }
 }
@@ -88,12 +90,12 @@ extension DecisionView {
   {
     guard let loaded = try loadUnlessDamaged(R4.Task.self, holder) else { return }
     var task: R4.Task = loaded.resource
-    let earlier: [RequestedChange] = task.requestedChanges
-    let change = RequestedChange(
+    let earlier: [PendingTaskChange] = task.requestedChanges
+    let change = PendingTaskChange(
       target: target, sequence: max(now, earlier.last?.sequence.adding(milliseconds: 1) ?? now), request: request.id,
       priority: priority, reason: reason?.unlessBlank)
-    let kept: [RequestedChange] = earlier.filter { !change.supersedes($0) }
-    task.json.setExtensions(RequestedChange.url, to: (kept + [change]).map(\.json))
+    let kept: [PendingTaskChange] = earlier.filter { !change.supersedes($0) }
+    task.json.setExtensions(PendingTaskChange.url, to: (kept + [change]).map(\.json))
     try update(loaded, task)
   }
 }

@@ -2,7 +2,7 @@ package import QuartetBase
 package import QuartetJSON
 
 /// Brings an ambulance task up to date with what other nations have stored for it: the call's address and danger, and
-/// each ``RequestedChange``.
+/// each ``PendingTaskChange``.
 ///
 /// The result depends on stored state alone, so any client may run this at any time. It writes nothing if the task is up
 /// to date. Each attempt reads the task before the other nations' rows, and commits only if the task is unchanged. So of
@@ -40,7 +40,7 @@ package struct SyncTask: EncounterOperation, Reconciling {
     }
     let before: R4.Task = loaded.resource
     let holders: [TaskWithID] = try chain + otherHandedOverTasks(of: call, in: callHome, besides: chain, &view)
-    let changes: [RequestedChange] = takeChanges(from: holders, for: chain, into: &loaded.resource)
+    let changes: [PendingTaskChange] = takeChanges(from: holders, for: chain, into: &loaded.resource)
     // Copy the address and danger to any task that was handed over. Even one that is back in its call's nation may have
     // missed changes while another nation had it.
     if chain.count > 1 { try copyAddressAndDanger(of: call, in: callHome, to: &loaded.resource, after: changes, &view) }
@@ -51,7 +51,7 @@ package struct SyncTask: EncounterOperation, Reconciling {
     let isAmended: Bool = changes.contains { $0.priority == nil }
     outcome.hasNews = isAmended || loaded.resource.movedTo != before.movedTo || loaded.resource.danger != before.danger
     if outcome.hasNews { view.warnOfCrew(on: loaded) }
-    let upgrade: RequestedChange? = changes.min { $0.priority?.rank ?? .max < $1.priority?.rank ?? .max }
+    let upgrade: PendingTaskChange? = changes.min { $0.priority?.rank ?? .max < $1.priority?.rank ?? .max }
     if let priority = upgrade?.priority, priority.isAmbulance, priority.rank < before.rank ?? .max {
       outcome.task = try view.reprioritise(loaded, to: priority, reason: upgrade?.reason)
       outcome.rank = priority.rank
@@ -91,7 +91,7 @@ package struct SyncTask: EncounterOperation, Reconciling {
   }
 
   /// Returns the call's other tasks that were handed over between nations, skipping any that cannot be read. They are
-  /// needed because a request to make this task more urgent may be stored on one of them, as a ``RequestedChange``.
+  /// needed because a request to make this task more urgent may be stored on one of them, as a ``PendingTaskChange``.
   private func otherHandedOverTasks(
     of call: ResourceID, in nation: Nation, besides chain: [TaskWithID], _ view: inout DecisionView
   ) throws(DecisionStop) -> [TaskWithID] {
@@ -115,9 +115,9 @@ package struct SyncTask: EncounterOperation, Reconciling {
   /// Returns the requested changes that have not yet been applied to any task in the handover chain, and marks them as
   /// applied on `task`.
   private func takeChanges(from holders: [TaskWithID], for chain: [TaskWithID], into task: inout R4.Task)
-    -> [RequestedChange]
+    -> [PendingTaskChange]
   {
-    var changes: [RequestedChange] = []
+    var changes: [PendingTaskChange] = []
     for holder in holders {
       let applied: Instant = chain.compactMap { $0.task.appliedChanges[holder.id] }.max() ?? SharedRow.epoch
       for change in holder.task.requestedChanges
@@ -135,7 +135,7 @@ package struct SyncTask: EncounterOperation, Reconciling {
   /// has. Copying would then replace newer information with older. So the task keeps a value that the call has no
   /// record of, until somebody changes the call again.
   private func copyAddressAndDanger(
-    of id: ResourceID, in nation: Nation, to task: inout R4.Task, after changes: [RequestedChange],
+    of id: ResourceID, in nation: Nation, to task: inout R4.Task, after changes: [PendingTaskChange],
     _ view: inout DecisionView
   ) throws(DecisionStop) {
     guard let call = try current(R4.Encounter.self, id, in: nation, &view), call.archiveFile == nil else { return }
@@ -176,7 +176,7 @@ extension SyncTask {
     /// True if the task received a change that a dispatcher must read: an amendment, or a new address, danger or
     /// priority.
     var hasNews: Bool = false
-    /// Other tasks of the same call that may need synchronising too. Each is the target of a ``RequestedChange`` that
+    /// Other tasks of the same call that may need synchronising too. Each is the target of a ``PendingTaskChange`` that
     /// is stored on this task, or on an earlier task in its chain of handovers.
     var otherTargets: [ResourceID] = []
 

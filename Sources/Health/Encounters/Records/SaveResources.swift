@@ -14,7 +14,7 @@ package struct SaveResources: EncounterOperation {
     "Bundle.entry.subject", "the transaction is about several patients")
 
   /// The condition of a FHIR conditional create: the resource is created only if no existing one has this identifier.
-  package enum Condition: Hashable, Sendable {
+  package enum CreateCondition: Hashable, Sendable {
     case number(PatientNumber)
     /// An identifier that is matched within one patient's resources. If `system` is nil, only the value is compared.
     case identifier(system: String?, value: String)
@@ -38,7 +38,7 @@ package struct SaveResources: EncounterOperation {
     package let json: JSONValue
     /// The resource with its references resolved to Quartet's ids.
     package var resolved: JSONValue
-    package var condition: Condition?
+    package var condition: CreateCondition?
     /// An existing resource that matches the condition. If set, this entry creates nothing.
     package var existing: VersionedID?
     /// The names of the fields in which Quartet stores a different reference from the one that the caller sent.

@@ -21,7 +21,7 @@ public struct StoreResources: EncounterOperation {
   package var dispensed: DispensedItem?
   /// Set by ``ReceiveResources``, which does its own checks that the sender may replace a resource and that its patient
   /// is unchanged.
-  var sender: Sender?
+  var sender: ResourceSender?
 
   typealias Item = (type: String, id: ResourceID, json: JSONValue)
 

@@ -36,7 +36,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
   /// The resources as sent. These are encoded as the request's arguments instead of `entries`, which depend on lookups
   /// that may give different results on a retry.
   private let sent: [JSONValue]
-  private let sender: Sender
+  private let sender: ResourceSender
   package let home: Nation?
   /// The resolved entries. Empty if the request is known to have run before, in which case only its stored result may
   /// be returned.
@@ -45,7 +45,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
 
   private enum CodingKeys: CodingKey { case sent, sender }
 
-  package init(_ sent: [JSONValue], from sender: Sender, at nation: Nation) {
+  package init(_ sent: [JSONValue], from sender: ResourceSender, at nation: Nation) {
     self.sent = sent
     self.sender = sender
     home = nation
@@ -101,9 +101,9 @@ package struct ReceiveResources: EncounterOperation, Reducible {
   }
 
   private func linkNames(_ view: inout DecisionView) throws(DecisionStop) {
-    var names: [(name: SourceID, target: SenderIDMappingRow.Target)] = []
+    var names: [(name: SourceID, target: SenderIDMappingRow.MappedResource)] = []
     for entry in entries {
-      let target: SenderIDMappingRow.Target = SenderIDMappingRow.Target(
+      let target: SenderIDMappingRow.MappedResource = SenderIDMappingRow.MappedResource(
         record: entry.record, isOwn: entry.action != .keep)
       if let (name, seen) = entry.newName {
         guard try view.senderRow(of: name).targets.allSatisfy({ seen.contains($0.record) }) else {

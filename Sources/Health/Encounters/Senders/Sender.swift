@@ -3,7 +3,7 @@ import QuartetIdentifiers
 package import QuartetJSON
 
 /// A caller of the FHIR server that sends resources. Each sender has its own namespace of ids and identifiers.
-package struct Sender: Hashable, Sendable, Encodable {
+package struct ResourceSender: Hashable, Sendable, Encodable {
   /// The software name that is recorded for all callers in a cluster without TLS.
   package static let unauthenticated: String = "quartet serve"
 

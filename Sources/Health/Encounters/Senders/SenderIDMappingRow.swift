@@ -6,7 +6,7 @@ import QuartetJSON
 /// The stored format is that of ``SourceIDMappingRow`` with an extra field, so earlier releases accept it. Removing an
 /// identifier from a resource does not update the row, so readers must check that the resource still has it.
 struct SenderIDMappingRow: Hashable {
-  struct Target: Hashable {
+  struct MappedResource: Hashable {
     var record: ResourceID
     /// Whether the resource is the sender's own. False if the sender's patient was merely matched to a patient record
     /// that already existed.
@@ -19,7 +19,7 @@ struct SenderIDMappingRow: Hashable {
   fileprivate static let targetsMax: Int = 8
   fileprivate static let namesMax: Int = 32
 
-  var targets: [Target] = []
+  var targets: [MappedResource] = []
 
   /// - Parameter bytes: nil if there is no row yet.
   init(_ bytes: [UInt8]?) throws(EncounterError) {
@@ -28,7 +28,7 @@ struct SenderIDMappingRow: Hashable {
     targets = (listed ?? []).prefix(Self.targetsMax).compactMap { target in
       guard let home = Nation(target[0]?.string ?? ""), let record = ResourceID(target[1]?.string ?? "", at: home)
       else { return nil }
-      return Target(record: record, isOwn: target[2] == true)
+      return MappedResource(record: record, isOwn: target[2] == true)
     }
     guard targets.count == listed?.count else {
       throw .damaged("the row that maps a sender's id to its resources is corrupt")
@@ -43,10 +43,10 @@ extension DecisionView {
   }
 
   /// Maps each of these sender ids or identifiers to its target resource.
-  mutating func link(_ names: [(name: SourceID, target: SenderIDMappingRow.Target)]) throws(DecisionStop) {
+  mutating func link(_ names: [(name: SourceID, target: SenderIDMappingRow.MappedResource)]) throws(DecisionStop) {
     try need(names.map { secrets.key(of: $0.name) })
     for (name, target) in names {
-      let earlier: [SenderIDMappingRow.Target] = try senderRow(of: name).targets
+      let earlier: [SenderIDMappingRow.MappedResource] = try senderRow(of: name).targets
       guard !earlier.contains(where: { $0.record == target.record }) else { continue }
       put(targets: earlier + [target], under: name, for: target.record)
     }
@@ -57,7 +57,7 @@ extension DecisionView {
   /// When the sender corrects an identifier, the old value must stop resolving to this patient. The old value may not
   /// be in the patient's record, so a separate row lists the identifiers that the sender supplied last. Comparing
   /// `names` with that list shows which mappings to remove.
-  mutating func relink(_ names: [SourceID], to record: ResourceID, _ stored: JSONValue, of sender: Sender)
+  mutating func relink(_ names: [SourceID], to record: ResourceID, _ stored: JSONValue, of sender: ResourceSender)
     throws(DecisionStop)
   {
     guard !names.isEmpty else { return }
@@ -70,13 +70,14 @@ extension DecisionView {
     for old in earlier where systems.contains(old.system) && !names.contains(old) {
       put(targets: try senderRow(of: old).targets.filter { $0.record != record }, under: old, for: record)
     }
-    try link(names.map { ($0, SenderIDMappingRow.Target(record: record, isOwn: false)) })
+    try link(names.map { ($0, SenderIDMappingRow.MappedResource(record: record, isOwn: false)) })
     let current: [SourceID] = names + earlier.filter { !systems.contains($0.system) }
     guard current != earlier else { return }
     put("names", current.prefix(SenderIDMappingRow.namesMax).map { .string($0.id) }, under: list, for: record)
   }
 
-  private mutating func put(targets: [SenderIDMappingRow.Target], under name: SourceID, for record: ResourceID) {
+  private mutating func put(targets: [SenderIDMappingRow.MappedResource], under name: SourceID, for record: ResourceID)
+  {
     let listed: [JSONValue] = targets.suffix(SenderIDMappingRow.targetsMax).map {
       [.string("\($0.record.home ?? home)"), .string($0.record.text), .bool($0.isOwn)]
     }
@@ -97,12 +98,12 @@ extension DecisionView {
   /// A request that was too large, or lacked permission, is retried without such optional writes (`request.isMinimal`).
   /// In that retry, this function only warns that the identifiers were not indexed.
   mutating func linkIdentifiers() throws(DecisionStop) {
-    let sender: Sender = Sender(software: request.agent.software)
-    var names: [(name: SourceID, target: SenderIDMappingRow.Target)] = []
+    let sender: ResourceSender = ResourceSender(software: request.agent.software)
+    var names: [(name: SourceID, target: SenderIDMappingRow.MappedResource)] = []
     for resource in staged {
       let known: [SourceID] = resource.before.map { sender.names(ofIdentifiersIn: $0.body) } ?? []
       for name in sender.names(ofIdentifiersIn: resource.body) where !known.contains(name) {
-        names.append((name, SenderIDMappingRow.Target(record: resource.id, isOwn: true)))
+        names.append((name, SenderIDMappingRow.MappedResource(record: resource.id, isOwn: true)))
       }
     }
     guard request.isMinimal else { return try link(names) }

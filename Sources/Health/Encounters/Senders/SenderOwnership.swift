@@ -28,7 +28,7 @@ extension DecisionView {
   private static let amendments: Set<String> = [AmendPatient.name, ReviseFinding.name]
   private static let versionsMax: UInt64 = 16
 
-  mutating func ownership(of type: String, _ id: ResourceID, _ current: ResourceHead, by sender: Sender)
+  mutating func ownership(of type: String, _ id: ResourceID, _ current: ResourceHead, by sender: ResourceSender)
     throws(DecisionStop) -> SenderOwnership
   {
     guard try writer(ofVersion: 1, type, id, current).map(sender.hasSent) == true else { return .foreign }

@@ -4,7 +4,7 @@ import QuartetJSON
 
 /// A caller-supplied patient Reference, parsed so that it can be compared with the patient that the request is about.
 struct SuppliedPatientReference {
-  enum Agreement {
+  enum PatientComparison {
     case same
     /// The reference has a national number that the person's records neither confirm nor contradict.
     case unconfirmed
@@ -70,7 +70,7 @@ struct SuppliedPatientReference {
   /// - Parameters:
   ///   - ids: the ids of the person's records.
   ///   - records: the contents of those records, as far as they have been read.
-  func agreement(with ids: Set<ResourceID>, _ records: [R4.Patient]) -> Agreement {
+  func agreement(with ids: Set<ResourceID>, _ records: [R4.Patient]) -> PatientComparison {
     if let type = json["type"]?.string, !type.hasSuffix(R4.Patient.type) { return .other }
     let facts = agreementOfFacts(with: records)
     if let target, target.type != R4.Patient.type { return .other }
@@ -81,9 +81,9 @@ struct SuppliedPatientReference {
     return !numbers.isEmpty && facts == .same ? .same : .other
   }
 
-  private func agreementOfFacts(with records: [R4.Patient]) -> Agreement {
+  private func agreementOfFacts(with records: [R4.Patient]) -> PatientComparison {
     let known = records.map { PersonIdentity(patient: $0.json) }
-    var agreement = Agreement.same
+    var agreement = PatientComparison.same
     for identity in identities {
       if !known.isEmpty, known.allSatisfy({ !identity.contradictions(with: $0).isEmpty }) { return .other }
       guard !identity.numbers.isEmpty else { continue }

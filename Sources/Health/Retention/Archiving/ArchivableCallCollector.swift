@@ -4,8 +4,8 @@ import QuartetJSON
 import Synchronization
 
 /// Why an old call stays in the cluster.
-package enum NotArchivedReason: Error, Hashable, Sendable {
-  case work(OpenWork)
+package enum ArchiveSkipReason: Error, Hashable, Sendable {
+  case work(UnfinishedCareWork)
   case recentChange
   /// The call's last change has not been compacted yet, so a revert may still need its rows.
   case inHistory
@@ -37,7 +37,7 @@ struct ArchiveAgeLimit: Sendable {
     rows.rows[address]?.revision ?? .zero <= compacted[address.nation] ?? .zero
   }
 
-  func requireOld(_ resource: Resource, in rows: RowSet) throws(NotArchivedReason) {
+  func requireOld(_ resource: CurrentResource, in rows: RowSet) throws(ArchiveSkipReason) {
     guard resource.changed <= cutoff else { throw .recentChange }
     guard isCompacted(resource.address.head, in: rows), isCompacted(resource.address.body, in: rows) else {
       throw .inHistory
@@ -46,7 +46,7 @@ struct ArchiveAgeLimit: Sendable {
 
   /// Throws unless all versions of the resource are readable, and were written before the cutoff by the cluster's
   /// clock.
-  func requireOldHistory(of resource: Resource, in rows: RowSet) throws(NotArchivedReason) {
+  func requireOldHistory(of resource: CurrentResource, in rows: RowSet) throws(ArchiveSkipReason) {
     guard resource.oldHeads.allSatisfy({ rows.head($0) != nil }),
       resource.oldBodies.allSatisfy({ rows.json($0) != nil })
     else { throw .corrupt }
@@ -83,18 +83,18 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
   }
 
   /// Reads all the rows to archive for one call.
-  /// - Throws: ``NotArchivedReason`` if the call must stay in the cluster.
+  /// - Throws: ``ArchiveSkipReason`` if the call must stay in the cluster.
   func collect(_ address: ResourceAddress) async throws -> Call {
     // The index lists a follow-up Encounter as a part of this call. Leave it out, because it is archived separately.
     let listed: [ResourceAddress] = try await cluster.parts(of: address)
     let names: [ResourceAddress] = listed.filter { $0.type != R4.Encounter.type }
-    guard names.count <= Self.partsMax else { throw NotArchivedReason.tooLarge }
+    guard names.count <= Self.partsMax else { throw ArchiveSkipReason.tooLarge }
     let current: RowSet = try await cluster.read(resources: [address] + names)
-    let parts: [Resource] = names.compactMap(current.resource)
-    guard let call = current.resource(address), parts.count == names.count else { throw NotArchivedReason.corrupt }
+    let parts: [CurrentResource] = names.compactMap(current.resource)
+    guard let call = current.resource(address), parts.count == names.count else { throw ArchiveSkipReason.corrupt }
     try await requireSettled(call, parts, in: current)
 
-    var leaving: [Resource] =
+    var leaving: [CurrentResource] =
       [call] + parts.filter { ArchivableResources.includes($0.json, isImported: $0.head.isImported) }
     var rows: RowSet = current.only(leaving.flatMap { [$0.address.head, $0.address.body] })
     try await cluster.addHistory(of: leaving, to: &rows)
@@ -102,21 +102,21 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
     // an Encounter is in `listed` but not in `names`.
     let places: [ResourceAddress] = listed.count == names.count ? rows.places() : []
     let held: RowSet = try await cluster.read(resources: places + cluster.slots(heldBy: leaving))
-    guard held.resources.count * 2 == held.rows.count else { throw NotArchivedReason.corrupt }
+    guard held.resources.count * 2 == held.rows.count else { throw ArchiveSkipReason.corrupt }
     rows.add(held)
     try await cluster.addHistory(of: held.resources, to: &rows)
     leaving += held.resources
 
     for resource in leaving { try limit.requireOldHistory(of: resource, in: rows) }
-    guard rows.byteCount <= Self.bytesMax else { throw NotArchivedReason.tooLarge }
+    guard rows.byteCount <= Self.bytesMax else { throw ArchiveSkipReason.tooLarge }
     try await addPatient(of: call, to: &rows)
     return Call(address: address, rows: rows, remaining: Set(listed).subtracting(leaving.map(\.address)))
   }
 
-  private func requireSettled(_ call: Resource, _ parts: [Resource], in rows: RowSet) async throws {
+  private func requireSettled(_ call: CurrentResource, _ parts: [CurrentResource], in rows: RowSet) async throws {
     for resource in [call] + parts {
-      if let work = OpenWork(in: resource.json, changed: resource.changed, now: limit.now) {
-        throw NotArchivedReason.work(work)
+      if let work = UnfinishedCareWork(in: resource.json, changed: resource.changed, now: limit.now) {
+        throw ArchiveSkipReason.work(work)
       }
     }
     for resource in [call] + parts { try limit.requireOld(resource, in: rows) }
@@ -124,24 +124,24 @@ final class ArchivableCallCollector<Store: ChangeSource>: Sendable {
     // complete.
     for booking in parts where booking.address.type == R4.Appointment.type {
       if let start = Instant(booking.json["start"]?.string ?? ""), start > limit.cutoff {
-        throw NotArchivedReason.recentChange
+        throw ArchiveSkipReason.recentChange
       }
     }
     guard let encounter = R4.Encounter(json: call.json), encounter.status?.isTerminal == true else {
-      throw NotArchivedReason.work(.call)
+      throw ArchiveSkipReason.work(.call)
     }
     for part in parts {
       let isOwn: Bool = try await cluster.store.namesPatient(
         of: encounter, in: call.address.nation, part.json, in: part.address.nation, timeout: cluster.timeout)
-      guard isOwn else { throw NotArchivedReason.otherPatient }
+      guard isOwn else { throw ArchiveSkipReason.otherPatient }
     }
   }
 
   /// Adds patient data to the rows that go into the archive file. For each record of the call's patient that any
   /// version of the call refers to, this adds a copy of the Patient resource. It also adds that record's old access log
   /// entries for requests that wrote nothing, except entries about another call.
-  private func addPatient(of call: Resource, to rows: inout RowSet) async throws {
-    guard let encounter = R4.Encounter(json: call.json) else { throw NotArchivedReason.corrupt }
+  private func addPatient(of call: CurrentResource, to rows: inout RowSet) async throws {
+    guard let encounter = R4.Encounter(json: call.json) else { throw ArchiveSkipReason.corrupt }
     let home: Nation = call.address.nation
     let versions: [JSONValue] = call.oldBodies.compactMap(rows.json) + [call.json]
     for case (let id?, let naming) in Dictionary(grouping: versions, by: { R4.Encounter(json: $0)?.patient }) {

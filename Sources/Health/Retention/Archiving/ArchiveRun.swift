@@ -6,7 +6,7 @@ import QuartetWire
 
 /// The counts of what a run has archived so far, or of what a dry run (`--plan`) would archive.
 package struct ArchiveReport: Sendable {
-  package struct NotArchivedCalls: Sendable {
+  package struct SkippedCalls: Sendable {
     package var count: Int = 0
     package var examples: [ResourceAddress] = []
   }
@@ -16,7 +16,7 @@ package struct ArchiveReport: Sendable {
   package var slots: Int = 0
   package var listReads: Int = 0
   package var files: Int = 0
-  package var kept: [NotArchivedReason: NotArchivedCalls] = [:]
+  package var kept: [ArchiveSkipReason: SkippedCalls] = [:]
   /// The nations in which compaction is holding up archiving, each with the time of its oldest uncompacted change. A
   /// call can be archived only after its last change has been compacted. A nation is listed if its oldest uncompacted
   /// change is more than a day older than the archiving age.
@@ -25,10 +25,10 @@ package struct ArchiveReport: Sendable {
   package var restoredCopies: [String] = []
   package var problems: [String] = []
 
-  mutating func keep(_ call: ResourceAddress, _ reason: NotArchivedReason) {
+  mutating func keep(_ call: ResourceAddress, _ reason: ArchiveSkipReason) {
     let examplesMax: Int = 10
-    kept[reason, default: NotArchivedCalls()].count += 1
-    if kept[reason, default: NotArchivedCalls()].count <= examplesMax { kept[reason]?.examples.append(call) }
+    kept[reason, default: SkippedCalls()].count += 1
+    if kept[reason, default: SkippedCalls()].count <= examplesMax { kept[reason]?.examples.append(call) }
   }
 }
 

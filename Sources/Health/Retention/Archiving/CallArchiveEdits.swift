@@ -8,8 +8,8 @@ import QuartetModel
 /// Archiving first replaces the Encounter with a stub that names the archive file, and a recall restores the Encounter
 /// last. So the stub exists for as long as any of the call's rows is missing from the cluster.
 struct CallArchiveEdits {
-  let call: Resource
-  let parts: [Resource]
+  let call: CurrentResource
+  let parts: [CurrentResource]
   private let file: String
   private let requests: [StoredRequest]
   private let edits: ResourceEdits
@@ -63,7 +63,7 @@ struct CallArchiveEdits {
     var request: StoredRequest = StoredRequest(nation: home, record: record)
     request.record.writes = [VersionedID(type: address.type, id: address.id, version: 1)]
     let replacement: [RowEdit] = ResourceEdits(rows: stub, secrets: edits.secrets)
-      .restoration(of: Resource(address: address, head: head, json: json), over: rows)
+      .restoration(of: CurrentResource(address: address, head: head, json: json), over: rows)
     return [marking] + replacement + request.creation + edits.sideRowRemoval(of: call)
   }
 
@@ -88,7 +88,8 @@ struct CallArchiveEdits {
       groups += requests.filter { $0.nation == nation }.map {
         [
           .request(
-            RequestEdit(kind: .archive, request: $0, resources: leaving, isInOtherLog: !own.contains($0.record.patient))
+            RequestRecordEdit(
+              kind: .archive, request: $0, resources: leaving, isInOtherLog: !own.contains($0.record.patient))
           )
         ]
       }
@@ -103,22 +104,22 @@ struct CallArchiveEdits {
   /// - Parameter current: the cluster's current rows for ``addresses``, and the record of the request that wrote the
   ///   stub.
   func recall(over current: RowSet) -> (groups: [[RowEdit]], differing: [ResourceAddress]) {
-    let stub: Resource? = current.resource(call.address).flatMap {
+    let stub: CurrentResource? = current.resource(call.address).flatMap {
       $0.archiveFile == file && $0.head.version == 1 ? $0 : nil
     }
-    func returns(_ resource: Resource) -> Bool {
+    func returns(_ resource: CurrentResource) -> Bool {
       let head: RowAddress = resource.address.head
       return current[head] == nil || current[head] == rows[head] || resource.address == stub?.address
     }
-    let returning: [Resource] = ([call] + parts).filter(returns)
+    let returning: [CurrentResource] = ([call] + parts).filter(returns)
     let names: Set<ResourceAddress> = Set(returning.map(\.address))
 
     var groups: [[RowEdit]] = [[marking]]
     for nation in nations.reversed() {
-      let own: [Resource] = returning.filter { $0.address.nation == nation }
+      let own: [CurrentResource] = returning.filter { $0.address.nation == nation }
       groups += own.flatMap(edits.historyRestoration).map { [$0] }
       groups += requests.filter { $0.nation == nation }.map {
-        [.request(RequestEdit(kind: .recall(writer: firstWriter(of: $0)), request: $0, resources: names))]
+        [.request(RequestRecordEdit(kind: .recall(writer: firstWriter(of: $0)), request: $0, resources: names))]
       }
       groups += own.filter { current[$0.address.head] == nil }.map {
         edits.restoration(of: $0, over: RowSet()) + $0.address.reservingID(false)
@@ -133,7 +134,7 @@ struct CallArchiveEdits {
     return (groups, addresses.filter { !names.contains($0) && current[$0.body] != rows[$0.body] })
   }
 
-  private func unstubbing(_ stub: Resource, in current: RowSet) -> [RowEdit] {
+  private func unstubbing(_ stub: CurrentResource, in current: RowSet) -> [RowEdit] {
     var group: [RowEdit] = edits.restoration(of: call, over: current)
     for request in current.requestRows(of: stub).compactMap(current.request) {
       if request.record.operation == RetentionOperation.archive {
@@ -141,7 +142,7 @@ struct CallArchiveEdits {
       } else {
         // An import wrote this stub, not an archive run. The import's request record can list other resources too, so
         // keep the record and remove only the stub from its list.
-        group.append(.request(RequestEdit(kind: .archive, request: request, resources: [stub.address])))
+        group.append(.request(RequestRecordEdit(kind: .archive, request: request, resources: [stub.address])))
       }
     }
     return group
@@ -156,6 +157,6 @@ struct CallArchiveEdits {
   }
 }
 
-extension Resource {
+extension CurrentResource {
   var archiveFile: String? { R4.Encounter(json: json)?.archiveFile }
 }

@@ -89,12 +89,12 @@ final class CallArchiver<Store: ChangeSource> {
     let isPlan: Bool = owner.options.isPlan
     let room: Int = owner.options.callsPerFile - collected.count
     try await owner.pace.run(Array(calls.prefix(room)), concurrency: Self.concurrentReads) {
-      [survey, cluster] address -> Result<Call, NotArchivedReason> in
+      [survey, cluster] address -> Result<Call, ArchiveSkipReason> in
       do {
         var call: Call = try await survey.collect(address)
         if !isPlan { try await cluster.addWriters(to: &call.rows) }
         return .success(call)
-      } catch let reason as NotArchivedReason {
+      } catch let reason as ArchiveSkipReason {
         return .failure(reason)
       }
     } take: { address, result in
@@ -111,7 +111,7 @@ final class CallArchiver<Store: ChangeSource> {
     if calls.count > room { try await collect(Array(calls.dropFirst(room))) }
   }
 
-  private func keep(_ call: ResourceAddress, _ reason: NotArchivedReason) async throws {
+  private func keep(_ call: ResourceAddress, _ reason: ArchiveSkipReason) async throws {
     try await owner.job?.set(RetentionJobKeys.kept(call), to: "")
     owner.report.keep(call, reason)
   }

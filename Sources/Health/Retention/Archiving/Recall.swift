@@ -32,7 +32,7 @@ extension RetentionClient {
   private func recall(_ calls: [ResourceAddress], file: String? = nil, from storage: ArchiveStorage) async throws
     -> RecallReport
   {
-    func callsByFile() async throws -> [String: [Resource]] {
+    func callsByFile() async throws -> [String: [CurrentResource]] {
       try await read(resources: calls).resources.reduce(into: [:]) { groups, call in
         if let name = call.archiveFile ?? file { groups[name, default: []].append(call) }
       }

@@ -15,7 +15,7 @@ extension RetentionJob {
       // Check for resources added to the call meanwhile. Adding one does not change the Encounter's row, so the
       // transactions' conditions cannot detect it.
       if try await call.remaining.isSuperset(of: cluster.parts(of: call.address)) { return true }
-    } catch is ConcurrentChange {
+    } catch is ConcurrentChangeError {
       // Fall through to the recall, which restores the rows deleted so far.
     }
     _ = try await recall(move)
@@ -33,7 +33,7 @@ extension RetentionJob {
       }
       current.add(try await cluster.read(current.requestRows(of: call)))
       let plan: (groups: [[RowEdit]], differing: [ResourceAddress]) = move.recall(over: current)
-      do { try await apply(plan.groups) } catch is ConcurrentChange {
+      do { try await apply(plan.groups) } catch is ConcurrentChangeError {
         // Retry if a row really has changed. If none has, the edit failed because a row is corrupt.
         let rows: RowSet = try await cluster.read(resources: move.addresses)
         if rows.rows.contains(where: { current.rows[$0] != $1 }) { continue }
@@ -75,7 +75,7 @@ extension RetentionJob {
     // Finish deleting the call from the cluster only if both archive directories have a readable copy of its file.
     // Otherwise restore the call to the cluster, so that its data still exists in two places.
     if isStub, (try? storage.requireCopyInEachDirectory(file)) != nil {
-      do { return try await apply(move.removal) } catch is ConcurrentChange {
+      do { return try await apply(move.removal) } catch is ConcurrentChangeError {
         // Fall through to the recall, which restores the rows deleted so far.
       }
     }

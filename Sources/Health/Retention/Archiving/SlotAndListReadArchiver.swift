@@ -36,7 +36,7 @@ final class SlotAndListReadArchiver<Store: ChangeSource> {
       let old: [StoredRequest] = page.requests.filter {
         $0.record.operation == Access.operation && limit.isCompacted($0.row, in: page)
       }
-      reads += old.map { [.request(RequestEdit(kind: .archive, request: $0, resources: []))] }
+      reads += old.map { [.request(RequestRecordEdit(kind: .archive, request: $0, resources: []))] }
       try await add(page.only(old.map(\.row)))
     }
     try await moveCollected()
@@ -45,17 +45,17 @@ final class SlotAndListReadArchiver<Store: ChangeSource> {
   private func collect(slots addresses: [ResourceAddress]) async throws {
     func holder(_ slot: ResourceAddress) -> RowAddress { RowAddress(nation, Keys.holder(ofSlot: slot.id)) }
     var rows: RowSet = try await cluster.read(addresses.flatMap { [$0.head, $0.body, holder($0)] })
-    let free: [Resource] = rows.resources.filter { rows[holder($0.address)] == nil }
+    let free: [CurrentResource] = rows.resources.filter { rows[holder($0.address)] == nil }
     try await cluster.addHistory(of: free, to: &rows)
     let edits: ResourceEdits = ResourceEdits(rows: rows, secrets: cluster.secrets)
     var leaving: [RowAddress] = []
     for slot in free {
-      do throws(NotArchivedReason) {
+      do throws(ArchiveSkipReason) {
         try limit.requireOld(slot, in: rows)
         try limit.requireOldHistory(of: slot, in: rows)
       } catch { continue }
       let records: [RowEdit] = rows.requestRows(of: slot).compactMap(rows.request).map {
-        .request(RequestEdit(kind: .archive, request: $0, resources: [slot.address]))
+        .request(RequestRecordEdit(kind: .archive, request: $0, resources: [slot.address]))
       }
       let batch: EditBatch = EditBatch(edits.removal(of: slot) + edits.historyRemoval(of: slot) + records)
       guard batch.rows.count <= EditBatch.rowsMax else { continue }
@@ -85,7 +85,7 @@ final class SlotAndListReadArchiver<Store: ChangeSource> {
       let groups: [[RowEdit]] = Array(items[start...].prefix(Self.itemsPerTurn))
       try await owner.pace.wait()
       // Skip these items if one has changed meanwhile. The next run examines them again.
-      do { try await owner.job?.apply(groups) } catch is ConcurrentChange { continue }
+      do { try await owner.job?.apply(groups) } catch is ConcurrentChangeError { continue }
       owner.report[keyPath: counter] += groups.count
     }
   }

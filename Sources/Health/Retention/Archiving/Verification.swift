@@ -3,7 +3,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetModel
 
-package struct VerificationReport: Sendable {
+package struct ArchiveVerificationReport: Sendable {
   package var files: Int = 0
   package var stubs: Int = 0
   package var problems: [String] = []
@@ -14,11 +14,11 @@ package struct VerificationReport: Sendable {
 extension RetentionClient {
   /// Decrypts every archive file, and checks that each archived call is in the file that its stub names. Memory use
   /// grows with the number of files, not of calls.
-  package func verify(_ storage: ArchiveStorage, progress: (VerificationReport) -> Void = { _ in }) async throws
-    -> VerificationReport
+  package func verify(_ storage: ArchiveStorage, progress: (ArchiveVerificationReport) -> Void = { _ in }) async throws
+    -> ArchiveVerificationReport
   {
     try await store.requireOwnKeys(timeout: timeout)
-    var report: VerificationReport = VerificationReport()
+    var report: ArchiveVerificationReport = ArchiveVerificationReport()
     var unmatched: [String: Int] = [:]
     try await scanStubs { stubs in
       for stub in stubs { unmatched[stub.file, default: 0] += 1 }
@@ -65,7 +65,8 @@ extension RetentionClient {
 
   /// Checks a file's calls against the cluster, and reports problems. Returns how many of them have a stub that names
   /// this file.
-  private func check(_ contents: ArchiveContents, _ file: ArchiveFile, _ report: inout VerificationReport) async throws
+  private func check(_ contents: ArchiveContents, _ file: ArchiveFile, _ report: inout ArchiveVerificationReport)
+    async throws
     -> Int
   {
     let current: RowSet = try await read(resources: Array(contents.calls.keys))

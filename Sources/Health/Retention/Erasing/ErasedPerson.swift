@@ -3,7 +3,7 @@ import QuartetEncounters
 import QuartetJSON
 
 /// The person being erased. Computes the edits that remove them from rows which they share with other patients.
-struct ErasedPerson {
+struct PersonToErase {
   /// All the person's resources, in the cluster and in the archive.
   var resources: Set<ResourceAddress>
   /// Each of the person's Patient ids, paired with every nation in which it means this person. The nation matters,
@@ -18,10 +18,10 @@ struct ErasedPerson {
   /// Returns the edit that removes the person from a request record. If the request's call was relinked to another
   /// patient, its access log entry moves to that patient.
   /// - Parameter patients: maps the ids of other people's calls to their patients.
-  func edit(of request: StoredRequest, patients: [ResourceID: ResourceID]) -> RequestEdit {
+  func edit(of request: StoredRequest, patients: [ResourceID: ResourceID]) -> RequestRecordEdit {
     let patient: ResourceID? =
       isSubject(of: request) ? request.record.encounter.flatMap { patients[$0] } : request.record.patient
-    return RequestEdit(
+    return RequestRecordEdit(
       kind: .erase(patient: patient), request: request, resources: resources, isInOtherLog: patient != nil)
   }
 

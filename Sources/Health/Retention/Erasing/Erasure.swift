@@ -17,7 +17,7 @@ package struct ErasureReport: Sendable {
 extension RetentionClient {
   /// Checks the preconditions that do not depend on the patient: administrator permission, keys and archive
   /// directories.
-  package func requireErasable(with storage: ArchiveStorage, holds: LegalHolds) async throws {
+  package func requireErasable(with storage: ArchiveStorage, holds: LegalHoldStore) async throws {
     try await holds.requireAdministrator()
     guard try await !hasArchive() || storage.directories.count > 1 else {
       throw EncounterError(.invalid, "the cluster has an archive: give both archive directories and --key")
@@ -28,16 +28,16 @@ extension RetentionClient {
   /// Erases the plan's patient from the cluster and the archive. After an interruption, running it again erases the
   /// rest.
   package func erase(
-    _ plan: ErasurePlan, reason: String, from storage: ArchiveStorage, holds: LegalHolds,
+    _ plan: ErasurePlan, reason: String, from storage: ArchiveStorage, holds: LegalHoldStore,
     progress: @escaping (String) -> Void = { _ in }
   ) async throws -> ErasureReport {
     try await requireErasable(with: storage, holds: holds)
     if let refusal = plan.refusal { throw refusal }
     return try await RetentionJob.run(in: self) { job in
-      var erasure: Erasure<Store> = Erasure(
+      var erasure: ErasureJob<Store> = ErasureJob(
         job: job, storage: storage, holds: holds, progress: progress, plan: plan,
-        person: ErasedPerson(resources: Set(plan.resources + plan.records)))
-      do { return try await erasure.run(reason: reason) } catch is ConcurrentChange {
+        person: PersonToErase(resources: Set(plan.resources + plan.records)))
+      do { return try await erasure.run(reason: reason) } catch is ConcurrentChangeError {
         throw EncounterError(.conflict, "the patient's record has changed since the erasure was planned")
       }
     }
@@ -48,13 +48,13 @@ extension RetentionClient {
 ///
 /// Each row is deleted before the rows through which it is found, so that an interrupted erasure can find what is left.
 /// The order is: locations, other resources, archive files, calls, and finally the patient.
-private struct Erasure<Store: ChangeSource> {
+private struct ErasureJob<Store: ChangeSource> {
   let job: RetentionJob<Store>
   let storage: ArchiveStorage
-  let holds: LegalHolds
+  let holds: LegalHoldStore
   let progress: (String) -> Void
   var plan: ErasurePlan
-  var person: ErasedPerson
+  var person: PersonToErase
   var report: ErasureReport = ErasureReport()
 
   private var cluster: RetentionClient<Store> { job.cluster }
@@ -97,14 +97,14 @@ private struct Erasure<Store: ChangeSource> {
     plan = try await cluster.planErasure(of: plan.patient, holds: holds)
     if let refusal = plan.refusal { throw refusal }
     guard person.resources.isSuperset(of: plan.resources.filter { $0.type != R4.Slot.type }) else {
-      throw ConcurrentChange()
+      throw ConcurrentChangeError()
     }
   }
 
   // MARK: Files
 
   private func hash(_ address: ResourceAddress) -> UInt64 {
-    ArchiveLabel.hash(ofSubject: "\(address)", cluster.secrets)
+    ArchiveFileMetadata.hash(ofSubject: "\(address)", cluster.secrets)
   }
 
   /// Finds the archive files that contain the person, and the rows of the person's calls in them.
@@ -123,7 +123,7 @@ private struct Erasure<Store: ChangeSource> {
     try await storage.forEachName { copies in
       progress("searching the archive: \(copies[0].name.prefix(10))")
       let isNamed: Bool = missing.remove(copies[0].name) != nil
-      let labels: [ArchiveLabel] = copies.compactMap { try? storage.label(of: $0) }
+      let labels: [ArchiveFileMetadata] = copies.compactMap { try? storage.label(of: $0) }
       if labels.isEmpty, !isNamed {
         problems.append(
           "'\(copies[0].path)' cannot be read, and may contain the patient's data: run 'quartet archive verify'")
@@ -217,7 +217,7 @@ private struct Erasure<Store: ChangeSource> {
     return rows.resources.filter { isChosen($0.address) }.map { resource in
       let records: [RowEdit] = rows.requestRows(of: resource).compactMap(rows.request).map {
         .request(
-          RequestEdit(
+          RequestRecordEdit(
             kind: .erase(patient: $0.record.patient), request: $0, resources: [resource.address],
             isInOtherLog: $0.record.patient != nil && !person.isSubject(of: $0)))
       }
@@ -246,7 +246,7 @@ private struct Erasure<Store: ChangeSource> {
   /// so each is deleted before its replacement.
   private mutating func eraseRecords(reason: String) async throws {
     var order: [ResourceAddress] = []
-    var rest: [Resource] = plan.rows.resources.filter { $0.address != plan.patient }
+    var rest: [CurrentResource] = plan.rows.resources.filter { $0.address != plan.patient }
     while !rest.isEmpty {
       let successors: [ResourceID?] = rest.map { R4.Patient(json: $0.json)?.replacedBy }
       order.append(rest.remove(at: rest.firstIndex { !successors.contains($0.address.id) } ?? 0).address)

@@ -10,7 +10,7 @@ package struct ErasurePlan: Sendable {
   package var shared: [ResourceAddress] = []
   /// The person's calls that have a follow-up call for a different patient, which uses the same Location.
   var sharedCalls: Set<ResourceID> = []
-  package var openWork: [(resource: ResourceAddress, work: OpenWork)] = []
+  package var openWork: [(resource: ResourceAddress, work: UnfinishedCareWork)] = []
   package var holds: [LegalHold] = []
   /// The age of the oldest uncompacted change in any nation, in seconds. Nil if a nation has changes and has never been
   /// compacted.
@@ -42,7 +42,7 @@ extension EncounterError.Code {
   package static let legalHold: Self = Self("legal-hold")
 }
 
-extension Resource {
+extension CurrentResource {
   /// True if this resource has no subject, like a Group, and also refers to patients outside `records`. Such a resource
   /// is indexed under the first patient it mentions, but is not theirs alone.
   fileprivate func isShared(beyond records: [ResourceID]) -> Bool {
@@ -70,7 +70,7 @@ extension RetentionClient {
     }
   }
 
-  package func planErasure(of patient: ResourceAddress, holds: LegalHolds) async throws -> ErasurePlan {
+  package func planErasure(of patient: ResourceAddress, holds: LegalHoldStore) async throws -> ErasurePlan {
     try await store.requireOwnKeys(timeout: timeout)
     var plan: ErasurePlan = ErasurePlan(patient: patient)
     let now: Instant = try await now()
@@ -84,7 +84,7 @@ extension RetentionClient {
     }
     try await collectRecord(into: &plan)
     plan.openWork = plan.rows.resources.compactMap { resource in
-      OpenWork(in: resource.json, changed: resource.changed, now: now).map { (resource.address, $0) }
+      UnfinishedCareWork(in: resource.json, changed: resource.changed, now: now).map { (resource.address, $0) }
     }
     plan.holds = try await holds.list(of: plan.records)
     return plan
@@ -108,14 +108,14 @@ extension RetentionClient {
     let joint: [ResourceAddress] = try await read(resources: found).resources.filter { $0.isShared(beyond: records) }
       .map(\.address)
     try await add(found.filter { $0.type != R4.Location.type && !joint.contains($0) }, to: &plan.rows)
-    let own: [Resource] = plan.rows.resources
+    let own: [CurrentResource] = plan.rows.resources
     plan.sharedCalls = try await callsContinuedForOthers(in: plan.rows)
     // A Location has no patient reference, so find the person's Locations through the requests that wrote the person's
     // resources. Leave out the requests for the Patient resource itself. The request that created it may also have
     // created a call and its Location, and that call may since have been linked to somebody else.
     let requests: RowSet = plan.rows.only(
       own.filter { $0.address.type != R4.Patient.type }.flatMap(plan.rows.requestRows))
-    let attachments: [Resource] = try await read(resources: own.flatMap { $0.mentions("Binary") }).resources
+    let attachments: [CurrentResource] = try await read(resources: own.flatMap { $0.mentions("Binary") }).resources
     let unowned: [ResourceAddress] = attachments.filter { PatientReference(in: $0.json) == nil }.map(\.address)
     try await add(requests.places(exceptOf: plan.sharedCalls) + slots(heldBy: own) + unowned, to: &plan.rows)
 
@@ -144,7 +144,7 @@ extension RetentionClient {
 
   func add(_ addresses: [ResourceAddress], to rows: inout RowSet) async throws {
     let current: RowSet = try await read(resources: addresses)
-    let resources: [Resource] = current.resources
+    let resources: [CurrentResource] = current.resources
     guard resources.count * 2 == current.rows.count else {
       throw EncounterError(.damaged, "a resource of the patient is corrupt: run 'quartet encounters check'")
     }

@@ -20,18 +20,18 @@ package struct LegalHold: Sendable {
   }
 
   fileprivate init(_ row: KeyValue) throws {
-    guard let patient = LegalHolds.patient(heldBy: row.key), let json = row.json,
+    guard let patient = LegalHoldStore.patient(heldBy: row.key), let json = row.json,
       let reason = json["reason"]?.string, let time = Instant(json["at"]?.string ?? "")
-    else { throw EncounterError(.damaged, "a legal hold under '\(LegalHolds.prefix)' in 'system' cannot be read") }
+    else { throw EncounterError(.damaged, "a legal hold under '\(LegalHoldStore.prefix)' in 'system' cannot be read") }
     self.init(
       patient, reason: reason, user: json["user"]?.string ?? "", time: time)
   }
 
-  fileprivate var key: Key { Key(LegalHolds.prefix(of: patient) + "\(Digest(of: Array(reason.utf8)))".prefix(16)) }
+  fileprivate var key: Key { Key(LegalHoldStore.prefix(of: patient) + "\(Digest(of: Array(reason.utf8)))".prefix(16)) }
 }
 
 /// Reads and writes legal holds. They are stored in the `system` keyspace, where no service may write.
-package struct LegalHolds: Sendable {
+package struct LegalHoldStore: Sendable {
   fileprivate static let prefix: String = "retention/holds/"
 
   private let system: any KeyValueStore

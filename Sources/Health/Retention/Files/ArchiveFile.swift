@@ -36,7 +36,7 @@ extension ArchiveFile {
 }
 
 /// An archive file's unencrypted metadata, which can be read without the archive key.
-struct ArchiveLabel {
+struct ArchiveFileMetadata {
   private static let version: UInt16 = 1
 
   let keyHash: Digest
@@ -69,7 +69,7 @@ struct ArchiveLabel {
   func bytes(as file: ArchiveFile, _ secrets: IndexKeys) -> [UInt8] { fields + authenticator(as: file, secrets).bytes }
 }
 
-extension ArchiveLabel {
+extension ArchiveFileMetadata {
   init(from reader: inout ByteReader, as file: ArchiveFile, _ secrets: IndexKeys) throws {
     guard try reader.u16("archive's version") == Self.version else {
       throw ArchiveError(.damaged, "'\(file.path)' was written by a newer program: upgrade Quartet to read the file")

@@ -47,21 +47,21 @@ package struct ArchiveStorage: Sendable {
 
   // MARK: Reading
 
-  func label(of file: ArchiveFile) throws(ArchiveError) -> ArchiveLabel {
-    try LabelledFile(file.path, files).label { try ArchiveLabel(from: &$0, as: file, secrets) }.label
+  func label(of file: ArchiveFile) throws(ArchiveError) -> ArchiveFileMetadata {
+    try LabelledFile(file.path, files).label { try ArchiveFileMetadata(from: &$0, as: file, secrets) }.label
   }
 
-  private func labelAndBody(of file: ArchiveFile) throws(ArchiveError) -> (ArchiveLabel, [UInt8]) {
+  private func labelAndBody(of file: ArchiveFile) throws(ArchiveError) -> (ArchiveFileMetadata, [UInt8]) {
     let stored: LabelledFile = LabelledFile(file.path, files)
-    let (label, body): (ArchiveLabel, [UInt8]) = try stored.labelAndBody {
-      try ArchiveLabel(from: &$0, as: file, secrets)
+    let (label, body): (ArchiveFileMetadata, [UInt8]) = try stored.labelAndBody {
+      try ArchiveFileMetadata(from: &$0, as: file, secrets)
     }
     guard Digest(of: body) == label.bodyDigest else { throw stored.damaged }
     return (label, body)
   }
 
   func read(_ file: ArchiveFile) throws(ArchiveError) -> ArchiveContents {
-    let (label, body): (ArchiveLabel, [UInt8]) = try labelAndBody(of: file)
+    let (label, body): (ArchiveFileMetadata, [UInt8]) = try labelAndBody(of: file)
     guard let key = keys.first(where: { $0.keyHash == label.keyHash }) else {
       throw ArchiveError(
         .wrongKey, "'\(file.path)' is encrypted to another key (\(label.keyHash.short)): add that key to --key")
@@ -108,9 +108,9 @@ package struct ArchiveStorage: Sendable {
       throw ArchiveError(.refused, "writing to the archive requires the archive key and both directories")
     }
     let (body, imageBytes): ([UInt8], Int) = try encrypt(contents, to: key)
-    let label: ArchiveLabel = ArchiveLabel(
+    let label: ArchiveFileMetadata = ArchiveFileMetadata(
       keyHash: key.keyHash, imageBytes: UInt64(imageBytes), bodyDigest: Digest(of: body),
-      subjects: contents.subjects.map { ArchiveLabel.hash(ofSubject: $0, secrets) }.sorted())
+      subjects: contents.subjects.map { ArchiveFileMetadata.hash(ofSubject: $0, secrets) }.sorted())
     let copies: [ArchiveFile] = directories.map { ArchiveFile(directory: $0, name: name, generation: generation) }
     for copy in copies {
       guard copy == copies[0] || (try? files.exists(copy.path)) != true else {
@@ -130,7 +130,7 @@ package struct ArchiveStorage: Sendable {
     try await forEachName { copies in
       let source: ArchiveFile = copies[0]
       for directory in directories where !copies.contains(where: { $0.directory == directory }) {
-        let intact: (label: ArchiveLabel, body: [UInt8])
+        let intact: (label: ArchiveFileMetadata, body: [UInt8])
         do throws(ArchiveError) { intact = try labelAndBody(of: source) } catch {
           // Ignore an incomplete file. It comes from an interrupted run, which had not deleted any of its rows from the
           // cluster.
@@ -147,7 +147,7 @@ package struct ArchiveStorage: Sendable {
     return (paths, problems)
   }
 
-  private func write(_ body: [UInt8], _ label: ArchiveLabel, to file: ArchiveFile) throws {
+  private func write(_ body: [UInt8], _ label: ArchiveFileMetadata, to file: ArchiveFile) throws {
     _ = try naming(file.path) {
       try LabelledFile(file.path, files).write(body, in: file.directory) { $0.raw(label.bytes(as: file, secrets)) }
     }

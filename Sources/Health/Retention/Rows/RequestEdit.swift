@@ -4,7 +4,7 @@ import QuartetJSON
 
 /// Updates a request record and its access log entry when resources are archived, recalled or erased. One request, such
 /// as an import, may have written to several calls, so the record is edited rather than simply deleted.
-struct RequestEdit: Sendable {
+struct RequestRecordEdit: Sendable {
   enum Kind: Sendable {
     case archive
     /// - Parameter writer: the name of the authenticated caller that first wrote the record, or empty if unknown.

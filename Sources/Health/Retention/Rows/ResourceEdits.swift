@@ -9,7 +9,7 @@ struct ResourceEdits {
 
   /// The edits that delete the current version and its index entries. They fail if the resource has changed. The head
   /// row is deleted last, in case the edits must be split across transactions.
-  func removal(of resource: Resource) -> [RowEdit] {
+  func removal(of resource: CurrentResource) -> [RowEdit] {
     let address: ResourceAddress = resource.address
     var edits: [RowEdit] = entries(of: resource).map { .removeEntry($0, of: address) }
     if let slot = R4.Slot(json: resource.json), let start = slot.start,
@@ -21,7 +21,7 @@ struct ResourceEdits {
       + [address.body, address.head].map { .replace($0, old: rows[$0], new: nil) }
   }
 
-  func sideRowRemoval(of resource: Resource) -> [RowEdit] {
+  func sideRowRemoval(of resource: CurrentResource) -> [RowEdit] {
     resource.sideRows.flatMap { row -> [RowEdit] in
       guard let value = rows[row] else { return [] }
       let recentCalls: [IndexEntry] =
@@ -32,16 +32,16 @@ struct ResourceEdits {
     }
   }
 
-  func historyRemoval(of resource: Resource) -> [RowEdit] {
+  func historyRemoval(of resource: CurrentResource) -> [RowEdit] {
     (resource.oldBodies + resource.oldHeads).map { .replaceIfUnchanged($0, old: rows[$0], new: nil) }
   }
 
-  func historyRestoration(of resource: Resource) -> [RowEdit] {
+  func historyRestoration(of resource: CurrentResource) -> [RowEdit] {
     (resource.oldBodies + resource.oldHeads).map { .replaceIfUnchanged($0, old: nil, new: rows[$0]) }
   }
 
   /// The edits that write the resource and its index entries, replacing the version in `replaced`, if there is one.
-  func restoration(of resource: Resource, over replaced: RowSet) -> [RowEdit] {
+  func restoration(of resource: CurrentResource, over replaced: RowSet) -> [RowEdit] {
     let address: ResourceAddress = resource.address
     let needsFiling: Bool = !IndexEntries.isFoundByEncounter(resource.json, isImported: resource.head.isImported)
     let outdated: [IndexEntry] = replaced.resource(address).map(entries) ?? []
@@ -55,12 +55,12 @@ struct ResourceEdits {
   }
 
   /// The rows that reserve a prescription's number, if this resource is its first item. They may be in another nation.
-  func claims(of resource: Resource) -> [RowAddress] {
+  func claims(of resource: CurrentResource) -> [RowAddress] {
     guard let item = R4.MedicationRequest(json: resource.json), item.item == 1 else { return [] }
     return IndexEntries(home: resource.address.nation, secrets: secrets).claims(of: item)
   }
 
-  private func entries(of resource: Resource) -> [IndexEntry] {
+  private func entries(of resource: CurrentResource) -> [IndexEntry] {
     let address: ResourceAddress = resource.address
     return IndexEntries(home: address.nation, secrets: secrets).of(address.type, address.id, resource.json)
   }

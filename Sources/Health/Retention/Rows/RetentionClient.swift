@@ -81,14 +81,14 @@ package struct RetentionClient<Store: ChangeSource>: Sendable {
   }
 
   /// Adds the earlier versions of resources, and the records of the requests that wrote them.
-  func addHistory(of resources: [Resource], to set: inout RowSet) async throws {
+  func addHistory(of resources: [CurrentResource], to set: inout RowSet) async throws {
     set.add(try await read(resources.flatMap { $0.oldHeads + $0.oldBodies + $0.sideRows }))
     set.add(try await read(resources.flatMap(set.requestRows)))
   }
 
   /// Returns the slots that these bookings hold. They are removed together, because a slot cannot stay busy without its
   /// booking.
-  func slots(heldBy resources: [Resource]) async throws -> [ResourceAddress] {
+  func slots(heldBy resources: [CurrentResource]) async throws -> [ResourceAddress] {
     var slots: [ResourceAddress] = []
     for booking in resources {
       guard let slot = R4.Appointment(json: booking.json)?.slot else { continue }

@@ -18,7 +18,7 @@ enum RetentionJobKeys {
 }
 
 /// Thrown when a job ends early, possibly with part of its work done. Running the job again does the rest.
-package struct JobInterruption: Error {
+package struct JobInterruptedError: Error {
   package let cause: any Error
 }
 
@@ -32,12 +32,12 @@ struct RetentionJob<Store: ChangeSource>: Sendable {
   let cluster: RetentionClient<Store>
   private let token: [UInt8] = Array(Identifier.random().hex.utf8)
 
-  /// Starts a job, fencing off any other, and runs `work`. Errors from `work` are wrapped in a ``JobInterruption``.
+  /// Starts a job, fencing off any other, and runs `work`. Errors from `work` are wrapped in a ``JobInterruptedError``.
   static func run<Result>(in cluster: RetentionClient<Store>, _ work: (RetentionJob) async throws -> Result)
     async throws -> Result
   {
     let job: RetentionJob = try await RetentionJob(cluster)
-    do { return try await work(job) } catch { throw JobInterruption(cause: error) }
+    do { return try await work(job) } catch { throw JobInterruptedError(cause: error) }
   }
 
   private init(_ cluster: RetentionClient<Store>) async throws {

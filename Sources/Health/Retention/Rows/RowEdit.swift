@@ -3,13 +3,13 @@ import QuartetEncounters
 import QuartetJSON
 
 /// Thrown when a row has changed since the job read it, which invalidates the job's planned edits.
-struct ConcurrentChange: Error {}
+struct ConcurrentChangeError: Error {}
 
 /// An edit that is evaluated against the rows' current values. Edits are idempotent, so an interrupted job can repeat
 /// them.
 enum RowEdit: Sendable {
   case set(RowAddress, [UInt8]?)
-  /// Sets the row to `new`. Throws ``ConcurrentChange`` if its value is neither `old` nor `new`.
+  /// Sets the row to `new`. Throws ``ConcurrentChangeError`` if its value is neither `old` nor `new`.
   case replace(RowAddress, old: [UInt8]?, new: [UInt8]?)
   /// Sets the row to `new` if its value is `old`, and otherwise does nothing.
   case replaceIfUnchanged(RowAddress, old: [UInt8]?, new: [UInt8]?)
@@ -18,7 +18,7 @@ enum RowEdit: Sendable {
   /// Changes the owner in the row that reserves a prescription number. `call` is stored in the row too: it is the
   /// archived call that contains the prescription, or nil to clear that field.
   case reassignClaim(RowAddress, from: String, to: String, call: ResourceID?)
-  case request(RequestEdit)
+  case request(RequestRecordEdit)
 
   /// All rows that the edit reads or writes. There is at least one, and all are in the same nation.
   var rows: [RowAddress] {
@@ -31,11 +31,11 @@ enum RowEdit: Sendable {
     }
   }
 
-  func apply(to set: inout RowSet) throws(ConcurrentChange) {
+  func apply(to set: inout RowSet) throws(ConcurrentChangeError) {
     switch self {
     case .set(let row, let value): set[row] = value
     case .replace(let row, let old, let new):
-      guard set[row] == old || set[row] == new else { throw ConcurrentChange() }
+      guard set[row] == old || set[row] == new else { throw ConcurrentChangeError() }
       set[row] = new
     case .replaceIfUnchanged(let row, let old, let new): if set[row] == old { set[row] = new }
     case .removeEntry(let entry, let owner): Self.remove(entry, of: owner, from: &set[rows[0]])

@@ -32,7 +32,7 @@ package struct ResourceAddress: Hashable, Comparable, Sendable, CustomStringConv
 }
 
 /// The current version of a stored resource.
-struct Resource: Sendable {
+struct CurrentResource: Sendable {
   let address: ResourceAddress
   let head: ResourceHead
   let json: JSONValue
@@ -113,17 +113,17 @@ struct RowSet: Equatable, Sendable {
   func head(_ address: RowAddress) -> ResourceHead? { self[address].flatMap { ResourceHead($0) } }
 
   /// Returns nil if the resource is missing or corrupt.
-  func resource(_ address: ResourceAddress) -> Resource? {
+  func resource(_ address: ResourceAddress) -> CurrentResource? {
     guard let head = head(address.head), head.version <= Self.versionsMax, let json = json(address.body),
       json["resourceType"]?.string == address.type
     else { return nil }
-    return Resource(address: address, head: head, json: json)
+    return CurrentResource(address: address, head: head, json: json)
   }
 
   /// The resources whose version metadata (head row) is in this set. The Patients that are copied into an archive file
   /// are not among them, because only their JSON (body row) is copied.
   var addresses: [ResourceAddress] { addresses(under: "v/") }
-  var resources: [Resource] { addresses.compactMap(resource) }
+  var resources: [CurrentResource] { addresses.compactMap(resource) }
   var patients: [ResourceAddress] { addresses(under: "r/\(R4.Patient.type)/") }
 
   func request(_ address: RowAddress) -> StoredRequest? {
@@ -138,7 +138,7 @@ struct RowSet: Equatable, Sendable {
   }
 
   /// The keys of the request records for all versions of the resource.
-  func requestRows(of resource: Resource) -> [RowAddress] {
+  func requestRows(of resource: CurrentResource) -> [RowAddress] {
     (resource.oldHeads.compactMap(head) + [resource.head]).map {
       RowAddress(resource.address.nation, Keys.request($0.request))
     }

@@ -22,14 +22,14 @@ package final class LocalMetrics: Sendable {
     package init() {}
   }
 
-  private struct Requests {
+  private struct RequestStatistics {
     var durations: LatencyHistogram = LatencyHistogram()
     var failures: [FailureCode: UInt64] = [:]
   }
 
   private struct State {
     var gauges: Gauges = Gauges()
-    var requests: [Requests] = RequestKind.allCases.map { _ in Requests() }
+    var requests: [RequestStatistics] = RequestKind.allCases.map { _ in RequestStatistics() }
     var commits: [String: LatencyHistogram] = [:]
     var fsyncs: LatencyHistogram = LatencyHistogram()
   }

@@ -38,8 +38,8 @@ struct BackupThread {
     }
   }
 
-  private func setting(_ cluster: Identifier) -> BackupWriter.Setting {
-    var setting = BackupWriter.Setting(
+  private func setting(_ cluster: Identifier) -> BackupWriter.WriterConfiguration {
+    var setting = BackupWriter.WriterConfiguration(
       repository: settings.directory, cluster: cluster, writer: name, certificates: settings.certificates)
     setting.baseInterval = settings.baseInterval
     setting.note = { log.info($0) }

@@ -7,7 +7,7 @@ import Synchronization
 /// Records reads and refusals in the access log, and says whether restricted records need a break-glass reason.
 final class AccessRecorder: Sendable {
   /// The access log. It is written with the server's own permissions, because a reader may have no permission to write.
-  let log: AccessLog<GuardedKeyspace>
+  let log: AccessLog<PermissionCheckedKeyspace>
   let guardsRestricted: Bool
   private let openings: Atomic<Int> = Atomic(0)
   private let refusals: Mutex<(since: ContinuousClock.Instant, count: Int)> = Mutex((.now, 0))
@@ -71,7 +71,7 @@ final class AccessRecorder: Sendable {
     guard response.status == .forbidden else { return }
     // Log only the method and resource type, because the rest of the request may identify a patient.
     let target = request.flatMap { request in
-      request.pathSegments?.last(where: Capabilities.types.contains).map { "\(request.method) \($0)" }
+      request.pathSegments?.last(where: CapabilityStatementBuilder.types.contains).map { "\(request.method) \($0)" }
     }
     let caller = caller()
     let user = caller?.kind == .person ? nil : request?.headers["x-actor"]?.shortened(to: TextLimit.code)

@@ -10,7 +10,7 @@ import Synchronization
 ///
 /// The log holds no content of patients' records, so entries about restricted patients are not masked. Reading the log
 /// is itself logged, as an access to a list and not to one patient's record.
-struct AuditEvents {
+struct AuditEventEndpoint {
   let reader: FHIRReader
 
   static let type: String = "AuditEvent"
@@ -18,11 +18,11 @@ struct AuditEvents {
   private static let actions: [String: Set<AccessQuery.Kind>] = ["R": [.read, .refusal], "E": [.write]]
   private static let outcomes: [String: Set<AccessQuery.Kind>] = ["0": [.read, .write], "4": [.refusal]]
 
-  static var search: Search {
-    func optional(_ name: String, _ kind: String, _ form: String, most: Int = 1) -> Search.Parameter {
-      Search.Parameter(name: name, kind: kind, form: form, times: 0...most)
+  static var search: SearchDefinition {
+    func optional(_ name: String, _ kind: String, _ form: String, most: Int = 1) -> SearchDefinition.Parameter {
+      SearchDefinition.Parameter(name: name, kind: kind, form: form, times: 0...most)
     }
-    var search = Search(
+    var search = SearchDefinition(
       type, optional("patient", "reference", "Patient/ID or SYSTEM|NUMBER"),
       optional("agent", "special", "USER, PRINCIPAL or SUPPLIER"),
       optional("date", "date", "DATE, optionally prefixed with ge, gt, le or lt", most: 2),
@@ -30,7 +30,7 @@ struct AuditEvents {
       optional("action", "token", "R or E"), optional("outcome", "token", "0 or 4"),
       optional("_cursor", "special", "the value from the 'next' link")
     ) { _ in [] }
-    search.make = { try await AuditEvents(reader: $0.reader).answer($0, $1) }
+    search.make = { try await AuditEventEndpoint(reader: $0.reader).answer($0, $1) }
     return search
   }
 
@@ -55,10 +55,10 @@ struct AuditEvents {
     await reader.call.oversight?.record([try reader.call.access(to: .everybody(.england), shown: shown)])
   }
 
-  private func query(of question: Search.SearchArguments) async throws -> AccessQuery {
+  private func query(of question: SearchDefinition.SearchArguments) async throws -> AccessQuery {
     var query = AccessQuery()
     if let text = try question.optional("patient", \.self) {
-      query.patient = ReferenceSyntax.reference(text, to: R4.Patient.type, base: reader.base)
+      query.patient = ReferenceParser.reference(text, to: R4.Patient.type, base: reader.base)
       if query.patient?.text != Access.everybody { query.patient = try await question.reference(to: R4.Patient.type) }
       reader.ledger.facts.withLock { $0.disclosure.asked = nil }
     }
@@ -73,21 +73,24 @@ struct AuditEvents {
     return query
   }
 
-  private func answer(_ question: Search.SearchArguments, _ page: Page) async throws -> FHIRReader.Answer {
+  private func answer(_ question: SearchDefinition.SearchArguments, _ page: PagingParameters) async throws
+    -> FHIRReader.ReadResponse
+  {
     if let refusal { throw refusal }
     let (query, cursor) = (try await query(of: question), try question.optional("_cursor", \.self))
     try await noteRead(about: query.patient)
     let store = reader.unpinned.reportingDamage { [damage = reader.ledger.damage] in damage.note($0) }
     func read(_ limit: Int, after cursor: String?) async throws -> AccessPage {
       try await store.accesses(
-        matching: query, after: cursor, limit: min(limit, Page.rowsMax), without: reader.silent, timeout: reader.timeout
+        matching: query, after: cursor, limit: min(limit, PagingParameters.rowsMax), without: reader.silent,
+        timeout: reader.timeout
       )
     }
     // Read `page.offset` extra entries, which are skipped below. This release pages by cursor, but the `next` links of
     // earlier releases use an offset.
     let found = try await read(page.offset + page.count, after: cursor)
     await reader.warn(of: found.warnings)
-    let whole = page.isCounted ? try await read(Page.rowsMax, after: nil) : cursor == nil ? found : nil
+    let whole = page.isCounted ? try await read(PagingParameters.rowsMax, after: nil) : cursor == nil ? found : nil
     if page.count == 0, whole?.next != nil {
       throw Problem.tooMuch("too many entries to count: page through them instead")
     }
@@ -106,7 +109,7 @@ extension RecordedAccess {
   fileprivate var auditEvent: JSONValue {
     let emergency: JSONValue? = breakGlass.map {
       [
-        "coding": [["system": .string(AuditEvents.reasons), "code": "BTG"]],
+        "coding": [["system": .string(AuditEventEndpoint.reasons), "code": "BTG"]],
         "text": .string($0),
       ]
     }

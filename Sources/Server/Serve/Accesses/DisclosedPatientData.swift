@@ -9,7 +9,7 @@ import QuartetJSON
 /// the whole response, and records the rest in the access log.
 struct DisclosedPatientData: Sendable {
   /// Describes a search result that covers many patients, such as a service's dispatch queue.
-  struct List: Sendable {
+  struct MultiPatientList: Sendable {
     let name: String
     let type: String
     let nation: Nation
@@ -21,11 +21,11 @@ struct DisclosedPatientData: Sendable {
     var isQueue: Bool { [R4.Task.type, R4.Communication.type].contains(type) }
   }
 
-  private struct Item {
+  private struct DisclosedResource {
     let version: StoredVersion
     /// The patients or encounters that the resource is about, or nil if they could not be determined.
     var subjects: [Access.Subject]?
-    var restriction: Restriction = .unrestricted
+    var restriction: RestrictionStatus = .unrestricted
   }
 
   /// The resources in the answer.
@@ -35,7 +35,7 @@ struct DisclosedPatientData: Sendable {
   /// The patients or encounters whose resources the search has filtered or sorted by their fields. They need a
   /// restriction check, because the presence and order of even masked entries reveal the values of those fields.
   var narrowed: Set<Access.Subject> = []
-  var list: List?
+  var list: MultiPatientList?
   /// True if the response may show an earlier revision. A task that was open then may have ended since.
   var isOfPast: Bool = false
 
@@ -53,7 +53,8 @@ struct DisclosedPatientData: Sendable {
   }
 
   /// Checks and logs like ``apply(to:of:in:)``, but returns the references of the entries to mask.
-  func withheld(from call: RequestContext, in store: GuardedStore, isSearch: Bool) async throws -> [String: Restriction]
+  func withheld(from call: RequestContext, in store: GuardedStore, isSearch: Bool) async throws -> [String:
+    RestrictionStatus]
   {
     guard let oversight = call.oversight else { return [:] }
     if let list, shown.isEmpty, asked == nil, narrowed.isEmpty {
@@ -63,7 +64,7 @@ struct DisclosedPatientData: Sendable {
     let work = try await work(of: call, in: store)
     let personal = shown.filter { list?.isQueue != true || !work.contains($0.name.reference) }
     var items = await zip(personal, store.subjects(of: personal, timeout: call.timeout)).map { version, subjects in
-      Item(version: version, subjects: asked.map { (subjects ?? []) + [$0] } ?? subjects)
+      DisclosedResource(version: version, subjects: asked.map { (subjects ?? []) + [$0] } ?? subjects)
     }
     let guarded = items.indices.filter { call.isGuarded && !work.contains(items[$0].version.name.reference) }
     let isListKept =
@@ -72,17 +73,17 @@ struct DisclosedPatientData: Sendable {
     // check only that one. Checking the subject of every filtered resource could time out on a long patient record.
     let narrowed = isListKept || narrowed.isEmpty ? [] : asked.map { [$0] } ?? Array(narrowed)
     let subjects = guarded.flatMap { items[$0].subjects ?? [] } + narrowed + [asked].compactMap(\.self)
-    let clearance = await RestrictionClearance(for: call, about: Set(subjects), in: store, timeout: call.timeout)
+    let clearance = await RestrictedAccessCheck(for: call, about: Set(subjects), in: store, timeout: call.timeout)
     for index in guarded { items[index].restriction = await restriction(of: items[index], clearance, call, store) }
     // An imported Location may not name its patient, and could then belong to any entry. Give it the strictest
     // restriction in the response.
-    let strictest = Restriction(items.map(\.restriction))
+    let strictest = RestrictionStatus(items.map(\.restriction))
     for index in guarded where items[index].version.name.type == R4.Location.type && items[index].subjects == [] {
       items[index].restriction = strictest
     }
 
     let ofWhole = isSearch ? clearance.restriction(of: narrowed) : strictest
-    if list == nil, call.breakGlass == nil { clearance.noteRefusal(Restriction([ofWhole, strictest])) }
+    if list == nil, call.breakGlass == nil { clearance.noteRefusal(RestrictionStatus([ofWhole, strictest])) }
     if let refusal = clearance.refusal(ofWhole) { throw refusal }
     await oversight.record(
       try accesses(for: items.filter { clearance.refusal($0.restriction) == nil }, clearance, call))
@@ -109,24 +110,24 @@ struct DisclosedPatientData: Sendable {
     return [R4.ServiceRequest.type, R4.Location.type].reduce(open) { known, type in
       let named = shown.filter { known.contains($0.name.reference) }.flatMap(\.json.references)
       return known.union(
-        named.compactMap { ReferenceSyntax.reference($0, to: type, base: call.base) }.map { "\(type)/\($0)" })
+        named.compactMap { ReferenceParser.reference($0, to: type, base: call.base) }.map { "\(type)/\($0)" })
     }
   }
 
   private static func describesPerson(_ type: String) -> Bool { [R4.Patient.type, R4.Encounter.type].contains(type) }
 
   private func restriction(
-    of item: Item, _ clearance: RestrictionClearance, _ call: RequestContext, _ store: GuardedStore
+    of item: DisclosedResource, _ clearance: RestrictedAccessCheck, _ call: RequestContext, _ store: GuardedStore
   ) async
-    -> Restriction
+    -> RestrictionStatus
   {
     let (name, json) = (item.version.name, item.version.json)
     let restriction = clearance.restriction(of: item.subjects)
     // A resource that itself contains a patient's restriction label is restricted, even if the lookup failed.
-    if json.holdsRestrictedPatient { return Restriction([restriction, .restricted(by: [])]) }
+    if json.holdsRestrictedPatient { return RestrictionStatus([restriction, .restricted(by: [])]) }
     // A Binary may be a letter about anybody, so treat it as restricted unless all its patients are known.
     if name.type == "Binary", item.subjects?.contains(.everybody(name.id.home ?? .england)) == true {
-      return Restriction([restriction, .restricted(by: [])])
+      return RestrictionStatus([restriction, .restricted(by: [])])
     }
     guard restriction != .unrestricted, [R4.ServiceRequest.type, R4.Location.type].contains(name.type) else {
       return restriction
@@ -144,7 +145,8 @@ struct DisclosedPatientData: Sendable {
 
   // MARK: The access log
 
-  private func accesses(for items: [Item], _ clearance: RestrictionClearance, _ call: RequestContext) throws(Problem)
+  private func accesses(for items: [DisclosedResource], _ clearance: RestrictedAccessCheck, _ call: RequestContext)
+    throws(Problem)
     -> [Access]
   {
     var accesses: [Access] = []
@@ -169,7 +171,7 @@ struct DisclosedPatientData: Sendable {
       }
       let names = items.map(\.version.name)
       accesses += try clearance.accesses(
-        to: subjects, Restriction(items.map(\.restriction)), shown: Self.summary(of: names),
+        to: subjects, RestrictionStatus(items.map(\.restriction)), shown: Self.summary(of: names),
         types: Set(names.map(\.type)))
     }
     return accesses

@@ -7,7 +7,7 @@ extension JSONValue {
   /// True for a search result that this server has built. A stored Bundle of the same type differs by having an id.
   var isSearchResult: Bool { self["type"] == "searchset" && self["id"] == nil }
 
-  func masked(for restriction: Restriction) -> JSONValue {
+  func masked(for restriction: RestrictionStatus) -> JSONValue {
     let label: JSONValue =
       restriction.isRestricted
       ? ["system": "http://terminology.hl7.org/CodeSystem/v3-Confidentiality", "code": "R", "display": "restricted"]
@@ -19,7 +19,7 @@ extension JSONValue {
   }
 
   /// Returns this search result with the named resources masked, and a warning that says so.
-  func masking(_ withheld: [String: Restriction]) -> JSONValue {
+  func masking(_ withheld: [String: RestrictionStatus]) -> JSONValue {
     guard !withheld.isEmpty else { return self }
     var entries = elements("entry").map { entry in
       guard let resource = entry["resource"],
@@ -34,7 +34,7 @@ extension JSONValue {
     let cause =
       withheld.values.contains(.unchecked) ? "could not be checked for a restriction: retry, or" : "are restricted:"
     let issue = JSONValue.warning(
-      "suppressed", code: "restricted", "some entries \(cause) \(RestrictionClearance.advice)")
+      "suppressed", code: "restricted", "some entries \(cause) \(RestrictedAccessCheck.advice)")
     entries.append([
       "fullUrl": .string("urn:uuid:\(Identifier.random())"),
       "resource": ["resourceType": "OperationOutcome", "issue": [issue]], "search": ["mode": "outcome"],

@@ -9,9 +9,9 @@ import QuartetWire
 ///
 /// If the server guards restricted records, a caller needs a break-glass reason to see a record that is restricted or
 /// could not be checked. Code that returns a person's data consults this first, and builds its access log entries here.
-struct RestrictionClearance: Sendable {
+struct RestrictedAccessCheck: Sendable {
   private let call: RequestContext
-  private var restrictions: [Access.Subject: Restriction] = [:]
+  private var restrictions: [Access.Subject: RestrictionStatus] = [:]
 
   static let advice: String = "give your reason in 'X-Break-Glass'. It is recorded with your name"
 
@@ -28,13 +28,13 @@ struct RestrictionClearance: Sendable {
   /// Returns whether data about these patients or encounters (`subjects`) is restricted, as one result for them all. If
   /// `subjects` is nil, the data's patient could not be determined, and the result is `.unchecked`. A server that does
   /// not guard restricted records returns `.unrestricted`.
-  func restriction(of subjects: [Access.Subject]?) -> Restriction {
+  func restriction(of subjects: [Access.Subject]?) -> RestrictionStatus {
     guard call.isGuarded else { return .unrestricted }
-    return subjects.map { Restriction($0.map { restrictions[$0] ?? .unchecked }) } ?? .unchecked
+    return subjects.map { RestrictionStatus($0.map { restrictions[$0] ?? .unchecked }) } ?? .unchecked
   }
 
   /// Returns the error for data with this restriction, or nil if the caller may see it.
-  func refusal(_ restriction: Restriction) -> Problem? {
+  func refusal(_ restriction: RestrictionStatus) -> Problem? {
     guard call.isGuarded, call.breakGlass == nil else { return nil }
     return switch restriction {
     case .unrestricted: nil
@@ -47,7 +47,7 @@ struct RestrictionClearance: Sendable {
 
   /// Returns the access log entries for data that was shown: one for each subject, and one for each patient record
   /// whose restriction was overridden.
-  func accesses(to subjects: [Access.Subject], _ restriction: Restriction, shown: String, types: Set<String> = [])
+  func accesses(to subjects: [Access.Subject], _ restriction: RestrictionStatus, shown: String, types: Set<String> = [])
     throws(Problem) -> [Access]
   {
     try Set(subjects + restriction.subjects).map { subject throws(Problem) in
@@ -59,7 +59,7 @@ struct RestrictionClearance: Sendable {
     }
   }
 
-  func noteRefusal(_ restriction: Restriction) {
+  func noteRefusal(_ restriction: RestrictionStatus) {
     for subject in restriction.subjects {
       call.oversight?.noteRefusal(
         of: call.pass?.caller.principal, user: try? call.agent().user, "a restricted record, without a reason",
@@ -68,7 +68,7 @@ struct RestrictionClearance: Sendable {
   }
 }
 
-extension Restriction {
+extension RestrictionStatus {
   fileprivate var subjects: [Access.Subject] {
     guard case .restricted(let records) = self else { return [] }
     return records.map { .patient($0, near: $0.home ?? .england) }
@@ -96,7 +96,7 @@ extension RequestContext {
   /// - Parameter isForCare: true if nothing may be hidden, as with the warnings of an operation.
   func disclosing(_ warnings: [EncounterWarning], isForCare: Bool) async -> [EncounterWarning] {
     let subjects = warnings.map { $0.owner.value.map { Access.Subject.patient($0, near: $0.home ?? .england) } }
-    let clearance = await RestrictionClearance(
+    let clearance = await RestrictedAccessCheck(
       for: self, about: isForCare ? [] : Set(subjects.compactMap(\.self)), in: cluster, timeout: timeout)
     var warnings = warnings
     var accesses: [Access] = []
@@ -127,7 +127,7 @@ extension RequestContext {
   )
     async throws(Problem)
   {
-    let clearance = await RestrictionClearance(
+    let clearance = await RestrictedAccessCheck(
       for: self, about: [subject, successor ?? subject], in: cluster, timeout: timeout / 2)
     let restriction = clearance.restriction(of: [subject])
     guard restriction != .unrestricted else { return }

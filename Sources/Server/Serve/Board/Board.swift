@@ -11,17 +11,17 @@ import Synchronization
 ///
 /// One task per service reads its queues and streams them to all its viewers as server-sent events. Each event holds
 /// the complete view, so a stream never needs resuming, and a slow viewer simply skips to the newest.
-final class Board: Sendable {
+final class BoardEndpoint: Sendable {
   private struct Viewer {
     let service: Service
     let caller: Principal?
-    let views: AsyncStream<BoardView>.Continuation
+    let views: AsyncStream<BoardSnapshot>.Continuation
   }
 
   private struct State {
     var viewers: [Identifier: Viewer] = [:]
     var readers: [Service: Task<Void, Never>] = [:]
-    var newest: [Service: BoardView] = [:]
+    var newest: [Service: BoardSnapshot] = [:]
   }
 
   private static let viewersMax: Int = 1_000
@@ -63,7 +63,7 @@ final class Board: Sendable {
       throw Problem.badRequest("'task' must be the id of a task")
     }
     let nation = try call.query().first { $0.name == "nation" }.flatMap { Nation($0.value) }
-    do { return try await CallDetails(call).json(of: task, near: nation) } catch {
+    do { return try await CallDetailsBuilder(call).json(of: task, near: nation) } catch {
       guard Problem(error).status == .serviceUnavailable else { throw error }
     }
     // No quorum answered, so fall back to a stale read. Dispatchers then work by radio and telephone, and still need
@@ -71,7 +71,7 @@ final class Board: Sendable {
     var known: LastKnown<JSONValue> = try await call.cluster.lastKnown(maxAge: AbsenceWatch.staleAgeMax) { copies in
       var stale: RequestContext = call
       stale.cluster = copies.erased
-      return try await CallDetails(stale).json(of: task, near: nation)
+      return try await CallDetailsBuilder(stale).json(of: task, near: nation)
     }
     known.staleValue.setMember("age_ms", to: .integer(known.age.milliseconds))
     known.staleValue.setMember("age_is_least", to: .bool(known.isAgeLeast))
@@ -129,7 +129,7 @@ final class Board: Sendable {
   {
     guard
       let service = try call.query().first(where: { $0.name == "service" }).flatMap({
-        ReferenceSyntax.service($0.value)
+        ReferenceParser.service($0.value)
       })
     else { throw Problem.badRequest("'service' must be NATION/ODS, such as england/RX6") }
     let access = try call.access(to: .everybody(service.nation), shown: "the board of \(service)")
@@ -144,16 +144,16 @@ final class Board: Sendable {
         let problem = Problem(error)
         call.oversight?.noteRefusal(in: problem.response, to: call.request, of: call.pass?.caller.principal)
         _ = await stream.send(
-          BoardView.event(["end": .string(problem.message), "status": .integer(problem.status.code)]))
+          BoardSnapshot.event(["end": .string(problem.message), "status": .integer(problem.status.code)]))
       }
     }
   }
 
   private func stream(
     of service: Service, for caller: Principal?,
-    _ send: @escaping @Sendable (AsyncStream<BoardView>, HTTPStream) async -> Void
+    _ send: @escaping @Sendable (AsyncStream<BoardSnapshot>, HTTPStream) async -> Void
   ) throws -> HTTPResponse {
-    let (views, sink) = AsyncStream<BoardView>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    let (views, sink) = AsyncStream<BoardSnapshot>.makeStream(bufferingPolicy: .bufferingNewest(1))
     let id = Identifier.random()
     try join(Viewer(service: service, caller: caller, views: sink), as: id)
     let stream = HTTPStream()
@@ -215,7 +215,7 @@ final class Board: Sendable {
       }
       let unrestricted = isGuarded ? CallRestrictionCache(in: service.nation) : nil
       if let unrestricted { group.addTask { await unrestricted.keepChecking(in: self.cluster) } }
-      var view = BoardView()
+      var view = BoardSnapshot()
       for await _ in wakings {
         let begun = Clock.now()
         await view.refresh(service, from: cluster)

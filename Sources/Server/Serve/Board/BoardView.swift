@@ -8,7 +8,7 @@ import QuartetWire
 import Synchronization
 
 /// What a board shows of one service at one moment. All its viewers share it.
-struct BoardView: Sendable {
+struct BoardSnapshot: Sendable {
   private var json: JSONValue = [:]
   /// The reads in the service's own nation that produced this view. A viewer must have permission for all of them.
   private var reads: [CallTextCache.Read] = []
@@ -98,7 +98,7 @@ struct BoardView: Sendable {
   }
 
   private func read(_ service: Service, from cluster: EncounterStore<some KeyValueStore>) async throws
-    -> BoardView
+    -> BoardSnapshot
   {
     let ledger = ReadTracker(nil, pins: [:])
     let store = ledger.guarding(cluster.erased)
@@ -137,7 +137,7 @@ struct BoardView: Sendable {
     let queues = facts.pins["\(service.nation)"].map {
       Queues(items: [.dispatch: tasks, .callback: callbacks], revision: $0)
     }
-    return BoardView(json: json, reads: reads, readAt: Clock.now(), texts: texts, queues: queues)
+    return BoardSnapshot(json: json, reads: reads, readAt: Clock.now(), texts: texts, queues: queues)
   }
 
   private static func row(_ item: QueueItem, _ texts: CallTextCache, now: WallTime) -> JSONValue {

@@ -8,7 +8,7 @@ import QuartetJSON
 ///
 /// Each part is read separately, with the caller's permissions. A part that cannot be shown carries the reason, so that
 /// it is never mistaken for "nothing recorded".
-struct CallDetails: Sendable {
+struct CallDetailsBuilder: Sendable {
   private let call: RequestContext
 
   private static let patience: Interval = .seconds(2)
@@ -28,7 +28,7 @@ struct CallDetails: Sendable {
     async let versions = part { try await self.history(upTo: current, in: $0) }
     var json: JSONValue = ["complaint": Self.unchecked, "patient": Self.unchecked, "allergies": Self.unchecked]
     var subjects = Access.Subject.all(of: current)
-    let clearance = await RestrictionClearance(
+    let clearance = await RestrictedAccessCheck(
       for: call, about: Set(subjects), in: call.cluster, timeout: Self.patience)
     let restriction = clearance.restriction(of: subjects)
     let mask = clearance.refusal(restriction).map { _ in restriction.isRestricted ? Self.restricted : Self.unchecked }
@@ -170,7 +170,7 @@ struct CallDetails: Sendable {
       let request = try await stored(R4.ServiceRequest.type, focus, near: nation, in: store)
       let reference = request.json["locationReference"]?[0]
       id = reference?["reference"]?.string.flatMap {
-        ReferenceSyntax.reference($0, to: R4.Location.type, base: call.base)
+        ReferenceParser.reference($0, to: R4.Location.type, base: call.base)
       }
       if id == nil, let display = reference?["display"]?.string { return [display] }
     }
@@ -247,7 +247,7 @@ struct CallDetails: Sendable {
   /// Returns the other patient records that the call could be linked to. A restricted one has only its id and alerts.
   private func candidates(among found: SafetySummary) async -> [JSONValue] {
     let named = found.related.filter { $0.patient.isActive && PersonIdentity(patient: $0.patient.json).isKnown }
-    let clearance = await RestrictionClearance(
+    let clearance = await RestrictedAccessCheck(
       for: call, about: Set(named.map { .patient($0.id, near: .england) }), in: call.cluster, timeout: Self.patience)
     let shown = named.filter {
       !$0.patient.alerts.contains(.restricted)
@@ -333,7 +333,7 @@ struct CallDetails: Sendable {
     let calls = try await store.versions(numbers, upTo: encounter, timeout: Self.patience)
       .compactMap { R4.Encounter(json: $0.json) }
     let first = overview.parts.compactMap { $0.json.elements("locationReference").last?["reference"]?.string }.first
-      .flatMap { ReferenceSyntax.reference($0, to: R4.Location.type, base: call.base) }
+      .flatMap { ReferenceParser.reference($0, to: R4.Location.type, base: call.base) }
     var lines: [String] = []
     for (old, new) in zip(calls, calls.dropFirst()) {
       if old.patient != new.patient { lines.append("The patient was changed.") }

@@ -12,7 +12,7 @@ final class CallRestrictionCache: Sendable {
     let nation: Nation
   }
 
-  private struct Check {
+  private struct RestrictionCheck {
     var at: ContinuousClock.Instant?
     var isUnrestricted: Bool = false
   }
@@ -21,7 +21,7 @@ final class CallRestrictionCache: Sendable {
   private static let checkAgeMax: Duration = .seconds(10)
 
   private let nation: Nation
-  private let checks: Mutex<[Access.Subject: Check]> = Mutex([:])
+  private let checks: Mutex<[Access.Subject: RestrictionCheck]> = Mutex([:])
 
   init(in nation: Nation) { self.nation = nation }
 
@@ -30,7 +30,7 @@ final class CallRestrictionCache: Sendable {
   func tasks(among calls: [String: ResourceID]) -> PossiblyRestrictedTasks {
     let subjects = calls.mapValues { Access.Subject.encounter($0, near: nation) }
     return checks.withLock { checks in
-      checks = Dictionary(uniqueKeysWithValues: Set(subjects.values).map { ($0, checks[$0] ?? Check()) })
+      checks = Dictionary(uniqueKeysWithValues: Set(subjects.values).map { ($0, checks[$0] ?? RestrictionCheck()) })
       return PossiblyRestrictedTasks(
         ids: Set(subjects.filter { checks[$1]?.isUnrestricted != true }.keys), nation: nation)
     }

@@ -29,7 +29,7 @@ struct TaskFeed: Sendable {
     var criteria = try call.query()
     includes = try SearchIncludes(takenFrom: &criteria, of: R4.Task.type)
     guard criteria.count == 1, let kind = Self.kinds[criteria[0].name],
-      let service = ReferenceSyntax.service(criteria[0].value)
+      let service = ReferenceParser.service(criteria[0].value)
     else {
       throw Problem.badRequest(
         "$feed requires 'dispatch-queue=NATION/ODS' or 'callback-queue=NATION/ODS'; "
@@ -43,7 +43,7 @@ struct TaskFeed: Sendable {
     // Resume from the revision in `Last-Event-ID`. If that cannot be read, because it is compacted or is a later
     // revision from another cluster, the caller gets the whole queue.
     if last.count == 2, last[0] == name, let number = UInt64(last[1]), number > 0,
-      let items = try? await queue(limit: BoardView.rowsMax, at: Revision(number)).items
+      let items = try? await queue(limit: BoardSnapshot.rowsMax, at: Revision(number)).items
     {
       known = (items, Revision(number))
     }
@@ -69,13 +69,13 @@ struct TaskFeed: Sendable {
 
   /// Returns the event that brings the caller up to date with `view`.
   /// - Throws: if the feed must end, for example because the caller has lost a permission.
-  mutating func event(for view: BoardView, as pass: AuthenticatedCaller?) async throws -> [UInt8] {
+  mutating func event(for view: BoardSnapshot, as pass: AuthenticatedCaller?) async throws -> [UInt8] {
     if let refusal = pass?.refusal(of: reads) { throw refusal }
     call.pass = pass
     guard let queues = view.liveQueues, let all = queues.items[kind] else { return behind(view.problem) }
     // A caller that has switched servers may be slightly ahead of this one. Send heartbeats until the view catches up.
     if let known, queues.revision < known.revision { return heartbeat(at: known.revision) }
-    let items = Array(all.prefix(BoardView.rowsMax))
+    let items = Array(all.prefix(BoardSnapshot.rowsMax))
     let changes = Self.changes(from: known?.items ?? [], to: items)
     var event = heartbeat(at: queues.revision)
     if known == nil || isBehind || !changes.isEmpty {
@@ -118,7 +118,7 @@ struct TaskFeed: Sendable {
     func read(without silent: [Nation]) async throws -> [UInt8]? {
       do {
         return try await call.reading(pins: ["\(service.nation)": revision], without: silent) {
-          FHIRReader.Answer(json: try await bundle(of: changes, waiting: waiting, by: $0))
+          FHIRReader.ReadResponse(json: try await bundle(of: changes, waiting: waiting, by: $0))
         }.body
       } catch  where [.serviceUnavailable, .gone].contains(Problem(error).status) {
         return nil
@@ -137,8 +137,8 @@ struct TaskFeed: Sendable {
     let words = Dictionary(changes.map { ($0.task, $0.word) }) { first, _ in first }
     var entries: [JSONValue] = []
     var included: [JSONValue] = []
-    for start in stride(from: 0, to: changes.count, by: Page.countMax) {
-      let names = changes[start...].prefix(Page.countMax).map { (R4.Task.type, $0.task) }
+    for start in stride(from: 0, to: changes.count, by: PagingParameters.countMax) {
+      let names = changes[start...].prefix(PagingParameters.countMax).map { (R4.Task.type, $0.task) }
       let tasks = try await reader.store.current(names, timeout: reader.timeout)
       for task in tasks {
         let change: JSONValue = [
@@ -154,8 +154,8 @@ struct TaskFeed: Sendable {
     var seen: Set<JSONValue?> = []
     entries += included.filter { seen.insert($0["fullUrl"]).inserted }
     let cut = JSONValue.warning(
-      "too-costly", code: "more-waiting", "the feed has only the first \(BoardView.rowsMax) tasks")
-    entries += reader.outcomeEntries(with: waiting > BoardView.rowsMax ? [cut] : [])
+      "too-costly", code: "more-waiting", "the feed has only the first \(BoardSnapshot.rowsMax) tasks")
+    entries += reader.outcomeEntries(with: waiting > BoardSnapshot.rowsMax ? [cut] : [])
     return .object(present: ["resourceType": "Bundle", "type": "searchset", "entry": .list(entries)])
   }
 }

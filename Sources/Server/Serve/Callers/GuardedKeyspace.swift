@@ -7,7 +7,7 @@ import QuartetRights
 import QuartetWire
 import Synchronization
 
-typealias GuardedStore = EncounterStore<GuardedKeyspace>
+typealias GuardedStore = EncounterStore<PermissionCheckedKeyspace>
 
 /// Tracks the keyspace reads of one request: their revisions, failures and refusals.
 ///
@@ -54,11 +54,11 @@ final class ReadTracker: Sendable {
   func guarding(_ store: GuardedStore) -> GuardedStore {
     let contacts = store.watchesAbsence ? store.contacts : nil
     let keyspaces = store.stores.map {
-      GuardedKeyspace(store: $0.isOpen ? $0.store : $0, ledger: self, contacts: contacts)
+      PermissionCheckedKeyspace(store: $0.isOpen ? $0.store : $0, ledger: self, contacts: contacts)
     }
     var guarded = store.sharing(keyspaces, as: pass?.caller.principal)
     // `EncounterStore` normally falls back to stale rows if a nation is unreachable (`watchesAbsence`). Turn that off
-    // when all reads must be at one revision. `GuardedKeyspace` then detects an unreachable nation itself.
+    // when all reads must be at one revision. `PermissionCheckedKeyspace` then detects an unreachable nation itself.
     if isPinning { guarded.watchesAbsence = false }
     return guarded.reportingDamage { [damage] in damage.note($0) }
   }
@@ -81,7 +81,7 @@ final class ReadTracker: Sendable {
 /// Wraps a keyspace, checks each read and write against one caller's permissions, and pins reads if `ledger` says so.
 ///
 /// The server sends requests to the cluster with its own certificate, so the cluster cannot check the caller.
-struct GuardedKeyspace: ChangeSource {
+struct PermissionCheckedKeyspace: ChangeSource {
   let store: any KeyValueStore
   let ledger: ReadTracker
   /// The server's recent contacts with the nations, used to detect that this keyspace's nation is unreachable. Nil
@@ -204,7 +204,8 @@ extension EncounterStore {
   /// This store, type-erased to `GuardedStore`. It adds no permission checks or pinning.
   var erased: GuardedStore {
     let ledger = ReadTracker(nil, pins: nil)
-    return ledger.guarding(sharing(stores.map { GuardedKeyspace(store: $0, ledger: ledger, contacts: nil) }, as: nil))
+    return ledger.guarding(
+      sharing(stores.map { PermissionCheckedKeyspace(store: $0, ledger: ledger, contacts: nil) }, as: nil))
   }
 
   /// Like `erased`, but reads all nations except `home` from one node's last known state. A crew needs an address even
@@ -213,7 +214,7 @@ extension EncounterStore {
     let ledger = ReadTracker(nil, pins: nil)
     var store = over { nation, keyspace in
       let copy: any KeyValueStore = LastKnownKeyspace(keyspace, maxAge: AbsenceWatch.staleAgeMax)
-      return GuardedKeyspace(store: nation == home ? keyspace : copy, ledger: ledger, contacts: nil)
+      return PermissionCheckedKeyspace(store: nation == home ? keyspace : copy, ledger: ledger, contacts: nil)
     }
     store.watchesAbsence = false
     return store

@@ -5,11 +5,13 @@ import QuartetRights
 
 /// Resolves callers' own ids. A caller that has PUT a resource under its own id may use that in place of the stored id.
 extension RequestContext {
-  var sender: Sender { Sender(software: pass?.caller.principal.description ?? Sender.unauthenticated) }
+  var sender: ResourceSender {
+    ResourceSender(software: pass?.caller.principal.description ?? ResourceSender.unauthenticated)
+  }
 
   /// Looks up the caller's own ids and identifiers. This uses the server's permissions, which is safe because the
   /// caller learns only what it wrote itself.
-  func lookUp(_ names: [SourceID]) async throws -> [SenderLookup] {
+  func lookUp(_ names: [SourceID]) async throws -> [SenderLookupResult] {
     try await cluster.lookUp(names, of: sender, needsAllNations: false, timeout: min(timeout / 2, .seconds(1)))
   }
 
@@ -20,7 +22,7 @@ extension RequestContext {
   }
 }
 
-extension SenderLookup {
+extension SenderLookupResult {
   func onlyMatch(of type: String) throws(Problem) -> Match? {
     guard matches.count > 1 else { return matches.first }
     let names: String = matches.map { "\(type)/\($0.record)" }.joined(separator: ", ")

@@ -7,7 +7,7 @@ import QuartetNetwork
 
 /// Builds the FHIR CapabilityStatement and OperationDefinitions. They are generated from the tables of searches and
 /// operations that the server itself uses, so they list only what it supports.
-enum Capabilities {
+enum CapabilityStatementBuilder {
   static let types: Set<String> = Set(ResourceValidator.resourceTypes).subtracting(["Parameters"])
 
   /// Serves `metadata`, `openapi.json` and the built-in OperationDefinitions, which need no authentication. Returns nil
@@ -19,7 +19,7 @@ enum Capabilities {
     if path.count == 2 {
       return definitions(base: base).first { $0["id"]?.string == path[1] }.map { .fhir(.ok, $0) }
     }
-    let page = try Page(try request.decodedQuery(), at: path[0])
+    let page = try PagingParameters(try request.decodedQuery(), at: path[0])
     let members = ["_id": "id", "code": "code", "name": "name", "url": "url"]
     guard path.count == 1, page.criteria.allSatisfy({ members[$0.name] != nil }) else { return nil }
     let found = definitions(base: base).filter { definition in
@@ -67,7 +67,7 @@ enum Capabilities {
     let isWritten = !PlainWriteRules.unwritableTypes.contains(type)
     if isWritten { interactions += ["create", "update"] }
     if type == R4.Encounter.type { interactions.append("delete") }
-    let parameters = Search.all(of: type).flatMap { search in
+    let parameters = SearchDefinition.all(of: type).flatMap { search in
       search.parameters.map { parameter -> JSONValue in
         [
           "name": .string(parameter.name), "type": .string(parameter.kind),
@@ -85,7 +85,7 @@ enum Capabilities {
     }
     let reads = [R4.Patient.type: ["everything", "match"], R4.Encounter.type: ["everything"]][type] ?? []
     let own: [String] =
-      Operation.all.filter { $0.type == type }.map(\.name)
+      FHIROperation.all.filter { $0.type == type }.map(\.name)
       + (SafetySummaryEndpoint.types.contains(type) ? [SafetySummaryEndpoint.name] : [])
     let operations =
       reads.map { ($0, "http://hl7.org/fhir/OperationDefinition/\(type)-\($0)") }
@@ -106,15 +106,15 @@ enum Capabilities {
       SafetySummaryEndpoint.name, SafetySummaryEndpoint.summary, on: SafetySummaryEndpoint.types, inputs: [],
       outputs: SafetySummaryEndpoint.outputs, base: base)
     read.setMember("affectsState", to: false)
-    return Operation.all.map {
+    return FHIROperation.all.map {
       definition(
         $0.name, $0.summary, on: [$0.type], takesID: $0.takesID, inputs: $0.inputs, outputs: $0.outputs, base: base)
     } + [read]
   }
 
   private static func definition(
-    _ name: String, _ summary: String, on types: [String], takesID: Bool = true, inputs: [Parameter],
-    outputs: [Parameter], base: String
+    _ name: String, _ summary: String, on types: [String], takesID: Bool = true, inputs: [OperationParameter],
+    outputs: [OperationParameter], base: String
   ) -> JSONValue {
     [
       "resourceType": "OperationDefinition", "id": .string(name), "url": .string("\(base)/OperationDefinition/\(name)"),

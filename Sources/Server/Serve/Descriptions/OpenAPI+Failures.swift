@@ -84,7 +84,7 @@ extension OpenAPI {
     ),
   ]
 
-  private static func failure(_ description: String, _ headers: [Header]) -> JSONValue {
+  private static func failure(_ description: String, _ headers: [SharedHeader]) -> JSONValue {
     response(description, content(component("schemas", "Failure")), headers: headers)
   }
 

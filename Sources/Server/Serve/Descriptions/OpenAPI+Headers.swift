@@ -2,7 +2,7 @@ import QuartetJSON
 
 extension OpenAPI {
   /// A header that many routes share. The document describes it once, in `components`.
-  struct Header: Sendable {
+  struct SharedHeader: Sendable {
     let name: String
     let description: String
     let schema: JSONValue
@@ -23,21 +23,21 @@ extension OpenAPI {
     /// A Bundle that may contain both reads and writes.
     case batch
 
-    var requestHeaders: [Header] {
+    var requestHeaders: [SharedHeader] {
       switch self {
       case .metadata: []
-      case .read: Header.audit + [.maxAge]
-      case .feed, .operation: Header.audit
-      case .write: [.requestID] + Header.audit
-      case .batch: [.requestID] + Header.audit + [.maxAge]
+      case .read: SharedHeader.audit + [.maxAge]
+      case .feed, .operation: SharedHeader.audit
+      case .write: [.requestID] + SharedHeader.audit
+      case .batch: [.requestID] + SharedHeader.audit + [.maxAge]
       }
     }
 
-    var responseHeaders: [Header] {
+    var responseHeaders: [SharedHeader] {
       switch self {
       case .metadata, .feed: []
-      case .read: Header.staleness
-      case .write, .operation, .batch: Header.ofWrite
+      case .read: SharedHeader.staleness
+      case .write, .operation, .batch: SharedHeader.ofWrite
       }
     }
   }
@@ -51,7 +51,7 @@ extension OpenAPI {
   }
 
   static var sharedResponseHeaders: JSONValue {
-    let ofSomeRoutes: [Header] = [.retryAfter, .entityTag, .location, .withheld]
+    let ofSomeRoutes: [SharedHeader] = [.retryAfter, .entityTag, .location, .withheld]
     var all: JSONValue = [:]
     for header in RouteKind.allCases.flatMap(\.responseHeaders) + ofSomeRoutes {
       all.setMember(header.name, to: ["description": .string(header.description), "schema": header.schema])
@@ -60,7 +60,7 @@ extension OpenAPI {
   }
 }
 
-extension OpenAPI.Header {
+extension OpenAPI.SharedHeader {
   // MARK: Requests
 
   static let requestID: Self = Self(

@@ -8,8 +8,8 @@ enum OpenAPI {
   static let text: JSONValue = ["type": "string"]
 
   static func document(base: String) -> JSONValue {
-    let types = Capabilities.types.sorted().filter { Search.all(of: $0).count > 1 }
-    let paths = Operation.all.map(path) + types.flatMap(paths) + generalPaths
+    let types = CapabilityStatementBuilder.types.sorted().filter { SearchDefinition.all(of: $0).count > 1 }
+    let paths = FHIROperation.all.map(path) + types.flatMap(paths) + generalPaths
     return [
       "openapi": "3.0.3",
       "info": ["title": "Quartet", "version": .string(Versions.program), "description": .string(guide)],
@@ -27,8 +27,8 @@ enum OpenAPI {
 
   // MARK: Paths
 
-  private static func path(of operation: Operation) -> JSONMember {
-    let requestID = parameter(Header.requestID.name, in: "header", Header.requestID.description, true)
+  private static func path(of operation: FHIROperation) -> JSONMember {
+    let requestID = parameter(SharedHeader.requestID.name, in: "header", SharedHeader.requestID.description, true)
     let item = route(
       operation.name, operation.type, operation.summary, (operation.takesID ? [id, ifMatch] : []) + [requestID],
       access: .operation,
@@ -38,7 +38,7 @@ enum OpenAPI {
   }
 
   private static func paths(of type: String) -> [JSONMember] {
-    let searches = Search.all(of: type)
+    let searches = SearchDefinition.all(of: type)
     var seen: Set<String> = []
     var criteria: [JSONValue] = []
     for one in searches.flatMap(\.parameters) where seen.insert(one.name).inserted {
@@ -172,7 +172,7 @@ enum OpenAPI {
   }
 
   private static func update(_ name: String, _ tag: String, _ parameters: [JSONValue], _ body: JSONValue) -> JSONValue {
-    let headers: [Header] = [.entityTag, .location]
+    let headers: [SharedHeader] = [.entityTag, .location]
     let created = response("The resource was created.", body, headers: RouteKind.write.responseHeaders + headers)
     return route(
       name, tag, "Updates a resource, or creates it if it does not exist.", parameters + [ifMatch], access: .write,
@@ -197,7 +197,7 @@ enum OpenAPI {
 
   private static func route(
     _ name: String, _ tag: String, _ summary: String, _ parameters: [JSONValue], access: RouteKind = .read,
-    takes body: JSONValue? = nil, gives answer: JSONValue, as status: String = "200", headers: [Header] = [],
+    takes body: JSONValue? = nil, gives answer: JSONValue, as status: String = "200", headers: [SharedHeader] = [],
     or otherSuccess: JSONMember? = nil
   ) -> JSONValue {
     var responses = [
@@ -214,7 +214,7 @@ enum OpenAPI {
     ])
   }
 
-  static func response(_ description: String, _ content: JSONValue?, headers: [Header]) -> JSONValue {
+  static func response(_ description: String, _ content: JSONValue?, headers: [SharedHeader]) -> JSONValue {
     let named: [JSONMember] = headers.map { JSONMember($0.name, component("headers", $0.name)) }
     return .object(present: ["description": .string(description), "headers": .object(named), "content": content])
   }
@@ -252,7 +252,7 @@ enum OpenAPI {
     ]
   }
 
-  private static func parameters(_ parameters: [Parameter]) -> JSONValue {
+  private static func parameters(_ parameters: [OperationParameter]) -> JSONValue {
     let forms = parameters.map { parameter -> JSONValue in
       let times =
         parameter.max == 1 ? (parameter.min == 1 ? "Required." : "Optional.") : "May be repeated."
@@ -271,7 +271,7 @@ enum OpenAPI {
     ]
   }
 
-  private static func value(of parameter: Parameter) -> JSONValue {
+  private static func value(of parameter: OperationParameter) -> JSONValue {
     if parameter.name == "priority" {
       return ["anyOf": .array(prioritySchemas.map { component("schemas", $0.name) })]
     }

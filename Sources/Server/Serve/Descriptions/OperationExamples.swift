@@ -78,11 +78,11 @@ enum OperationExamples {
     ],
   ]
 
-  static func example(of operation: Operation) -> JSONValue {
+  static func example(of operation: FHIROperation) -> JSONValue {
     parameters(own[operation.name] ?? [:], for: operation.inputs)
   }
 
-  static func parameters(_ values: JSONValue, for inputs: [Parameter]) -> JSONValue {
+  static func parameters(_ values: JSONValue, for inputs: [OperationParameter]) -> JSONValue {
     let parameters = inputs.filter { $0.min > 0 || values[$0.name] != nil }.compactMap { input -> JSONValue? in
       let reference: JSONValue? =
         input.type == "Reference" ? input.documentation.map { ["reference": .string($0)] } : .none

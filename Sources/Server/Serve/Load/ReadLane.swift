@@ -3,10 +3,10 @@ import QuartetEncounters
 import QuartetHTTP
 
 /// Identifies one caller's queue of reads within a pool.
-struct ReadLane: Hashable, Sendable {
+struct ReadQueueID: Hashable, Sendable {
   /// A class of reads with its own concurrency limit, so that neither long searches nor an unresponsive nation can
   /// block other reads.
-  struct Pool: Hashable, Sendable {
+  struct ConcurrencyPool: Hashable, Sendable {
     let isUrgent: Bool
     let nation: Nation?
 
@@ -15,15 +15,15 @@ struct ReadLane: Hashable, Sendable {
   }
 
   let caller: Principal?
-  let pool: Pool
+  let pool: ConcurrencyPool
 }
 
-extension ReadLane {
+extension ReadQueueID {
   /// Takes the nation from the first service or id that the request names.
-  init(of request: HTTPRequest, _ urgency: Urgency, by caller: Principal?) {
+  init(of request: HTTPRequest, _ urgency: RequestPriority, by caller: Principal?) {
     let texts: [String] = [request.path] + (request.queryItems ?? []).map(\.value)
     let parts: [String] = texts.flatMap { $0.utf8.split(separator: UInt8(ascii: "/")).compactMap { String($0) } }
     let nation: Nation? = parts.lazy.compactMap { Nation($0) ?? ResourceID($0)?.home }.first
-    self.init(caller: caller, pool: Pool(isUrgent: urgency == .urgentRead, nation: nation))
+    self.init(caller: caller, pool: ConcurrencyPool(isUrgent: urgency == .urgentRead, nation: nation))
   }
 }

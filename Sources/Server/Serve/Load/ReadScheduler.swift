@@ -17,11 +17,11 @@ final class ReadScheduler: Sendable {
   var readCount: Int { queue.withLock { $0.readCount } }
   var shedCount: Int { shed.load(ordering: .relaxed) }
 
-  func schedule(in lane: ReadLane, _ job: @escaping Job) {
-    let decisions: FairQueue<Job>.Decisions = queue.withLock { $0.add(job, to: lane, at: Clock.now()) }
+  func schedule(in lane: ReadQueueID, _ job: @escaping Job) {
+    let decisions: FairQueue<Job>.SchedulingDecisions = queue.withLock { $0.add(job, to: lane, at: Clock.now()) }
     carryOut(decisions)
     if decisions.started.isEmpty, !hasTimer.exchange(true, ordering: .sequentiallyConsistent) {
-      Task(priority: Urgency.urgentRead.priority) { await keepSheddingOverdue() }
+      Task(priority: RequestPriority.urgentRead.priority) { await keepSheddingOverdue() }
     }
   }
 
@@ -36,18 +36,18 @@ final class ReadScheduler: Sendable {
         hasTimer.store(isAnyWaiting, ordering: .sequentiallyConsistent)
         return queue.removeOverdue(at: Clock.now())
       }
-      carryOut(FairQueue<Job>.Decisions(shed: overdue))
+      carryOut(FairQueue<Job>.SchedulingDecisions(shed: overdue))
     }
   }
 
-  func finish(in lane: ReadLane) { carryOut(queue.withLock { $0.finish(in: lane, at: Clock.now()) }) }
+  func finish(in lane: ReadQueueID) { carryOut(queue.withLock { $0.finish(in: lane, at: Clock.now()) }) }
 
   func noteOperation(arrived: Moment, started: Moment) {
     queue.withLock { $0.congestion.noteOperation(arrived: arrived, started: started, ended: Clock.now()) }
   }
 
   /// Runs a read when its turn has come.
-  func run<Value>(in lane: ReadLane, _ read: () async throws -> Value) async throws -> Value {
+  func run<Value>(in lane: ReadQueueID, _ read: () async throws -> Value) async throws -> Value {
     let mayRun: Bool = await withCheckedContinuation { waiter in
       schedule(in: lane) { waiter.resume(returning: $0) }
     }
@@ -56,7 +56,7 @@ final class ReadScheduler: Sendable {
     return try await read()
   }
 
-  private func carryOut(_ decisions: FairQueue<Job>.Decisions) {
+  private func carryOut(_ decisions: FairQueue<Job>.SchedulingDecisions) {
     shed.add(decisions.shed.count, ordering: .relaxed)
     for job in decisions.shed { job(false) }
     for job in decisions.started { job(true) }

@@ -2,7 +2,7 @@ import QuartetEncounters
 import QuartetHTTP
 
 /// A request's priority under overload, in ascending order.
-enum Urgency: Comparable, Sendable {
+enum RequestPriority: Comparable, Sendable {
   case read
   /// Reads of queues, calls and allergies.
   case urgentRead

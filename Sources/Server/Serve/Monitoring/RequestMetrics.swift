@@ -14,7 +14,7 @@ final class RequestMetrics: Sendable {
     var byOperation: [String: OperationMetrics] = [:]
   }
 
-  private static let operations: Set<String> = Set(Operation.all.map { "$" + $0.name })
+  private static let operations: Set<String> = Set(FHIROperation.all.map { "$" + $0.name })
 
   private let state: Mutex<State> = Mutex(State())
 

@@ -20,7 +20,7 @@ struct ReadinessReport: Sendable {
 
 extension FHIRServer {
   /// What the nodes have answered when asked for their status.
-  package struct NodeSurvey: Sendable {
+  package struct NodeStatusReplies: Sendable {
     /// The reason why each keyspace refuses writes for lack of space, by keyspace name.
     package var lackOfRoom: [String: String] = [:]
     package var nodes: [(name: String, supplier: String, failure: String?)] = []
@@ -31,7 +31,7 @@ extension FHIRServer {
 
 /// Turns the server's periodic health checks into log lines and metrics. Failed requests would not reveal an outage,
 /// because a partitioned server soon stops receiving requests.
-final class ServerHealth: Sendable {
+final class ServerHealthReporter: Sendable {
   private enum OutageSubject: Hashable, Sendable {
     case node(String)
     case allNodes
@@ -42,7 +42,7 @@ final class ServerHealth: Sendable {
   private let tracker: Mutex<OutageTracker<OutageSubject>> = Mutex(OutageTracker())
   private let latest: Mutex<ReadinessReport?> = Mutex(nil)
 
-  func note(_ survey: FHIRServer.NodeSurvey, at now: Moment) -> [LogLine] {
+  func note(_ survey: FHIRServer.NodeStatusReplies, at now: Moment) -> [LogLine] {
     tracker.withLock { tracker in
       for node in survey.nodes {
         let title: String = "node \(node.name) (supplier \(node.supplier))"

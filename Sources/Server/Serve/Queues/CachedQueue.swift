@@ -40,12 +40,15 @@ final class CachedQueue: Sendable {
   /// When the entry goes out of date without any write, because a callback becomes due again and changes the order.
   let expiry: Instant?
   private let response: HTTPResponse
-  private let page: Page
+  private let page: PagingParameters
   private let nextPosition: Range<Int>?
 
   /// Returns nil unless the response is cacheable: it must be complete, and depend only on one nation's
   /// ``watchedKeys``.
-  init?(_ answer: FHIRReader.Answer, _ response: HTTPResponse, _ page: Page, _ facts: ReadTracker.RecordedState) {
+  init?(
+    _ answer: FHIRReader.ReadResponse, _ response: HTTPResponse, _ page: PagingParameters,
+    _ facts: ReadTracker.RecordedState
+  ) {
     guard let nation = facts.disclosure.list?.nation, facts.pins.count == 1, let revision = facts.pins["\(nation)"],
       facts.terms.count == 1, let term = facts.terms.first,
       !answer.json.elements("entry").contains(where: { $0["search"]?["mode"] == "outcome" })

@@ -8,7 +8,7 @@ import Synchronization
 extension RequestContext {
   /// Answers from the cache. Returns nil if this caller cannot use the entry, in which case the ordinary search runs
   /// and reports any error.
-  func answer(from hit: QueueCache.Hit) async -> HTTPResponse? {
+  func answer(from hit: QueueCache.ValidatedQueue) async -> HTTPResponse? {
     guard mayUseQueueCache(of: hit.queue.nation), pass?.refusal(of: hit.queue.reads) == nil,
       UInt32(request.headers["x-max-age-ms"] ?? "0") != nil,
       let withheld = try? await hit.queue.disclosure.withheld(from: self, in: cluster, isSearch: true)
@@ -16,11 +16,14 @@ extension RequestContext {
     let whole: HTTPResponse = hit.queue.response(at: hit.revision)
     guard !withheld.isEmpty else { return applyingIfNoneMatch(whole) }
     guard let json = try? JSONValue(parsing: whole.body, limits: ResponseFormat.answerLimits) else { return nil }
-    return applyingIfNoneMatch(tagged(FHIRReader.Answer(json: json.masking(withheld))))
+    return applyingIfNoneMatch(tagged(FHIRReader.ReadResponse(json: json.masking(withheld))))
   }
 
   /// Returns the response to a queue search that was read from the cluster, and keeps the queue for the next poll.
-  func answer(queue answer: FHIRReader.Answer, _ page: Page, _ ledger: ReadTracker, withheld: [String: Restriction])
+  func answer(
+    queue answer: FHIRReader.ReadResponse, _ page: PagingParameters, _ ledger: ReadTracker,
+    withheld: [String: RestrictionStatus]
+  )
     async throws
     -> HTTPResponse
   {
@@ -33,7 +36,7 @@ extension RequestContext {
       if let queue = CachedQueue(answer, whole, page, facts) { queues.insert(queue, as: name) }
     }
     return applyingIfNoneMatch(
-      withheld.isEmpty ? whole : tagged(FHIRReader.Answer(json: answer.json.masking(withheld))))
+      withheld.isEmpty ? whole : tagged(FHIRReader.ReadResponse(json: answer.json.masking(withheld))))
   }
 
   /// True if the caller may use the queue cache. Callers who work on tasks see all open ones, but an auditor needs a
@@ -44,7 +47,7 @@ extension RequestContext {
 
   /// Returns the response with an ETag. The hash excludes the server's URLs, so that all servers compute the same tag.
   /// It is a keyed hash, because proxies log ETags.
-  private func tagged(_ answer: FHIRReader.Answer) -> HTTPResponse {
+  private func tagged(_ answer: FHIRReader.ReadResponse) -> HTTPResponse {
     let resources: [JSONValue] = answer.json.elements("entry").compactMap { $0["resource"] }
     let content: JSONValue = [.array(resources), answer.json["total"] ?? false, .bool(answer.json.hasNextPage)]
     let digest: Digest = cluster.secrets.digest(of: content.serialized())

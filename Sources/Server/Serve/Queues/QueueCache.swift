@@ -12,20 +12,20 @@ import Synchronization
 /// check at once unless one is running. All polls that arrive during a check share the next one.
 final class QueueCache: Sendable {
   /// A cached queue, with the revision at which a check confirmed that it is current.
-  struct Hit: Sendable {
+  struct ValidatedQueue: Sendable {
     let queue: CachedQueue
     let revision: Revision
   }
 
-  private struct Poll: Sendable {
+  private struct PendingLookup: Sendable {
     let name: CachedQueue.CacheKey
     let queue: CachedQueue
-    let resume: @Sendable (Hit?) -> Void
+    let resume: @Sendable (ValidatedQueue?) -> Void
   }
 
   private struct State {
-    var table: QueueTable = QueueTable()
-    var waiting: [Poll] = []
+    var table: CachedQueueTable = CachedQueueTable()
+    var waiting: [PendingLookup] = []
     var isChecking: Bool = false
     /// Set after a failed check. Polls then bypass the cache and use the ordinary search, which handles a lost quorum,
     /// until one of them caches a new result.
@@ -53,29 +53,29 @@ final class QueueCache: Sendable {
 
   /// Checks that a cached queue is current. Calls `resume` once, with the hit, or with nil if the queue must be read
   /// again.
-  func confirm(_ name: CachedQueue.CacheKey, then resume: @escaping @Sendable (Hit?) -> Void) {
+  func confirm(_ name: CachedQueue.CacheKey, then resume: @escaping @Sendable (ValidatedQueue?) -> Void) {
     let nation: Nation? = Nation.allCases.first { nation in
       withState(of: nation) { state in
         guard !state.hasFailed, let queue = state.table.queues[name] else { return false }
-        state.waiting.append(Poll(name: name, queue: queue, resume: resume))
+        state.waiting.append(PendingLookup(name: name, queue: queue, resume: resume))
         return true
       }
     }
     guard let nation else { return resume(nil) }
     guard withState(of: nation, { !$0.waiting.isEmpty && !exchange(&$0.isChecking, with: true) }) else { return }
-    Task(priority: Urgency.urgentRead.priority) { while await check(nation) {} }
+    Task(priority: RequestPriority.urgentRead.priority) { while await check(nation) {} }
   }
 
   /// Validates the nation's cache for the waiting polls, and resumes them. Returns true if more polls have arrived
   /// since.
   private func check(_ nation: Nation) async -> Bool {
-    let (polls, after): ([Poll], Revision) = withState(of: nation) { state in
+    let (polls, after): ([PendingLookup], Revision) = withState(of: nation) { state in
       (exchange(&state.waiting, with: []), state.table.beginCheck())
     }
     var query: ChangeQuery = ChangeQuery(range: CachedQueue.watchedKeys, after: after)
     query.keysOnly = true
     query.limit = Self.changesMax
-    let answers: [(poll: Poll, hit: Hit?)]
+    let answers: [(poll: PendingLookup, hit: ValidatedQueue?)]
     do {
       let reply: ChangeReply = try await keyspace(nation).changes(query, options: ReadOptions(timeout: Self.timeout))
       let now: Int64 = (reply.origin.clusterTime ?? Clock.wall()).milliseconds
@@ -84,7 +84,7 @@ final class QueueCache: Sendable {
         return polls.map { poll in
           let holds: Bool =
             state.table.queues[poll.name] === poll.queue && now < poll.queue.expiry?.milliseconds ?? .max
-          return (poll, holds ? Hit(queue: poll.queue, revision: reply.page.through) : nil)
+          return (poll, holds ? ValidatedQueue(queue: poll.queue, revision: reply.page.through) : nil)
         }
       }
     } catch {
@@ -92,7 +92,7 @@ final class QueueCache: Sendable {
         state.hasFailed = true
         // Keep the cache if the cluster is only slow or unavailable. Empty it after other errors, such as a compaction,
         // after which the missed changes can never be read.
-        if ![.deadlineExceeded, .overloaded, .unavailable].contains(error.code) { state.table = QueueTable() }
+        if ![.deadlineExceeded, .overloaded, .unavailable].contains(error.code) { state.table = CachedQueueTable() }
         return (polls + exchange(&state.waiting, with: [])).map { ($0, nil) }
       }
     }

@@ -4,7 +4,7 @@ import QuartetModel
 import QuartetWire
 
 /// The cached queues of one nation, and how far the keyspace's changes have been applied to them.
-struct QueueTable {
+struct CachedQueueTable {
   private static let queuesMax: Int = 2_048
   private static let bytesMax: Int = 16 << 20
 
@@ -23,7 +23,7 @@ struct QueueTable {
   mutating func insert(_ queue: CachedQueue, as name: CachedQueue.CacheKey) {
     let size: Int = queue.size + name.size
     guard size <= Self.bytesMax / 8 else { return }
-    if queue.term != term { self = QueueTable() }
+    if queue.term != term { self = CachedQueueTable() }
     remove(name)
     while queues.count >= Self.queuesMax || bytes + size > Self.bytesMax, let evicted = queues.keys.randomElement() {
       remove(evicted)
@@ -46,7 +46,7 @@ struct QueueTable {
   /// at the check's revision.
   mutating func endCheck(_ reply: ChangeReply) {
     guard reply.origin.term == term, !reply.page.more, reply.page.through <= reply.origin.revision else {
-      return self = QueueTable()
+      return self = CachedQueueTable()
     }
     for row in reply.page.rows {
       for name in dependents[CachedQueue.dependency(of: row.key)] ?? [] {

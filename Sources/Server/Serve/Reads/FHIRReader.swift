@@ -6,7 +6,7 @@ import Synchronization
 
 /// Answers the reads of one request.
 struct FHIRReader: Sendable {
-  struct Answer: Sendable {
+  struct ReadResponse: Sendable {
     var json: JSONValue
     var headers: HTTPHeaders = [:]
 
@@ -36,16 +36,16 @@ struct FHIRReader: Sendable {
   /// The unreachable nations that this response leaves out, because the caller accepts a partial result.
   var silent: [Nation] = []
 
-  func read(_ type: String, _ id: ResourceID) async throws -> Answer {
-    if type == AuditEvents.type, let event = try await AuditEvents(reader: self).event(id) {
-      return Answer(json: event)
+  func read(_ type: String, _ id: ResourceID) async throws -> ReadResponse {
+    if type == AuditEventEndpoint.type, let event = try await AuditEventEndpoint(reader: self).event(id) {
+      return ReadResponse(json: event)
     }
     let found = try await store.newest(type, id, timeout: timeout)
     guard !found.isHidden else {
       throw Problem(.gone, "entered-in-error", "the resource was entered in error; only its '_history' can be read")
     }
     let (corrected, warnings) = await correctingOrders(in: [found])
-    var answer = Answer(json: show(corrected[0]), headers: found.headers)
+    var answer = ReadResponse(json: show(corrected[0]), headers: found.headers)
     // If a call was relinked to another patient, `correctingOrders` puts the new patient into its prescription or
     // appointment, for this response only. Omit the ETag then: the stored version is unchanged, so its ETag would tell
     // a caller that a cached copy with the wrong patient is still valid.
@@ -54,15 +54,15 @@ struct FHIRReader: Sendable {
     return answer
   }
 
-  func read(_ type: String, _ id: ResourceID, version: UInt64) async throws -> Answer {
+  func read(_ type: String, _ id: ResourceID, version: UInt64) async throws -> ReadResponse {
     guard let found = try await store.version(version, type, id, timeout: timeout) else {
       throw Problem.notFound("the resource has no such version")
     }
     ledger.facts.withLock { $0.disclosure.isOfPast = true }
-    return Answer(json: show(found), headers: found.headers)
+    return ReadResponse(json: show(found), headers: found.headers)
   }
 
-  func history(_ type: String, _ id: ResourceID, _ page: Page) async throws -> Answer {
+  func history(_ type: String, _ id: ResourceID, _ page: PagingParameters) async throws -> ReadResponse {
     let current = try await store.newest(type, id, timeout: timeout)
     ledger.facts.withLock { $0.disclosure.isOfPast = true }
     let numbers = Array(page.cut((1..<current.name.version + 1).reversed()))
@@ -75,7 +75,8 @@ struct FHIRReader: Sendable {
         "response": ["status": isFirst ? "201" : "200", "etag": .string(version.name.entityTag)],
       ]
     }
-    var answer = page.bundle("history", entries, of: Page.ResultCount(count: Int(current.name.version)), by: self)
+    var answer = page.bundle(
+      "history", entries, of: PagingParameters.ResultCount(count: Int(current.name.version)), by: self)
     // Put warnings in the Bundle's `meta.tag`, because a history, unlike a search result, cannot contain an
     // OperationOutcome entry.
     for warning in R4.Encounter(json: current.json)?.archiveWarnings ?? [] {
@@ -87,7 +88,7 @@ struct FHIRReader: Sendable {
     return answer
   }
 
-  func everything(ofEncounter id: ResourceID, _ page: Page) async throws -> Answer {
+  func everything(ofEncounter id: ResourceID, _ page: PagingParameters) async throws -> ReadResponse {
     await warn(of: R4.Encounter(json: try await require(R4.Encounter.type, id))?.archiveWarnings ?? [])
     let withheld = try await store.withheldTypes(of: id, timeout: timeout)
     // `withheldTypes` finds the resource types that the caller may not read, and in doing so records a permission
@@ -103,28 +104,32 @@ struct FHIRReader: Sendable {
     return answer
   }
 
-  func everything(ofPatient id: ResourceID, _ page: Page) async throws -> Answer {
+  func everything(ofPatient id: ResourceID, _ page: PagingParameters) async throws -> ReadResponse {
     try await require(R4.Patient.type, id)
     let candidates: SearchCandidates = try await store.candidates(inRecordOf: id, timeout: timeout)
-    return try await SearchScan(page: page, refinement: SearchRefinement(), reader: self) { _ in candidates }.answer()
+    return try await SearchPageScanner(page: page, refinement: SearchRefinement(), reader: self) { _ in candidates }
+      .answer()
   }
 
   /// Reads one page of the named resources, and returns it as a Bundle. `names` is the whole result list, or its first
-  /// ``Page/rowsNeeded`` entries.
-  func bundle(of names: [Name], _ page: Page, isWhole: Bool = true, including includes: SearchIncludes? = nil)
+  /// ``PagingParameters/rowsNeeded`` entries.
+  func bundle(
+    of names: [Name], _ page: PagingParameters, isWhole: Bool = true, including includes: SearchIncludes? = nil
+  )
     async throws
-    -> Answer
+    -> ReadResponse
   {
-    guard names.count <= Page.rowsMax else { throw Problem.listTooLong }
+    guard names.count <= PagingParameters.rowsMax else { throw Problem.listTooLong }
     let found: [StoredVersion] = try await store.current(Array(page.cut(names)), timeout: timeout)
     return try await bundle(
-      found, page, of: Page.ResultCount(count: names.count, isWhole: isWhole), including: includes)
+      found, page, of: PagingParameters.ResultCount(count: names.count, isWhole: isWhole), including: includes)
   }
 
   func bundle(
-    _ matches: [StoredVersion], _ page: Page, of extent: Page.ResultCount, including includes: SearchIncludes?
+    _ matches: [StoredVersion], _ page: PagingParameters, of extent: PagingParameters.ResultCount,
+    including includes: SearchIncludes?
   )
-    async throws -> Answer
+    async throws -> ReadResponse
   {
     let (found, relinked) = await correctingOrders(in: matches)
     let included = try await includes?.entries(for: found, by: self) ?? []
@@ -206,7 +211,7 @@ struct FHIRReader: Sendable {
   /// is taken off the list of resources shown to the caller, because the requested page might not include it.
   @discardableResult
   private func require(_ type: String, _ id: ResourceID) async throws -> JSONValue {
-    let found: Answer = try await read(type, try await ask(about: type, id))
+    let found: ReadResponse = try await read(type, try await ask(about: type, id))
     ledger.facts.withLock { $0.disclosure.shown = [] }
     return found.json
   }

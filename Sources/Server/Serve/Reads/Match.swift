@@ -8,9 +8,9 @@ struct MatchParameters: Sendable {
   let isOnlyCertain: Bool
   let count: Int?
 
-  static let inputs: [Parameter] = [
-    Parameter("resource", "Patient"), Parameter("onlyCertainMatches", "boolean").optional,
-    Parameter("count", "integer", "The maximum number of matches to return. Must be at least 1.").optional,
+  static let inputs: [OperationParameter] = [
+    OperationParameter("resource", "Patient"), OperationParameter("onlyCertainMatches", "boolean").optional,
+    OperationParameter("count", "integer", "The maximum number of matches to return. Must be at least 1.").optional,
   ]
 
   init(_ parameters: JSONValue) throws {
@@ -22,11 +22,13 @@ struct MatchParameters: Sendable {
 }
 
 extension FHIRReader {
-  func match(_ question: MatchParameters) async throws -> Answer {
+  func match(_ question: MatchParameters) async throws -> ReadResponse {
     let all = try await store.match(question.patient, timeout: timeout).patients
     let ranked = all.filter { $0.isSamePerson || !question.isOnlyCertain }.sorted { $0.percent > $1.percent }
     let matches = ranked.prefix(question.count ?? .max)
-    guard matches.count <= Page.countMax else { throw Problem.tooMuch("too many patients match: give more details") }
+    guard matches.count <= PagingParameters.countMax else {
+      throw Problem.tooMuch("too many patients match: give more details")
+    }
     let found = try await store.current(matches.map { (R4.Patient.type, $0.patient) }, timeout: timeout)
     let entries = try found.map { version -> JSONValue in
       var entry = entry(version)
@@ -34,7 +36,7 @@ extension FHIRReader {
       entry.setMember("search", to: try match?.search)
       return entry
     }
-    return Answer(
+    return ReadResponse(
       json: .object(present: [
         "resourceType": "Bundle", "type": "searchset", "total": .integer(ranked.count - matches.count + entries.count),
         "entry": .list(entries + outcomeEntries()),

@@ -8,7 +8,7 @@ import Synchronization
 ///
 /// The `next` link holds an offset and each nation's revision. So any server can serve the next page, and entries do
 /// not shift between pages.
-struct Page: Sendable {
+struct PagingParameters: Sendable {
   /// What is known about the length of a list.
   struct ResultCount {
     /// The entries that were found, including those of earlier pages.
@@ -39,7 +39,7 @@ struct Page: Sendable {
   private(set) var ignored: [String] = []
   private(set) var count: Int = 50
   private(set) var offset: Int = 0
-  /// Where a ``SearchScan`` resumes: the number of candidate resources that earlier pages have examined, whether they
+  /// Where a ``SearchPageScanner`` resumes: the number of candidate resources that earlier pages have examined, whether they
   /// matched or not. If nil, the scan starts at the first candidate and skips `offset` matches.
   private(set) var cursor: Int?
   /// The time that earlier pages used as "now" to sort a callback queue. This page must use it too. Otherwise a
@@ -117,7 +117,7 @@ struct Page: Sendable {
   }
 
   func bundle(_ type: String, _ entries: [JSONValue], of extent: ResultCount, by reader: FHIRReader)
-    -> FHIRReader.Answer
+    -> FHIRReader.ReadResponse
   {
     let pins = reader.ledger.facts.withLock { $0.pins }
     var next: [QueryItem] = offset + count < extent.count ? [("_page", nextPosition(at: pins))] : []
@@ -129,7 +129,7 @@ struct Page: Sendable {
   }
 
   func bundle(_ type: String, _ entries: [JSONValue], total: Int?, next: [QueryItem], by reader: FHIRReader)
-    -> FHIRReader.Answer
+    -> FHIRReader.ReadResponse
   {
     func link(_ relation: String, _ items: [QueryItem]) -> JSONValue {
       let query = items.map { "\(PercentEncoding.encode($0.name))=\(PercentEncoding.encode($0.value))" }
@@ -142,7 +142,7 @@ struct Page: Sendable {
       if !reader.silent.isEmpty { items.append(("_partial", reader.silent.map(\.description).joined(separator: ","))) }
       links.append(link("next", items + next))
     }
-    return FHIRReader.Answer(
+    return FHIRReader.ReadResponse(
       json: .object(present: [
         "resourceType": "Bundle", "type": .string(type), "total": total.map { .integer($0) },
         "link": .array(links),
@@ -152,5 +152,5 @@ struct Page: Sendable {
 }
 
 extension Problem {
-  static var listTooLong: Problem { .tooMuch("the list has more than \(Page.rowsMax) entries") }
+  static var listTooLong: Problem { .tooMuch("the list has more than \(PagingParameters.rowsMax) entries") }
 }

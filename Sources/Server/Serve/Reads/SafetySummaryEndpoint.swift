@@ -11,33 +11,34 @@ enum SafetySummaryEndpoint {
     "Reads what is recorded about the patient: allergies, alerts, recent medicines and recent calls. The response "
     + "lists any parts that could not be read, and makes no clinical judgement."
 
-  static let allergyStatus: Parameter = Parameter(
+  static let allergyStatus: OperationParameter = OperationParameter(
     "allergyStatus", "Coding",
     "One of active, possible, unread, no-known-allergy, ended or nothing-recorded. "
       + "Show the `display` text to the user.")
-  static let outputs: [Parameter] = [
-    Parameter("patient", "Reference").optional, allergyStatus,
+  static let outputs: [OperationParameter] = [
+    OperationParameter("patient", "Reference").optional, allergyStatus,
     list("allergy", "An active allergy. Those of high criticality come first."),
     list("possibleAllergy", "An active allergy from another record that might belong to the same person."),
     list("allergyHistory", "An ended allergy, or a recorded 'no known allergy'."),
-    Parameter("alert", "code", "An alert on the patient's record: deceased, restricted or inactive.").times(0, .max),
+    OperationParameter("alert", "code", "An alert on the patient's record: deceased, restricted or inactive.").times(
+      0, .max),
     list("flag", "An active Flag."),
-    Parameter("danger", "string", "The danger at the scene of this call.").optional,
+    OperationParameter("danger", "string", "The danger at the scene of this call.").optional,
     list("medicine", "An open or recently dispensed prescription item, or an active medication statement."),
     list("recentCall", "Another recent call, with its complaint and any danger at its scene."),
     list("possibleRecord", "Another patient record that might belong to the same person."),
-    Parameter(
+    OperationParameter(
       "unread", "Coding",
       "A part that may be incomplete: allergies, alerts, medicines or calls. Show the `display` text to the user."
     )
     .times(0, .max),
   ]
 
-  private static func list(_ name: String, _ documentation: String) -> Parameter {
-    Parameter(name, "Reference", documentation).times(0, .max)
+  private static func list(_ name: String, _ documentation: String) -> OperationParameter {
+    OperationParameter(name, "Reference", documentation).times(0, .max)
   }
 
-  static func answer(_ type: String, _ id: ResourceID, by reader: FHIRReader) async throws -> FHIRReader.Answer {
+  static func answer(_ type: String, _ id: ResourceID, by reader: FHIRReader) async throws -> FHIRReader.ReadResponse {
     let call: RequestContext = reader.call
     let stored: StoredVersion = try await reader.store.newest(type, id, timeout: reader.timeout)
     let home: Nation = stored.name.id.home ?? .england
@@ -50,9 +51,9 @@ enum SafetySummaryEndpoint {
       : try await store.safetySummary(ofItem: stored.name.id, timeout: reader.timeout)
 
     let subjects: [Access.Subject] = Access.Subject.all(of: stored) + summary.records.map { .patient($0, near: home) }
-    let clearance = await RestrictionClearance(
+    let clearance = await RestrictedAccessCheck(
       for: call, about: Set(subjects), in: reader.unpinned, timeout: reader.timeout / 2)
-    let restriction: Restriction = clearance.restriction(of: subjects)
+    let restriction: RestrictionStatus = clearance.restriction(of: subjects)
     var isWhole: Bool = true
     if let refusal = clearance.refusal(restriction) {
       guard call.needsAllergies(for: stored) else {
@@ -67,7 +68,7 @@ enum SafetySummaryEndpoint {
       try clearance.accesses(
         to: subjects, restriction, shown: "the \(isWhole ? "safety summary" : "allergies") of \(stored.name.reference)",
         types: [isWhole ? name : R4.AllergyIntolerance.type]))
-    return FHIRReader.Answer(json: .parameters(outputs, values(of: summary)))
+    return FHIRReader.ReadResponse(json: .parameters(outputs, values(of: summary)))
   }
 
   /// The values of each output, in the order of ``outputs``.

@@ -6,7 +6,7 @@ import QuartetJSON
 import Synchronization
 
 /// A search that an index can answer.
-struct Search: Sendable {
+struct SearchDefinition: Sendable {
   struct Parameter: Sendable {
     let name: String
     /// The FHIR search parameter type, such as `token` or `reference`.
@@ -18,7 +18,7 @@ struct Search: Sendable {
 
   /// The arguments of one search request, with methods to parse them.
   struct SearchArguments: Sendable {
-    fileprivate let search: Search
+    fileprivate let search: SearchDefinition
     fileprivate let criteria: [QueryItem]
     let reader: FHIRReader
     let limit: Int
@@ -41,8 +41,8 @@ struct Search: Sendable {
     func all<Value>(_ name: String, isList: Bool = false, _ read: (String) -> Value?) throws(Problem) -> [Value] {
       var texts = criteria.filter { $0.name == name }.map(\.value)
       if isList { texts = texts.flatMap { $0.split(separator: ",").map(String.init) } }
-      guard texts.count <= Page.countMax else {
-        throw .badRequest("'\(name)' must have at most \(Page.countMax) values")
+      guard texts.count <= PagingParameters.countMax else {
+        throw .badRequest("'\(name)' must have at most \(PagingParameters.countMax) values")
       }
       let values = texts.compactMap(read)
       guard values.count == texts.count else {
@@ -74,7 +74,9 @@ struct Search: Sendable {
     }
 
     func reference(to type: String) async throws -> ResourceID {
-      if type == R4.Patient.type, let number = try? value({ $0.contains("|") ? Search.patientNumber($0) : nil }) {
+      if type == R4.Patient.type,
+        let number = try? value({ $0.contains("|") ? SearchDefinition.patientNumber($0) : nil })
+      {
         // If several patients have the number, fail instead of picking the one for whom it is verified, because another
         // of the records may hold an allergy.
         guard let holder = try await store.person(with: number, prefersVerified: false, timeout: timeout) else {
@@ -82,7 +84,7 @@ struct Search: Sendable {
         }
         return try await reader.ask(about: type, holder.record.name.id)
       }
-      return try await reader.ask(about: type, try value { ReferenceSyntax.reference($0, to: type, base: reader.base) })
+      return try await reader.ask(about: type, try value { ReferenceParser.reference($0, to: type, base: reader.base) })
     }
   }
 
@@ -94,7 +96,7 @@ struct Search: Sendable {
   private let isExact: Bool
   /// If set, builds the response instead of `find`. Used for resources that are generated on request, such as
   /// AuditEvent.
-  var make: (@Sendable (SearchArguments, Page) async throws -> FHIRReader.Answer)?
+  var make: (@Sendable (SearchArguments, PagingParameters) async throws -> FHIRReader.ReadResponse)?
 
   /// The parameters that select a service's list of many patients, such as a queue, rather than one patient's data.
   private static let listParameters: Set<String> = [
@@ -139,7 +141,7 @@ struct Search: Sendable {
     }
   }
 
-  init(of type: String, answering page: inout Page, isLenient: Bool) throws(Problem) {
+  init(of type: String, answering page: inout PagingParameters, isLenient: Bool) throws(Problem) {
     let searches = Self.all(of: type)
     let narrowing = SearchRefinement.names(of: type)
     var known: [String] { searches.flatMap(\.parameters).map(\.name) + narrowing }
@@ -167,10 +169,12 @@ struct Search: Sendable {
     criteria.filter { item in !parameters.contains { $0.name == item.name } }
   }
 
-  func run(_ page: Page, including includes: SearchIncludes, by reader: FHIRReader) async throws -> FHIRReader.Answer {
+  func run(_ page: PagingParameters, including includes: SearchIncludes, by reader: FHIRReader) async throws
+    -> FHIRReader.ReadResponse
+  {
     var filters: [QueryItem] = others(among: page.criteria)
     for place in filters.indices where filters[place].name == "encounter" {
-      guard let id = ReferenceSyntax.reference(filters[place].value, to: R4.Encounter.type, base: reader.base) else {
+      guard let id = ReferenceParser.reference(filters[place].value, to: R4.Encounter.type, base: reader.base) else {
         continue
       }
       filters[place].value = try await reader.call.storedID(R4.Encounter.type, id).text
@@ -198,7 +202,7 @@ struct Search: Sendable {
       }
     }
     guard isExact, refinement.isEmpty else {
-      let scan = SearchScan(page: page, refinement: refinement, reader: reader, find: candidates)
+      let scan = SearchPageScanner(page: page, refinement: refinement, reader: reader, find: candidates)
       return try await scan.answer(including: includes)
     }
     let names: [FHIRReader.Name] = try await candidates(limit: page.rowsNeeded).names

@@ -4,11 +4,11 @@ import QuartetJSON
 
 /// The value of a FHIR date search parameter, with its comparison prefix. The default time zone is UK time.
 struct SearchDate: Hashable, Sendable {
-  private enum Prefix: String {
+  private enum ComparisonPrefix: String {
     case eq, ge, gt, le, lt, sa, eb
   }
 
-  private let prefix: Prefix
+  private let prefix: ComparisonPrefix
   /// The whole year, month, day, minute or second that the value denotes, in milliseconds since 1970.
   private let span: Range<Int64>
 
@@ -34,7 +34,7 @@ struct SearchDate: Hashable, Sendable {
 
   // This parses by hand, because a scan parses the date of every resource and a Regex is too slow for that.
   init?(_ text: String) {
-    let stated: Prefix? = Prefix(rawValue: String(text.prefix(2)))
+    let stated: ComparisonPrefix? = ComparisonPrefix(rawValue: String(text.prefix(2)))
     let halves: [Substring] = text.dropFirst(stated == nil ? 0 : 2)
       .split(separator: "T", maxSplits: 1, omittingEmptySubsequences: false)
     guard let (first, days) = Self.days(halves[0]) else { return nil }

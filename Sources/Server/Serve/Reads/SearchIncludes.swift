@@ -14,7 +14,7 @@ struct SearchIncludes: Sendable {
   }
 
   private static func targets(of type: String) -> [String: Target] {
-    let names = Search.all(of: type).flatMap(\.parameters).map(\.name)
+    let names = SearchDefinition.all(of: type).flatMap(\.parameters).map(\.name)
     var targets: [String: Target] = [:]
     if names.contains("encounter") { targets["\(type):encounter"] = .encounter }
     if names.contains("encounter") || names.contains("subject") {
@@ -82,7 +82,7 @@ struct SearchIncludes: Sendable {
       let home = match.name.id.home
       guard
         let id = reference(match.json)?["reference"]?.string.flatMap({
-          ReferenceSyntax.reference($0, to: type, base: reader.base)
+          ReferenceParser.reference($0, to: type, base: reader.base)
         }),
         seen.insert("\(id) \(id.home ?? home ?? .england)").inserted
       else { continue }

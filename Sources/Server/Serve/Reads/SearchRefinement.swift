@@ -85,9 +85,9 @@ struct SearchRefinement: Sendable {
       guard let date = SearchDate(text) else { return nil }
       return { SearchDate.span(of: $0).map(date.admits) == true }
     case .reference:
-      guard let id = ReferenceSyntax.reference(text, to: R4.Encounter.type, base: base) else { return nil }
+      guard let id = ReferenceParser.reference(text, to: R4.Encounter.type, base: base) else { return nil }
       return {
-        ReferenceSyntax.reference($0["reference"]?.string ?? "", to: R4.Encounter.type, base: base)?.text == id.text
+        ReferenceParser.reference($0["reference"]?.string ?? "", to: R4.Encounter.type, base: base)?.text == id.text
       }
     }
   }

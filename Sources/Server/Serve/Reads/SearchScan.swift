@@ -4,13 +4,13 @@ import Synchronization
 /// Builds one page of a search whose candidates must be read to find out whether they match.
 ///
 /// It reads them in small batches, so that other requests can run in between, and keeps only the page's resources.
-struct SearchScan {
+struct SearchPageScanner {
   private static let sliceLength: Int = 64
   /// A search with at most this many candidates reads them all for every page. Each page can then give `total`, and
   /// name all the resources for which it is uncertain whether they belong to the patient.
-  private static let shortListMax: Int = Page.countMax
+  private static let shortListMax: Int = PagingParameters.countMax
 
-  let page: Page
+  let page: PagingParameters
   let refinement: SearchRefinement
   let reader: FHIRReader
   /// Looks up the candidates in result order. It may stop early once it has `limit` of them.
@@ -18,22 +18,22 @@ struct SearchScan {
 
   private var needsAll: Bool { page.isCounted || refinement.isSorted }
 
-  func answer(including includes: SearchIncludes? = nil) async throws -> FHIRReader.Answer {
+  func answer(including includes: SearchIncludes? = nil) async throws -> FHIRReader.ReadResponse {
     let cursor: Int? = refinement.isSorted ? nil : page.cursor
     var position: Int = cursor ?? 0
     let likelyEnd: Int = (cursor ?? page.offset) + page.count + Self.shortListMax
-    var limit: Int = (needsAll ? Page.rowsMax : min(likelyEnd, Page.rowsMax)) + 1
+    var limit: Int = (needsAll ? PagingParameters.rowsMax : min(likelyEnd, PagingParameters.rowsMax)) + 1
     var candidates: SearchCandidates = try await find(limit)
-    if needsAll, candidates.names.count > Page.rowsMax { throw Problem.listTooLong }
+    if needsAll, candidates.names.count > PagingParameters.rowsMax { throw Problem.listTooLong }
     let readsAll: Bool = needsAll || candidates.names.count <= Self.shortListMax
-    var matches = Matches(page: page, refinement: refinement, count: cursor == nil ? 0 : page.offset)
+    var matches = MatchCollector(page: page, refinement: refinement, count: cursor == nil ? 0 : page.offset)
     var doubtful: [String] = candidates.doubtful
 
     while readsAll || matches.nextPosition == nil {
       if position >= min(limit, candidates.names.count) {
         if candidates.names.count < limit { break }
-        guard limit <= Page.rowsMax else { throw Problem.listTooLong }
-        limit = Page.rowsMax + 1
+        guard limit <= PagingParameters.rowsMax else { throw Problem.listTooLong }
+        limit = PagingParameters.rowsMax + 1
         candidates = try await find(limit)
         continue
       }
@@ -51,7 +51,7 @@ struct SearchScan {
     let isAtEnd: Bool = position >= candidates.names.count && candidates.names.count < limit
     if cursor != nil || !isAtEnd { doubtful += candidates.possibleRecords }
     await reader.warn(of: candidates.warnings)
-    let extent = Page.ResultCount(
+    let extent = PagingParameters.ResultCount(
       count: matches.count, isWhole: isAtEnd, nextCursor: readsAll ? nil : matches.nextPosition)
     var answer = try await reader.bundle(try await matches.onPage(by: reader), page, of: extent, including: includes)
     answer.tag(doubtful: doubtful)
@@ -60,8 +60,8 @@ struct SearchScan {
 }
 
 /// Counts the matches of a scan, and keeps what its page needs.
-private struct Matches {
-  let page: Page
+private struct MatchCollector {
+  let page: PagingParameters
   let refinement: SearchRefinement
   var count: Int
   /// The index among the candidates of the first match after this page.

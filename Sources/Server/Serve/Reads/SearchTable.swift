@@ -7,18 +7,18 @@ import Synchronization
 
 // The supported searches. A service's work lists are selected by custom parameters, such as `dispatch-queue`. With
 // FHIR's standard `status` and `owner`, callers would expect any value to work, which the indexes do not support.
-extension Search {
-  static func all(of type: String) -> [Search] { byType[type] ?? [byID(of: type)] }
+extension SearchDefinition {
+  static func all(of type: String) -> [SearchDefinition] { byType[type] ?? [byID(of: type)] }
 
-  private static let byType: [String: [Search]] = table.reduce(into: [:]) {
+  private static let byType: [String: [SearchDefinition]] = table.reduce(into: [:]) {
     $0[$1.type, default: [byID(of: $1.type)]].append($1)
   }
 
-  private static func byID(of type: String) -> Search {
-    Search(type, Parameter(name: "_id", kind: "token", form: "ID[,ID]")) { question in
+  private static func byID(of type: String) -> SearchDefinition {
+    SearchDefinition(type, Parameter(name: "_id", kind: "token", form: "ID[,ID]")) { question in
       var ids: [ResourceID] = []
       for id in try question.all(
-        "_id", isList: true, { ReferenceSyntax.reference($0, to: type, base: question.reader.base) })
+        "_id", isList: true, { ReferenceParser.reference($0, to: type, base: question.reader.base) })
       {
         do {
           let id = try await question.reader.call.storedID(type, id)
@@ -33,8 +33,8 @@ extension Search {
     }
   }
 
-  private static let table: [Search] =
-    patients + encounters + parts + ofPatients + tasks + bookings + prescribing + [AuditEvents.search]
+  private static let table: [SearchDefinition] =
+    patients + encounters + parts + ofPatients + tasks + bookings + prescribing + [AuditEventEndpoint.search]
 
   private static func reference(_ name: String, to type: String) -> Parameter {
     Parameter(name: name, kind: "reference", form: type == "Patient" ? "Patient/ID or SYSTEM|NUMBER" : "\(type)/ID")
@@ -55,8 +55,8 @@ extension Search {
     return PatientNumber.Scheme(system: system).flatMap { try? PatientNumber(digits, as: $0) }
   }
 
-  private static let patients: [Search] = [
-    Search(
+  private static let patients: [SearchDefinition] = [
+    SearchDefinition(
       "Patient",
       Parameter(name: "identifier", kind: "token", form: "NUMBER or SYSTEM|NUMBER of a valid NHS, CHI or H&C number")
     ) {
@@ -64,16 +64,16 @@ extension Search {
     }
   ]
 
-  private static let encounters: [Search] =
+  private static let encounters: [SearchDefinition] =
     ["patient", "subject"].map { name in
-      Search("Encounter", reference(name, to: "Patient")) {
+      SearchDefinition("Encounter", reference(name, to: "Patient")) {
         try await $0.store.encounters(of: try await $0.reference(to: "Patient"), limit: $0.limit, timeout: $0.timeout)
           .map(\.encounter)
       }
     } + [
-      Search("Encounter", text("open-at")) {
+      SearchDefinition("Encounter", text("open-at")) {
         try await $0.store.openEncounters(
-          at: try $0.value(ReferenceSyntax.service), limit: $0.limit, timeout: $0.timeout
+          at: try $0.value(ReferenceParser.service), limit: $0.limit, timeout: $0.timeout
         )
         .map(\.encounter)
       }
@@ -84,11 +84,11 @@ extension Search {
     "Condition", "Procedure", "AllergyIntolerance",
   ]
 
-  private static let parts: [Search] =
+  private static let parts: [SearchDefinition] =
     (partsNamingEncounter.map { ($0, "encounter") }
     + [("MedicationDispense", "context"), ("Appointment", "for-encounter"), ("Encounter", "part-of")]).map {
       type, name in
-      Search(scanning: type, reference(name, to: "Encounter")) {
+      SearchDefinition(scanning: type, reference(name, to: "Encounter")) {
         try await $0.store.parts(
           type, of: try await $0.reference(to: "Encounter"), limit: $0.limit, timeout: $0.timeout)
       }
@@ -96,17 +96,17 @@ extension Search {
 
   private static let typesWithSubject: [String] = ["MedicationRequest", "Condition", "Observation", "Procedure"]
 
-  private static let ofPatients: [Search] =
+  private static let ofPatients: [SearchDefinition] =
     ((typesWithSubject + ["AllergyIntolerance", "Appointment"]).map { ($0, "patient") }
     + typesWithSubject.map { ($0, "subject") }).map { type, name in
-      Search(scanning: type, reference(name, to: "Patient")) { try await $0.ofPatient(type) }
+      SearchDefinition(scanning: type, reference(name, to: "Patient")) { try await $0.ofPatient(type) }
     }
 
-  private static let tasks: [Search] = [
-    Search(
+  private static let tasks: [SearchDefinition] = [
+    SearchDefinition(
       "Task", text("dispatch-queue"), Parameter(name: "due-before", kind: "special", form: "DATE", times: 0...1)
     ) {
-      let service = try $0.value(ReferenceSyntax.service)
+      let service = try $0.value(ReferenceParser.service)
       guard
         let due = try $0.optional(
           "due-before", { SearchDate($0.first?.isNumber == true ? "lt" + $0 : $0)?.upperBoundAlone })
@@ -115,9 +115,9 @@ extension Search {
       }
       return try await $0.store.breaching(before: due, of: service, limit: $0.limit, timeout: $0.timeout).map(\.task)
     },
-    Search("Task", text("callback-queue")) { question in
+    SearchDefinition("Task", text("callback-queue")) { question in
       let (items, now) = try await question.store.callbacksInKeyOrder(
-        of: try question.value(ReferenceSyntax.service), atLeast: question.limit, timeout: question.timeout)
+        of: try question.value(ReferenceParser.service), atLeast: question.limit, timeout: question.timeout)
       let retries: [Instant] = items.filter { $0.originalDeadline != nil }.compactMap(\.deadline)
       let time: Instant = question.reader.ledger.facts.withLock { facts in
         let time: Instant = facts.orderedAt ?? now
@@ -127,8 +127,8 @@ extension Search {
       }
       return items.withRetriesInPlace(at: time).prefix(question.limit).map(\.task)
     },
-    Search("Task", text("unit", "NATION/ODS/CALLSIGN")) {
-      try await $0.store.task(of: try $0.value(ReferenceSyntax.unit), timeout: $0.timeout).map { [$0] } ?? []
+    SearchDefinition("Task", text("unit", "NATION/ODS/CALLSIGN")) {
+      try await $0.store.task(of: try $0.value(ReferenceParser.unit), timeout: $0.timeout).map { [$0] } ?? []
     },
   ]
 
@@ -147,8 +147,8 @@ extension Search {
     return (nation, service, from, before)
   }
 
-  private static let bookings: [Search] = [
-    Search(
+  private static let bookings: [SearchDefinition] = [
+    SearchDefinition(
       "Slot", text("service", "NATION/DOS-ID"),
       Parameter(name: "start", kind: "date", form: "DATE, optionally prefixed with ge, gt, le or lt", times: 0...2),
       Parameter(name: "status", kind: "token", form: "STATUS", times: 0...1)
@@ -160,7 +160,7 @@ extension Search {
         timeout: question.timeout
       ).map(\.slot)
     },
-    Search(
+    SearchDefinition(
       "Appointment", text("service", "NATION/DOS-ID"),
       Parameter(name: "date", kind: "date", form: "DATE, optionally prefixed with ge, gt, le or lt", times: 0...2)
     ) { question in
@@ -168,7 +168,7 @@ extension Search {
       return try await question.store.appointments(
         ofService: service, at: nation, from: from, before: before, limit: question.limit, timeout: question.timeout)
     },
-    Search("Appointment", reference("holds-slot", to: "Slot")) {
+    SearchDefinition("Appointment", reference("holds-slot", to: "Slot")) {
       try await $0.store.holder(ofSlot: try await $0.reference(to: "Slot"), timeout: $0.timeout).map { [$0] } ?? []
     },
   ]
@@ -177,14 +177,14 @@ extension Search {
     Vocabulary.prescriptionNumber: .electronic, Vocabulary.paperFormNumber: .paper,
   ]
 
-  private static let prescribing: [Search] = [
-    Search("MedicationRequest", Parameter(name: "group-identifier", kind: "token", form: "SYSTEM|NUMBER")) {
+  private static let prescribing: [SearchDefinition] = [
+    SearchDefinition("MedicationRequest", Parameter(name: "group-identifier", kind: "token", form: "SYSTEM|NUMBER")) {
       let (form, number) = try $0.value {
         halves($0, at: "|").flatMap { system, number in prescriptionForms[system].map { ($0, number) } }
       }
       return try await $0.store.prescription(number, form, timeout: $0.timeout).map(\.id)
     },
-    Search("MedicationRequest", text("pharmacy", "ODS")) { question in
+    SearchDefinition("MedicationRequest", text("pharmacy", "ODS")) { question in
       let pharmacy = try question.value { Service(.england, $0)?.code }
       var items: [ResourceID] = []
       for nation in Nation.allCases where items.count < question.limit {
@@ -195,7 +195,7 @@ extension Search {
       try await question.reader.warnOfArchive(in: Nation.allCases)
       return items
     },
-    Search("Communication", text("outbox", "NATION/pem or NATION/eps")) {
+    SearchDefinition("Communication", text("outbox", "NATION/pem or NATION/eps")) {
       let (nation, channel) = try $0.value { text -> (Nation, OutboxChannel)? in
         guard let (name, code) = halves(text, at: "/"), let nation = Nation(name) else { return nil }
         return OutboxChannel(rawValue: code).map { (nation, $0) }

@@ -6,7 +6,7 @@ import QuartetNetwork
 import QuartetRights
 
 /// Answers a Bundle of the type batch. Each entry is a request of its own, and they run in their order.
-struct Batch: Sendable {
+struct BatchBundleHandler: Sendable {
   let call: RequestContext
 
   /// No further entries are started once the responses total this size, or the batch has run for twice the request
@@ -76,8 +76,8 @@ struct Batch: Sendable {
         request: request, pass: call.pass, base: call.base, cluster: call.cluster, timeout: call.timeout,
         oversight: call.oversight)
       var response: HTTPResponse
-      if let scheduler = call.scheduler, case let urgency = Urgency(request, below: path), urgency.isRead {
-        let lane = ReadLane(of: request, urgency, by: call.pass?.caller.principal)
+      if let scheduler = call.scheduler, case let urgency = RequestPriority(request, below: path), urgency.isRead {
+        let lane = ReadQueueID(of: request, urgency, by: call.pass?.caller.principal)
         response = try await scheduler.run(in: lane) { try await own.answer(path) }
       } else {
         response = try await own.answer(path)

@@ -11,7 +11,7 @@ struct SubmittedResource: Sendable {
   /// Other entries of a transaction may refer to this resource by its `fullURL` or its `sourceID`.
   var fullURL: String?
   var sourceID: String?
-  var condition: SaveResources.Condition?
+  var condition: SaveResources.CreateCondition?
 
   var type: String { json["resourceType"]?.string ?? "" }
 
@@ -37,7 +37,7 @@ struct SubmittedResource: Sendable {
     (json, doubts) = try RequestContext.validatedWithWarnings(resource)
     sourceID = write.resource["id"]?.string
     fullURL = write.fullURL
-    condition = SaveResources.Condition(write.condition, for: type)
+    condition = SaveResources.CreateCondition(write.condition, for: type)
     guard condition?.isMet(by: json) != false else {
       throw .invalid(
         "\(type).identifier", "the resource must contain the identifier that the request's condition searches for")
@@ -45,13 +45,13 @@ struct SubmittedResource: Sendable {
   }
 }
 
-extension SaveResources.Condition {
+extension SaveResources.CreateCondition {
   /// Parses the condition of a conditional create. Returns nil unless it is a single `identifier`, which for a Patient
   /// must be an NHS, CHI or H&C number.
   init?(_ query: [QueryItem], for type: String) {
     self.init(query)
     guard type == R4.Patient.type else { return }
-    guard let number = Search.patientNumber(query[0].value) else { return nil }
+    guard let number = SearchDefinition.patientNumber(query[0].value) else { return nil }
     self = .number(number)
   }
 
@@ -292,7 +292,7 @@ extension FHIRWriter {
       if let nation = entries.compactMap(\.existing).first(where: { $0.type == type })?.id.home { return nation }
       let references = entries.compactMap { $0.resolved[member]?["reference"]?.string }
       guard let reference = references.first(where: { $0.hasPrefix("\(type)/") }) else { continue }
-      guard let id = ReferenceSyntax.reference(reference, to: type, base: call.base) else { continue }
+      guard let id = ReferenceParser.reference(reference, to: type, base: call.base) else { continue }
       if let nation = try await locate(type, id).home { return nation }
     }
     return .england

@@ -4,7 +4,7 @@ import QuartetHTTP
 import QuartetJSON
 
 /// The definition of a FHIR operation. Its route, input validation and OperationDefinition are derived from this.
-struct Operation: Sendable {
+struct FHIROperation: Sendable {
   /// One invocation of an operation, with its arguments.
   struct OperationRequest: Sendable {
     let writer: FHIRWriter
@@ -25,7 +25,7 @@ struct Operation: Sendable {
         return try await writer.patient(with: number, at: name)
       }
       let id = try given.one(name) {
-        $0["reference"]?.string.flatMap { ReferenceSyntax.reference($0, to: type, base: writer.call.base) }
+        $0["reference"]?.string.flatMap { ReferenceParser.reference($0, to: type, base: writer.call.base) }
       }
       return try await writer.locate(type, id)
     }
@@ -40,19 +40,19 @@ struct Operation: Sendable {
   /// False for operations that are invoked on a type rather than an existing resource, such as `Encounter/$takeCall`.
   let takesID: Bool
   let summary: String
-  let inputs: [Parameter]
-  let outputs: [Parameter]
+  let inputs: [OperationParameter]
+  let outputs: [OperationParameter]
   private let perform: @Sendable (OperationRequest) async throws -> HTTPResponse
 
-  private static let paperTime = Parameter(
+  private static let paperTime = OperationParameter(
     "at", "instant", "The time of the event, if it is entered later from a paper form."
   )
   .optional
-  private static let warning = Parameter("warning", "Coding").times(0, .max)
+  private static let warning = OperationParameter("warning", "Coding").times(0, .max)
 
   /// Defines an operation with its own `run` closure, for example one that needs several transactions.
   init<Output: OperationOutput>(
-    _ name: String, on type: String, takesID: Bool = true, _ summary: String, _ inputs: [Parameter],
+    _ name: String, on type: String, takesID: Bool = true, _ summary: String, _ inputs: [OperationParameter],
     run: @escaping @Sendable (OperationRequest) async throws -> Performed<Output>
   ) {
     self.name = name
@@ -61,7 +61,7 @@ struct Operation: Sendable {
     self.summary = summary
     self.inputs = inputs + [Self.paperTime]
     let readsAllergies: Bool = [IssuePrescription.name, RecordDispense.name].contains(name)
-    let outputs: [Parameter] =
+    let outputs: [OperationParameter] =
       Output.outputs + [Self.warning] + (readsAllergies ? [SafetySummaryEndpoint.allergyStatus] : [])
     self.outputs = outputs
     perform = { order in
@@ -76,7 +76,7 @@ struct Operation: Sendable {
   }
 
   init<Work: EncounterOperation>(
-    on type: String, takesID: Bool = true, _ summary: String, _ inputs: [Parameter],
+    on type: String, takesID: Bool = true, _ summary: String, _ inputs: [OperationParameter],
     make: @escaping @Sendable (OperationRequest) async throws -> Work
   ) where Work.Result: OperationOutput {
     self.init(Work.name, on: type, takesID: takesID, summary, inputs) {

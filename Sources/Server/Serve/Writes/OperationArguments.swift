@@ -6,10 +6,10 @@ import QuartetJSON
 
 /// The arguments of one operation request. Their names, types and counts have been validated.
 struct OperationArguments: Sendable {
-  private let inputs: [Parameter]
+  private let inputs: [OperationParameter]
   private var values: [String: [JSONValue]] = [:]
 
-  init(_ parameters: JSONValue?, for inputs: [Parameter]) throws(Problem) {
+  init(_ parameters: JSONValue?, for inputs: [OperationParameter]) throws(Problem) {
     self.inputs = inputs
     guard let list = (parameters?["parameter"] ?? []).array else { throw .badRequest("'parameter' must be a list") }
     for given in list {
@@ -58,7 +58,7 @@ struct OperationArguments: Sendable {
   func optionalText(_ name: String) throws -> String? { try all(name, \.string).first }
   func flag(_ name: String) throws -> Bool? { try all(name, \.bool).first }
   func instant(_ name: String) throws -> Instant? { try all(name) { $0.string.flatMap { Instant($0) } }.first }
-  func service(_ name: String) throws -> Service { try one(name) { $0.string.flatMap(ReferenceSyntax.service) } }
+  func service(_ name: String) throws -> Service { try one(name) { $0.string.flatMap(ReferenceParser.service) } }
 
   func choice<Choice: RawRepresentable<String>>(_ name: String, or standard: Choice? = nil) throws -> Choice {
     if let standard, !has(name) { return standard }
@@ -90,7 +90,7 @@ struct OperationArguments: Sendable {
   var lease: UInt64 { get throws { try one("lease", \.uint64) } }
   var optionalLease: UInt64? { get throws { try all("lease", \.uint64).first } }
   var seconds: Int64? { get throws { try all("seconds", \.int64).first } }
-  var unit: Unit { get throws { try one("unit") { $0.string.flatMap(ReferenceSyntax.unit) } } }
+  var unit: Unit { get throws { try one("unit") { $0.string.flatMap(ReferenceParser.unit) } } }
   var nation: Nation { get throws { try one("nation") { $0.string.flatMap { Nation($0) } } } }
   var due: Instant { get throws { try one("due") { $0.string.flatMap { Instant($0) } } } }
 

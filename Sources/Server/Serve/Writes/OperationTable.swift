@@ -5,31 +5,37 @@ import QuartetIdentifiers
 import QuartetJSON
 
 // All FHIR operations. They have the same names as in the encounters library and the audit trail.
-extension Operation {
-  static let all: [Operation] = calls + patients + allergies + dispatch + callbacks + bookings + prescribing + messages
+extension FHIROperation {
+  static let all: [FHIROperation] =
+    calls + patients + allergies + dispatch + callbacks + bookings + prescribing + messages
 
-  private static let reason = Parameter("reason")
-  private static let lease = Parameter("lease", "integer", "The lease number that the claim operation returned.")
-  private static let unit = Parameter("unit", "string", "NATION/ODS/CALLSIGN, such as england/RX6/A1")
-  private static let nation = Parameter("nation", "code", Nation.allCases.map(\.description).joined(separator: ", "))
-  private static let due = Parameter("due", "instant")
-  private static let despiteDeath = Parameter("despiteDeath", "boolean").optional
-  private static let claim: [Parameter] = [Parameter("holder"), Parameter("seconds", "integer").optional]
-  private static let firstStatus = Parameter(
+  private static let reason = OperationParameter("reason")
+  private static let lease = OperationParameter(
+    "lease", "integer", "The lease number that the claim operation returned.")
+  private static let unit = OperationParameter("unit", "string", "NATION/ODS/CALLSIGN, such as england/RX6/A1")
+  private static let nation = OperationParameter(
+    "nation", "code", Nation.allCases.map(\.description).joined(separator: ", "))
+  private static let due = OperationParameter("due", "instant")
+  private static let despiteDeath = OperationParameter("despiteDeath", "boolean").optional
+  private static let claim: [OperationParameter] = [
+    OperationParameter("holder"), OperationParameter("seconds", "integer").optional,
+  ]
+  private static let firstStatus = OperationParameter(
     "status", "code",
     "planned, arrived or in-progress. The default is the status that the encounter states, or else arrived."
   ).optional
-  private static let priority = Parameter(
+  private static let priority = OperationParameter(
     "priority", "code",
     Nation.allCases.map { "In \($0): \(Priority.ambulance(of: $0).map(\.code).joined(separator: ", ")). " }.joined()
       + "Without an ambulance: " + Priority.Urgency.allCases.map(\.rawValue).joined(separator: ", "))
 
-  private static let calls: [Operation] = [
-    Operation(
+  private static let calls: [FHIROperation] = [
+    FHIROperation(
       on: "Encounter", takesID: false, "Opens an encounter for a known patient or a new one.",
       [
-        .service("service"), .reference("patient", to: "Patient").optional, Parameter("newPatient", "Patient").optional,
-        Parameter("encounter", "Encounter"), firstStatus,
+        .service("service"), .reference("patient", to: "Patient").optional,
+        OperationParameter("newPatient", "Patient").optional,
+        OperationParameter("encounter", "Encounter"), firstStatus,
       ]
     ) {
       let subject: OpenEncounter.Subject =
@@ -39,10 +45,13 @@ extension Operation {
       if $0.given.has("status") { opening.status = try $0.given.choice("status") }
       return opening
     },
-    Operation(
+    FHIROperation(
       on: "Encounter", takesID: false,
       "Opens an encounter with the patient details that the caller gives. Invalid details do not make it fail.",
-      [.service("service"), Parameter("details", "Patient").optional, Parameter("encounter", "Encounter")]
+      [
+        .service("service"), OperationParameter("details", "Patient").optional,
+        OperationParameter("encounter", "Encounter"),
+      ]
     ) {
       let details =
         try $0.given.all("details") { R4.Patient(json: $0.withoutServerMeta) }.first ?? R4.Patient(unknown: nil)
@@ -50,12 +59,13 @@ extension Operation {
       taking.isValid = { (try? RequestContext.validated($0, .partial)) != nil }
       return taking
     },
-    Operation(
+    FHIROperation(
       on: "Encounter", "Corrects the details of an open call, without changing its place in the queue.",
       [
-        Parameter("complaint").optional, Parameter("location", "Location").optional, Parameter("telephone").optional,
-        Parameter("note").optional,
-        Parameter(
+        OperationParameter("complaint").optional, OperationParameter("location", "Location").optional,
+        OperationParameter("telephone").optional,
+        OperationParameter("note").optional,
+        OperationParameter(
           "scene", "Flag",
           "The Flag must be active, with the code S (safe) or U (unsafe) from \(SceneSafety.system). "
             + "Describe the danger in the code's text."
@@ -68,33 +78,37 @@ extension Operation {
         $0.id, complaint: $0.given.optionalText("complaint"), location: $0.given.optionalResource("location"),
         telephone: $0.given.optionalText("telephone"), note: $0.given.optionalText("note"), scene: scene)
     },
-    Operation(
+    FHIROperation(
       on: "Encounter", "Saves the answers of the triage so far.",
-      [Parameter("response", "QuestionnaireResponse"), .reference("replacing", to: "QuestionnaireResponse").optional]
+      [
+        OperationParameter("response", "QuestionnaireResponse"),
+        .reference("replacing", to: "QuestionnaireResponse").optional,
+      ]
     ) {
       try await RecordTriage(
         $0.id, $0.given.resource("response"), replacing: $0.optionalReference("replacing", to: "QuestionnaireResponse"))
     },
-    Operation(
+    FHIROperation(
       on: "Encounter",
       "Records the triage result and priority. Open tasks that are less urgent are upgraded to that priority.",
-      [Parameter("disposition", "Coding"), priority, Parameter("plan", "CarePlan").optional]
+      [OperationParameter("disposition", "Coding"), priority, OperationParameter("plan", "CarePlan").optional]
     ) {
       try SetDisposition(
         $0.id, $0.given.coding("disposition"), priority: $0.given.priority(in: $0.id.home),
         advice: $0.given.optionalResource("plan"))
     },
-    Operation(on: "Encounter", "Moves an encounter to another status.", [.choice("step", MoveEncounter.Step.self)]) {
+    FHIROperation(on: "Encounter", "Moves an encounter to another status.", [.choice("step", MoveEncounter.Step.self)])
+    {
       try MoveEncounter($0.id, $0.given.choice("step"))
     },
-    Operation(on: "Encounter", "Transfers an encounter to another service.", [.service("service"), reason]) {
+    FHIROperation(on: "Encounter", "Transfers an encounter to another service.", [.service("service"), reason]) {
       try TransferCare($0.id, to: $0.given.service("service"), reason: $0.given.reason)
     },
-    Operation(
+    FHIROperation(
       on: "Encounter", "Ends an encounter. Name the GP practices to notify, or give a reason for sending no message.",
       [
-        Parameter("outcome", "Coding"), Parameter("sendTo", "string", "An ODS code.").times(0, 16),
-        Parameter("suppressed", "string", "Why no message is sent.").optional,
+        OperationParameter("outcome", "Coding"), OperationParameter("sendTo", "string", "An ODS code.").times(0, 16),
+        OperationParameter("suppressed", "string", "Why no message is sent.").optional,
       ]
     ) {
       let message: CloseEncounter.Message =
@@ -102,13 +116,13 @@ extension Operation {
         ? .send(to: try $0.given.all("sendTo", \.string)) : .suppressed(reason: try $0.given.text("suppressed"))
       return try CloseEncounter($0.id, outcome: $0.given.coding("outcome"), message: message)
     },
-    Operation(
+    FHIROperation(
       on: "Encounter",
       "Cancels an encounter. "
         + "If it is a duplicate, its priority, scene danger and details are carried over to the call that is kept.",
       [
         reason, .reference("duplicateOf", to: "Encounter").optional,
-        Parameter(
+        OperationParameter(
           "standDown", "boolean", "Also ends the encounter's waiting tasks and callbacks in the same transaction."
         ).optional,
       ]
@@ -118,13 +132,13 @@ extension Operation {
       cancelling.standsDown = try $0.given.flag("standDown") == true ? true : nil
       return cancelling
     },
-    Operation(on: "Encounter", "Hides an encounter that should never have been recorded.", [reason]) {
+    FHIROperation(on: "Encounter", "Hides an encounter that should never have been recorded.", [reason]) {
       try MarkEnteredInError($0.id, reason: $0.given.reason)
     },
-    Operation(on: "Encounter", "Opens a new encounter that continues an ended one.", [firstStatus]) {
+    FHIROperation(on: "Encounter", "Opens a new encounter that continues an ended one.", [firstStatus]) {
       try ReopenEncounter($0.id, status: $0.given.choice("status", or: .arrived))
     },
-    Operation(
+    FHIROperation(
       on: "Encounter",
       "Links a call to a patient. A reason is required if the call already has an identified patient, or has ended.",
       [.reference("patient", to: "Patient"), reason.optional]
@@ -137,7 +151,7 @@ extension Operation {
         from: .encounter(order.id, near: .england), to: .patient(patient, near: .england), reason: reason)
       return try LinkPatient(encounter: order.id, patient: patient, reason: reason)
     },
-    Operation(
+    FHIROperation(
       on: "Encounter",
       "Finishes an incomplete $linkPatient, by making the call's remaining resources refer to the linked patient.",
       []
@@ -146,28 +160,30 @@ extension Operation {
     },
   ]
 
-  private static let patients: [Operation] = [
-    Operation(on: "Patient", takesID: false, "Registers a patient.", [nation, Parameter("patient", "Patient")]) {
+  private static let patients: [FHIROperation] = [
+    FHIROperation(
+      on: "Patient", takesID: false, "Registers a patient.", [nation, OperationParameter("patient", "Patient")]
+    ) {
       try RegisterPatient(at: $0.given.nation, $0.given.resource("patient"))
     },
-    Operation(
+    FHIROperation(
       AmendPatient.name, on: "Patient", "Replaces a patient's details, as PUT does.",
-      [Parameter("patient", "Patient")]
+      [OperationParameter("patient", "Patient")]
     ) {
       try await $0.writer.amend($0.id, to: $0.given.one("patient") { $0 })
     },
-    Operation(
+    FHIROperation(
       on: "Patient", "Corrects a patient's NHS, CHI or H&C number.",
-      [Parameter("number", "string", "SYSTEM|NUMBER"), Parameter("isVerified", "boolean")]
+      [OperationParameter("number", "string", "SYSTEM|NUMBER"), OperationParameter("isVerified", "boolean")]
     ) {
       order -> CorrectNumber in
       let correction = try CorrectNumber(
-        of: order.id, to: order.given.one("number") { $0.string.flatMap(Search.patientNumber) },
+        of: order.id, to: order.given.one("number") { $0.string.flatMap(SearchDefinition.patientNumber) },
         isVerified: order.given.one("isVerified", \.bool))
       try await order.writer.call.authoriseLiftingRestriction(from: .patient(order.id, near: .england))
       return correction
     },
-    Operation(
+    FHIROperation(
       MergePatients.name, on: "Patient", "Merges this record into another of the same person.",
       [.reference("survivor", to: "Patient")]
     ) {
@@ -179,33 +195,34 @@ extension Operation {
     },
   ]
 
-  private static let allergies: [Operation] = [
-    Operation(
+  private static let allergies: [FHIROperation] = [
+    FHIROperation(
       on: "Patient", "Records an allergy or intolerance.",
-      [Parameter("allergy", "AllergyIntolerance"), .reference("encounter", to: "Encounter").optional]
+      [OperationParameter("allergy", "AllergyIntolerance"), .reference("encounter", to: "Encounter").optional]
     ) {
       try await RecordAllergy(
         $0.given.resource("allergy"), of: $0.id, in: $0.optionalReference("encounter", to: "Encounter"))
     },
-    Operation(
+    FHIROperation(
       on: "AllergyIntolerance", "Ends an allergy, so that prescribers are not warned of it.",
       [.choice("status", EndAllergy.Ending.self), reason]
     ) { try EndAllergy($0.id, as: $0.given.choice("status"), reason: $0.given.reason) },
   ]
 
-  private static let dispatch: [Operation] = [
-    Operation(
+  private static let dispatch: [FHIROperation] = [
+    FHIROperation(
       on: "Encounter",
       "Requests an ambulance from a service in any nation. "
         + "A second request with the same `need` is merged into the open one, and may raise its priority.",
       [
-        .service("service"), priority, Parameter("location", "Location", "Defaults to the call's location.").optional,
-        Parameter(
+        .service("service"), priority,
+        OperationParameter("location", "Location", "Defaults to the call's location.").optional,
+        OperationParameter(
           "need", "string",
           "A label for what is needed. To create a second task for the call, use a new label, such as backup. "
             + "It is stored unencrypted, so put no patient data in it."
         ).optional,
-        Parameter("clockStart", "instant").optional,
+        OperationParameter("clockStart", "instant").optional,
       ]
     ) {
       let service = try $0.given.service("service")
@@ -215,7 +232,7 @@ extension Operation {
       request.need = try $0.given.optionalText("need") ?? request.need
       return request
     },
-    Operation(on: "Task", "Claims a task in the dispatch queue for a limited time.", claim) {
+    FHIROperation(on: "Task", "Claims a task in the dispatch queue for a limited time.", claim) {
       var claim = try ClaimTask($0.id, holder: $0.given.text("holder"))
       claim.seconds = try $0.given.seconds ?? claim.seconds
       let request = $0.writer.request
@@ -223,23 +240,25 @@ extension Operation {
         of: claim.task, by: request.agent, at: request.at, timeout: request.deadline / 2)
       return claim
     },
-    Operation(on: "Task", "Releases the claim on a task.", [lease]) { try ReleaseTask($0.id, lease: $0.given.lease) },
-    Operation(
+    FHIROperation(on: "Task", "Releases the claim on a task.", [lease]) {
+      try ReleaseTask($0.id, lease: $0.given.lease)
+    },
+    FHIROperation(
       on: "Task", "Allocates a unit to a task. To allocate the lead unit, claim the task first and pass its `lease`.",
       [unit, .choice("part", AllocateUnit.Part.self).optional, lease.optional]
     ) {
       try AllocateUnit($0.given.unit, to: $0.id, as: $0.given.choice("part", or: .lead), lease: $0.given.optionalLease)
     },
-    Operation(on: "Task", "Updates a unit's status.", [unit, .choice("status", UnitStatus.self)]) {
+    FHIROperation(on: "Task", "Updates a unit's status.", [unit, .choice("status", UnitStatus.self)]) {
       try UpdateUnitStatus($0.given.unit, on: $0.id, $0.given.choice("status"))
     },
-    Operation(on: "Task", "Makes a task more urgent.", [priority, reason]) {
+    FHIROperation(on: "Task", "Makes a task more urgent.", [priority, reason]) {
       try UpgradePriority(of: $0.id, to: $0.given.priority(in: $0.id.home), reason: $0.given.reason)
     },
-    Operation(on: "Task", "Makes a task less urgent.", [priority, reason]) {
+    FHIROperation(on: "Task", "Makes a task less urgent.", [priority, reason]) {
       try DowngradePriority(of: $0.id, to: $0.given.priority(in: $0.id.home), reason: $0.given.reason)
     },
-    Operation(
+    FHIROperation(
       on: "Task",
       "Removes a unit from a task, by default the lead unit. If no unit remains, the task returns to the queue.",
       [reason, unit.optional, lease.optional]
@@ -247,44 +266,49 @@ extension Operation {
       try RejectTask(
         $0.id, reason: $0.given.reason, unit: $0.given.has("unit") ? $0.given.unit : nil, lease: $0.given.optionalLease)
     },
-    Operation(on: "Task", "Cancels a task and frees its units.", [reason]) {
+    FHIROperation(on: "Task", "Cancels a task and frees its units.", [reason]) {
       try StandDown($0.id, reason: $0.given.reason)
     },
-    Operation("mutualAid", on: "Task", "Hands a task to another ambulance service.", [.service("service"), reason]) {
+    FHIROperation("mutualAid", on: "Task", "Hands a task to another ambulance service.", [.service("service"), reason])
+    {
       try await $0.writer.store.mutualAid(
         MutualAid($0.id, to: $0.given.service("service"), reason: $0.given.reason), as: $0.writer.request)
     },
   ]
 
-  private static let callbacks: [Operation] = [
-    Operation(on: "Encounter", "Asks a clinician to call back.", [.service("provider"), priority, due.optional]) {
+  private static let callbacks: [FHIROperation] = [
+    FHIROperation(on: "Encounter", "Asks a clinician to call back.", [.service("provider"), priority, due.optional]) {
       let provider = try $0.given.service("provider")
       return try RequestCallback(
         for: $0.id, by: provider, $0.given.priority(in: provider.nation), due: $0.given.instant("due"))
     },
-    Operation(on: "Task", "Claims a callback for a limited time.", claim) {
+    FHIROperation(on: "Task", "Claims a callback for a limited time.", claim) {
       var claim = try ClaimCallback($0.id, holder: $0.given.text("holder"))
       claim.seconds = try $0.given.seconds ?? claim.seconds
       return claim
     },
-    Operation(on: "Task", "Completes a callback, and records its outcome.", [lease, Parameter("outcome")]) {
+    FHIROperation(on: "Task", "Completes a callback, and records its outcome.", [lease, OperationParameter("outcome")])
+    {
       try CompleteCallback($0.id, lease: $0.given.lease, outcome: $0.given.text("outcome"))
     },
-    Operation(on: "Task", "Returns a callback to the queue for another attempt.", [lease, due, reason]) {
+    FHIROperation(on: "Task", "Returns a callback to the queue for another attempt.", [lease, due, reason]) {
       try PutBackCallback($0.id, lease: $0.given.lease, due: $0.given.due, reason: $0.given.reason)
     },
-    Operation(on: "Task", "Moves a callback to another service of the same nation.", [.service("provider"), reason]) {
+    FHIROperation(
+      on: "Task", "Moves a callback to another service of the same nation.", [.service("provider"), reason]
+    ) {
       try MoveCallback($0.id, to: $0.given.service("provider"), reason: $0.given.reason)
     },
-    Operation(on: "Task", "Cancels a callback.", [reason]) { try CancelCallback($0.id, reason: $0.given.reason) },
+    FHIROperation(on: "Task", "Cancels a callback.", [reason]) { try CancelCallback($0.id, reason: $0.given.reason) },
   ]
 
-  private static let bookings: [Operation] = [
-    Operation(
+  private static let bookings: [FHIROperation] = [
+    FHIROperation(
       on: "Slot", takesID: false, "Publishes slots for booking.",
       [
-        nation, .reference("schedule", to: "Schedule").optional, Parameter("newSchedule", "Schedule").optional,
-        Parameter("times", "Period", "One slot's times. Both `start` and `end` must be FHIR instants.").times(1, 128),
+        nation, .reference("schedule", to: "Schedule").optional, OperationParameter("newSchedule", "Schedule").optional,
+        OperationParameter("times", "Period", "One slot's times. Both `start` and `end` must be FHIR instants.").times(
+          1, 128),
       ]
     ) {
       let plan: PublishSlots.Plan =
@@ -296,14 +320,14 @@ extension Operation {
       }
       return try PublishSlots(at: $0.given.nation, of: plan, times)
     },
-    Operation(on: "Slot", "Withdraws a free slot, so that it cannot be booked.", [reason]) {
+    FHIROperation(on: "Slot", "Withdraws a free slot, so that it cannot be booked.", [reason]) {
       try WithdrawSlot($0.id, reason: $0.given.reason)
     },
-    Operation(
+    FHIROperation(
       on: "Slot", "Books a slot for an encounter or a patient.",
       [
         .reference("encounter", to: "Encounter").optional, .reference("patient", to: "Patient").optional,
-        Parameter("appointment", "Appointment").optional, despiteDeath,
+        OperationParameter("appointment", "Appointment").optional, despiteDeath,
       ]
     ) {
       var booking = try await BookAppointment(
@@ -313,17 +337,17 @@ extension Operation {
       booking.despiteDeath = try $0.given.flag("despiteDeath") == true ? true : nil
       return booking
     },
-    Operation(
+    FHIROperation(
       RebookAppointment.name, on: "Appointment", "Moves a booking to another slot.",
       [.reference("slot", to: "Slot"), reason]
     ) {
       try await $0.writer.store.rebook(
         RebookAppointment($0.id, to: $0.reference("slot", to: "Slot"), reason: $0.given.reason), as: $0.writer.request)
     },
-    Operation(on: "Appointment", "Cancels a booking and frees its slot.", [reason]) {
+    FHIROperation(on: "Appointment", "Cancels a booking and frees its slot.", [reason]) {
       try CancelAppointment($0.id, reason: $0.given.reason)
     },
-    Operation(
+    FHIROperation(
       on: "Appointment", "Records whether the patient attended.",
       [.choice("attendance", MarkAttendance.Attendance.self)]
     ) {
@@ -331,14 +355,14 @@ extension Operation {
     },
   ]
 
-  private static let prescribing: [Operation] = [
-    Operation(
+  private static let prescribing: [FHIROperation] = [
+    FHIROperation(
       on: "Encounter",
       "Issues a prescription, and warns of active allergies. A prescription number can be used only once.",
       [
-        Parameter("number"), .choice("form", PrescriptionForm.self),
-        Parameter("items", "MedicationRequest").times(1, 4),
-        Parameter("pharmacy", "string", "An ODS code.").optional, despiteDeath,
+        OperationParameter("number"), .choice("form", PrescriptionForm.self),
+        OperationParameter("items", "MedicationRequest").times(1, 4),
+        OperationParameter("pharmacy", "string", "An ODS code.").optional, despiteDeath,
       ]
     ) {
       var issue = try IssuePrescription(
@@ -347,12 +371,12 @@ extension Operation {
       issue.despiteDeath = try $0.given.flag("despiteDeath") == true ? true : nil
       return issue
     },
-    Operation(
+    FHIROperation(
       on: "MedicationRequest", "Records that a prescription item was dispensed.",
       [
-        Parameter("pharmacy", "string", "An ODS code."),
-        Parameter("isWhole", "boolean", "False for a partial supply. The default is true.").optional,
-        Parameter("quantity", "Quantity", "The quantity dispensed this time: a value, and optionally a unit.")
+        OperationParameter("pharmacy", "string", "An ODS code."),
+        OperationParameter("isWhole", "boolean", "False for a partial supply. The default is true.").optional,
+        OperationParameter("quantity", "Quantity", "The quantity dispensed this time: a value, and optionally a unit.")
           .optional,
       ]
     ) {
@@ -363,16 +387,16 @@ extension Operation {
       }.first
       return dispense
     },
-    Operation(
+    FHIROperation(
       on: "MedicationDispense",
       "Marks a dispense as entered in error. This does not reopen a prescription item that has ended.", [reason]
     ) {
       try RecordDispense.Voiding($0.id, reason: $0.given.reason)
     },
-    Operation(on: "MedicationRequest", "Cancels the whole prescription.", [reason]) {
+    FHIROperation(on: "MedicationRequest", "Cancels the whole prescription.", [reason]) {
       try CancelPrescription($0.id, reason: $0.given.reason)
     },
-    Operation(
+    FHIROperation(
       on: "MedicationRequest",
       "Cancels one prescription item, or its undispensed remainder. Other items are not affected.", [reason]
     ) {
@@ -380,19 +404,19 @@ extension Operation {
     },
   ]
 
-  private static let messages: [Operation] = [
-    Operation(on: "Communication", "Claims a message in the outbox for sending.", claim) {
+  private static let messages: [FHIROperation] = [
+    FHIROperation(on: "Communication", "Claims a message in the outbox for sending.", claim) {
       var claim = try ClaimMessage($0.id, holder: $0.given.text("holder"))
       claim.seconds = try $0.given.seconds ?? claim.seconds
       return claim
     },
-    Operation(on: "Communication", "Records that the message was delivered.", [lease]) {
+    FHIROperation(on: "Communication", "Records that the message was delivered.", [lease]) {
       try AcknowledgeMessage($0.id, lease: $0.given.lease)
     },
-    Operation(on: "Communication", "Returns a message to the outbox for another attempt.", [lease, due]) {
+    FHIROperation(on: "Communication", "Returns a message to the outbox for another attempt.", [lease, due]) {
       try PutBackMessage($0.id, lease: $0.given.lease, due: $0.given.due)
     },
-    Operation(on: "Communication", "Stops sending a message.", [reason]) {
+    FHIROperation(on: "Communication", "Stops sending a message.", [reason]) {
       try GiveUpMessage($0.id, reason: $0.given.reason)
     },
   ]

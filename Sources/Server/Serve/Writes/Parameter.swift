@@ -3,7 +3,7 @@ import QuartetEncounters
 import QuartetJSON
 
 /// Describes one input or output of an operation.
-struct Parameter: Sendable {
+struct OperationParameter: Sendable {
   let name: String
   /// A FHIR type, such as `string`, `Reference` or `Patient`.
   let type: String
@@ -18,18 +18,24 @@ struct Parameter: Sendable {
     self.documentation = documentation
   }
 
-  static func reference(_ name: String, to type: String) -> Parameter { Parameter(name, "Reference", "\(type)/ID") }
-  static func service(_ name: String) -> Parameter { Parameter(name, "string", "NATION/ODS, such as england/RX6") }
+  static func reference(_ name: String, to type: String) -> OperationParameter {
+    OperationParameter(name, "Reference", "\(type)/ID")
+  }
+  static func service(_ name: String) -> OperationParameter {
+    OperationParameter(name, "string", "NATION/ODS, such as england/RX6")
+  }
 
-  static func choice<Choice: CaseIterable & RawRepresentable<String>>(_ name: String, _: Choice.Type) -> Parameter {
-    var parameter = Parameter(name, "code", Choice.allCases.map(\.rawValue).joined(separator: ", "))
+  static func choice<Choice: CaseIterable & RawRepresentable<String>>(_ name: String, _: Choice.Type)
+    -> OperationParameter
+  {
+    var parameter = OperationParameter(name, "code", Choice.allCases.map(\.rawValue).joined(separator: ", "))
     parameter.codes = Choice.allCases.map(\.rawValue)
     return parameter
   }
 
-  var optional: Parameter { times(0, 1) }
+  var optional: OperationParameter { times(0, 1) }
 
-  func times(_ min: Int, _ max: Int) -> Parameter {
+  func times(_ min: Int, _ max: Int) -> OperationParameter {
     var parameter = self
     (parameter.min, parameter.max) = (min, max)
     return parameter
@@ -51,7 +57,7 @@ struct Parameter: Sendable {
 
 extension JSONValue {
   /// Returns a Parameters resource, given the values of each output.
-  static func parameters(_ outputs: [Parameter], _ values: [[JSONValue]]) -> JSONValue {
+  static func parameters(_ outputs: [OperationParameter], _ values: [[JSONValue]]) -> JSONValue {
     let parameters: [JSONValue] = zip(outputs, values).flatMap { output, values in
       values.map { .object([JSONMember("name", .string(output.name)), JSONMember(output.member, $0)]) }
     }
@@ -61,31 +67,34 @@ extension JSONValue {
 
 /// The result of an operation as FHIR parameters.
 protocol OperationOutput: RecordedResult {
-  static var outputs: [Parameter] { get }
+  static var outputs: [OperationParameter] { get }
   /// The values of each output, in the order of ``outputs``.
   var values: [[JSONValue]] { get }
 }
 
 extension VersionedID: OperationOutput {
-  static var outputs: [Parameter] { outputs(called: "resource") }
+  static var outputs: [OperationParameter] { outputs(called: "resource") }
   var values: [[JSONValue]] { [[link], [.integer(version)]] }
 
   fileprivate var link: JSONValue { ["reference": .string(reference)] }
-  fileprivate static func outputs(called name: String) -> [Parameter] {
-    [Parameter(name, "Reference"), Parameter("version", "integer", "The version of '\(name)' after the operation.")]
+  fileprivate static func outputs(called name: String) -> [OperationParameter] {
+    [
+      OperationParameter(name, "Reference"),
+      OperationParameter("version", "integer", "The version of '\(name)' after the operation."),
+    ]
   }
 }
 
 extension Written: OperationOutput {
-  static var outputs: [Parameter] { [Parameter("resource", "Reference").times(0, .max)] }
+  static var outputs: [OperationParameter] { [OperationParameter("resource", "Reference").times(0, .max)] }
   var values: [[JSONValue]] { [resources.map(\.link)] }
 }
 
 extension Arranged: OperationOutput {
-  static var outputs: [Parameter] {
+  static var outputs: [OperationParameter] {
     VersionedID.outputs(called: "encounter") + [
-      Parameter("task", "Reference").optional, Parameter("made", "Reference").times(0, .max),
-      Parameter(
+      OperationParameter("task", "Reference").optional, OperationParameter("made", "Reference").times(0, .max),
+      OperationParameter(
         "wasMerged", "boolean", "True if the request was merged into an open one instead of creating a second."),
     ]
   }
@@ -97,22 +106,25 @@ extension Arranged: OperationOutput {
 }
 
 extension Claimed: OperationOutput {
-  static var outputs: [Parameter] {
-    VersionedID.outputs(called: "resource") + [Parameter("lease", "integer"), Parameter("until", "instant")]
+  static var outputs: [OperationParameter] {
+    VersionedID.outputs(called: "resource") + [
+      OperationParameter("lease", "integer"), OperationParameter("until", "instant"),
+    ]
   }
 
   var values: [[JSONValue]] { item.values + [[.integer(lease)], [.string("\(until)")]] }
 }
 
 extension Disposed: OperationOutput {
-  static var outputs: [Parameter] {
+  static var outputs: [OperationParameter] {
     VersionedID.outputs(called: "encounter") + [
-      Parameter("rank", "integer"),
-      Parameter(
+      OperationParameter("rank", "integer"),
+      OperationParameter(
         "wasRaised", "boolean",
         "True if the call was made more urgent than requested. "
           + "A repeat caller gets at least the priority of a callback from a clinician."),
-      Parameter("raisedTask", "Reference", "An open task that was upgraded to the call's new priority.").times(0, .max),
+      OperationParameter("raisedTask", "Reference", "An open task that was upgraded to the call's new priority.").times(
+        0, .max),
     ]
   }
 
@@ -120,16 +132,16 @@ extension Disposed: OperationOutput {
 }
 
 extension Opened: OperationOutput {
-  static var outputs: [Parameter] {
+  static var outputs: [OperationParameter] {
     VersionedID.outputs(called: "encounter") + [
-      Parameter("patient", "Reference"),
-      Parameter(
+      OperationParameter("patient", "Reference"),
+      OperationParameter(
         "repeatCaller", "code",
         "Whether the patient has had at least two earlier calls within 96 hours: `yes`, `no` or `partial`. "
           + "`partial` means that such calls were found but might be about somebody else, so ask the caller."
       ),
-      Parameter("earlier", "Reference").times(0, .max),
-      Parameter(
+      OperationParameter("earlier", "Reference").times(0, .max),
+      OperationParameter(
         "unheard", "code",
         "A nation that could not be fully checked for earlier calls. Ask the caller whether they have called before."
       ).times(0, .max),

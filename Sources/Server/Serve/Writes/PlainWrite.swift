@@ -29,7 +29,7 @@ struct PlainWrite: Sendable {
   /// posted Encounter as a call, and searches the patient's whole record for a conditional create's match.
   var canUseSaveResources: Bool {
     !isPut && SaveResources.types.contains(type)
-      && (condition.isEmpty || SaveResources.Condition(condition, for: type) != nil)
+      && (condition.isEmpty || SaveResources.CreateCondition(condition, for: type) != nil)
   }
 
   init(_ resource: JSONValue, id: ResourceID?, in request: HTTPRequest) throws(Problem) {
@@ -52,7 +52,8 @@ struct PlainWrite: Sendable {
   init(entry: JSONValue, at place: Int) throws(Problem) {
     let given: JSONValue = entry["request"] ?? [:]
     guard let resource = entry["resource"], let type = resource["resourceType"]?.string,
-      Capabilities.types.contains(type), let method = given["method"]?.string, ["POST", "PUT"].contains(method)
+      CapabilityStatementBuilder.types.contains(type), let method = given["method"]?.string,
+      ["POST", "PUT"].contains(method)
     else {
       throw .notServed("a transaction may contain only POSTs and PUTs of resources: send other requests in a batch")
     }
@@ -71,7 +72,7 @@ struct PlainWrite: Sendable {
 
     var request: HTTPRequest = HTTPRequest(
       method: HTTPMethod(method), path: "/", query: url.dropFirst().first.map(String.init))
-    for (member, header) in Batch.conditions {
+    for (member, header) in BatchBundleHandler.conditions {
       if let value = given[member]?.string { request.headers.set(header, value) }
     }
     do { try self.init(resource, id: id, in: request) } catch {

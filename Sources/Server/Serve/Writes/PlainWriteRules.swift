@@ -7,7 +7,7 @@ enum PlainWriteRules {
   /// The types that a plain write can never store. An AuditEvent could be mistaken for an access log entry, and a
   /// Bundle would hide its patients from the restriction check.
   static let unwritableTypes: Set<String> = [
-    AuditEvents.type, "Bundle", "Subscription", R4.MedicationDispense.type, R4.Slot.type,
+    AuditEventEndpoint.type, "Bundle", "Subscription", R4.MedicationDispense.type, R4.Slot.type,
   ]
 
   private static let endedStatuses: Set<String> = [
@@ -63,7 +63,7 @@ enum PlainWriteRules {
   }
 
   private static func advice(_ what: String, _ operations: String...) -> String {
-    let routes: [String] = Operation.all.filter { operations.contains($0.name) }.map(\.route)
+    let routes: [String] = FHIROperation.all.filter { operations.contains($0.name) }.map(\.route)
     return "\(what) must be created with the operation \(routes.joined(separator: " or "))"
   }
 }

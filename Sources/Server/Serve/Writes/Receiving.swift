@@ -56,7 +56,7 @@ extension FHIRWriter {
   private func attempt(_ writes: [PlainWrite], _ given: [FHIRTransactionEntry], doubts: [[String]]) async throws
     -> SaveResult
   {
-    var lookups: ArraySlice<SenderLookup> = try await call.cluster.lookUp(
+    var lookups: ArraySlice<SenderLookupResult> = try await call.cluster.lookUp(
       given.compactMap(\.name), of: call.sender, needsAllNations: true, timeout: call.timeout / 2)[...]
     var entries: [FHIRTransactionEntry] = try Problem.forEach(of: writes) { write, place in
       try matching(given[place], write, given[place].name == nil ? nil : lookups.popFirst())
@@ -83,7 +83,7 @@ extension FHIRWriter {
   }
 
   private func plan(_ writes: [PlainWrite], _ entries: [FHIRTransactionEntry]) async throws -> ReceiveResources {
-    var planner: TransactionPlanner<GuardedKeyspace> = try await TransactionPlanner(
+    var planner: TransactionPlanner<PermissionCheckedKeyspace> = try await TransactionPlanner(
       entries, of: request, base: call.base, store: store, directory: call.cluster)
     return try planner.operation(for: writes.map(\.arguments), secrets: store.secrets)
   }
@@ -102,10 +102,10 @@ extension FHIRWriter {
     {
       guard let patient, !new.contains(patient) else { continue }
       for (type, places) in Dictionary(grouping: places, by: { entries[$0].type }) {
-        var lookups: [SourceID?: SenderLookup] = [:]
+        var lookups: [SourceID?: SenderLookupResult] = [:]
         for (id, json) in try await record(of: locate(R4.Patient.type, patient), type) where !json.isEnteredInError {
           for name in Set(call.sender.names(ofIdentifiersIn: json)) {
-            lookups[name, default: SenderLookup()].matches.append(SenderLookup.Match(id))
+            lookups[name, default: SenderLookupResult()].matches.append(SenderLookupResult.Match(id))
           }
         }
         for place in places {
@@ -153,7 +153,7 @@ extension FHIRWriter {
     entry.fullURL = write.fullURL
     entry.replaces = write.isPut
     entry.isConditionalCreate = !write.isPut && !write.condition.isEmpty
-    if case .identifier(let system?, let value) = SaveResources.Condition(write.condition),
+    if case .identifier(let system?, let value) = SaveResources.CreateCondition(write.condition),
       let scheme = PatientNumber.Scheme(system: system), (try? PatientNumber(value, as: scheme)) == nil,
       entry.isConditionalCreate, R4.Patient(json: json)?.numbers.isEmpty == false
     {
@@ -175,8 +175,8 @@ extension FHIRWriter {
   private func name(of write: PlainWrite) throws(Problem) -> SourceID? {
     if let id = write.id { return call.sender.name(write.type, id: id.text) }
     guard !write.condition.isEmpty else { return nil }
-    let parsed: SaveResources.Condition? =
-      SaveResources.Condition(write.condition, for: write.type) ?? SaveResources.Condition(write.condition)
+    let parsed: SaveResources.CreateCondition? =
+      SaveResources.CreateCondition(write.condition, for: write.type) ?? SaveResources.CreateCondition(write.condition)
     switch parsed {
     case nil, .identifier(nil, _): throw .notServed("the only supported condition is 'identifier=SYSTEM|VALUE'")
     case let condition? where !condition.isMet(by: write.resource):
@@ -190,7 +190,8 @@ extension FHIRWriter {
 
   /// Applies FHIR R4's rules for updates and conditional writes to the result of looking up the entry's id or
   /// identifier.
-  private func matching(_ given: FHIRTransactionEntry, _ write: PlainWrite, _ lookup: SenderLookup?) throws(Problem)
+  private func matching(_ given: FHIRTransactionEntry, _ write: PlainWrite, _ lookup: SenderLookupResult?)
+    throws(Problem)
     -> FHIRTransactionEntry
   {
     var entry: FHIRTransactionEntry = given

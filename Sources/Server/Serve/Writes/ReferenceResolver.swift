@@ -25,7 +25,7 @@ struct ReferenceResolver: Sendable {
   /// A cache of the resolved target of each conditional reference.
   private var targets: [String: String] = [:]
   /// The lookup results for the caller's own ids and identifiers that occur in references.
-  private var own: [SourceID: SenderLookup] = [:]
+  private var own: [SourceID: SenderLookupResult] = [:]
   /// A cache of the patient's stored resources by type, against which conditions are matched.
   private var records: [String: [Found]] = [:]
 
@@ -143,7 +143,7 @@ struct ReferenceResolver: Sendable {
 
   /// Finds the resource that matches a condition by scanning the patient's record, because there is no general index of
   /// identifiers.
-  private mutating func match(_ type: String, _ condition: SaveResources.Condition, alsoWithdrawn: Bool = false)
+  private mutating func match(_ type: String, _ condition: SaveResources.CreateCondition, alsoWithdrawn: Bool = false)
     async throws -> ResourceID?
   {
     guard let patient else { return nil }
@@ -167,7 +167,7 @@ struct ReferenceResolver: Sendable {
       ]
     }
     let names = Array(Set(references.compactMap(ownName)))
-    guard names.count <= SenderLookup.namesMax else { throw SenderLookup.tooMany }
+    guard names.count <= SenderLookupResult.namesMax else { throw SenderLookupResult.tooMany }
     own = Dictionary(uniqueKeysWithValues: zip(names, try await writer.call.lookUp(names)))
   }
 
@@ -184,8 +184,8 @@ struct ReferenceResolver: Sendable {
       // Return nil for conditional references that are resolved in other ways. A national patient number is looked up
       // among all patients. An identifier of an encounter or finding is searched for in the patient's record.
       let condition = (try? FHIRWriter.condition(query)) ?? []
-      guard !SaveResources.types.contains(type) || SaveResources.Condition(condition, for: type) == nil,
-        case .identifier(let system?, let value) = SaveResources.Condition(condition)
+      guard !SaveResources.types.contains(type) || SaveResources.CreateCondition(condition, for: type) == nil,
+        case .identifier(let system?, let value) = SaveResources.CreateCondition(condition)
       else { return nil }
       return sender.name(type, system: system, value: value)
     default: return nil
@@ -253,7 +253,7 @@ struct ReferenceResolver: Sendable {
       if let own = try ownTarget(of: stated) { return own }
       // If the reference's query is not supported, return the reference unchanged. `SaveResources` later rejects such a
       // reference in a resource's subject or encounter field.
-      guard let condition = SaveResources.Condition((try? FHIRWriter.condition(query)) ?? [], for: type) else {
+      guard let condition = SaveResources.CreateCondition((try? FHIRWriter.condition(query)) ?? [], for: type) else {
         return text
       }
       if case .number(let number) = condition { return try await reference(toPatientWith: number, at: submission.type) }
@@ -292,7 +292,7 @@ struct ReferenceResolver: Sendable {
   }
 
   private mutating func reference(toPatientWith number: PatientNumber, at path: String) async throws -> String {
-    if let place = submissions.firstIndex(where: { SaveResources.Condition.number(number).isMet(by: $0.json) }) {
+    if let place = submissions.firstIndex(where: { SaveResources.CreateCondition.number(number).isMet(by: $0.json) }) {
       return SaveResources.link(toEntry: place)
     }
     if let known = subjects[number] { return known }
@@ -310,12 +310,12 @@ extension FHIRWriter {
         (ResourceID($0.id.text, at: $0.nation) ?? $0.id, $0.json)
       }
     }
-    let names = try await store.encounters(of: patient, limit: Page.rowsMax, timeout: timeout).map {
+    let names = try await store.encounters(of: patient, limit: PagingParameters.rowsMax, timeout: timeout).map {
       (type, $0.encounter)
     }
     var found: [ReferenceResolver.Found] = []
-    for start in stride(from: 0, to: names.count, by: Page.countMax) {
-      let some = Array(names[start...].prefix(Page.countMax))
+    for start in stride(from: 0, to: names.count, by: PagingParameters.countMax) {
+      let some = Array(names[start...].prefix(PagingParameters.countMax))
       found += try await store.current(some, timeout: timeout).map { ($0.name.id, $0.json) }
     }
     return found

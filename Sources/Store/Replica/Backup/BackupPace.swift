@@ -8,7 +8,7 @@ package import QuartetWire
 /// One job is under way at a time, so a disk that hangs holds up nothing but the backups.
 package struct BackupPace: Sendable {
   /// Describes the state that one replica offers to a backup.
-  package struct Source: Sendable {
+  package struct ReplicaSource: Sendable {
     package var group: GroupID
     package var keyspace: String
     /// Whether the state may be backed up. False while it is empty, possibly wrong or out of service.
@@ -34,13 +34,13 @@ package struct BackupPace: Sendable {
 
   /// One unit of backup work for one keyspace.
   package struct Task: Sendable {
-    package var source: Source
+    package var source: ReplicaSource
     /// Whether this is a scheduled run. If false, the task only continues a backup that has a backlog.
     package var isDue = true
     package var renewal: FullBackupReason?
     package var digests: [StateDigest] = []
 
-    package init(_ source: Source) { self.source = source }
+    package init(_ source: ReplicaSource) { self.source = source }
   }
 
   /// The progress of one keyspace's backup after a task.
@@ -105,7 +105,7 @@ package struct BackupPace: Sendable {
   package var isSettled: Bool { !isWorking && due > started }
 
   /// Call this if ``hasWork(at:)`` is true, and ``finish(_:problem:)`` when the tasks are done.
-  package mutating func begin(_ sources: [Source], at now: Moment) -> [Task] {
+  package mutating func begin(_ sources: [ReplicaSource], at now: Moment) -> [Task] {
     let isDue = now >= due
     if isDue { due = now + pause(for: sources, at: now) }
     isWorking = true
@@ -124,7 +124,7 @@ package struct BackupPace: Sendable {
 
   /// Returns the time until the next run. Shortly after startup the pause is shorter, so that a keyspace that was not
   /// ready need not wait a whole interval for its first backup.
-  private func pause(for sources: [Source], at now: Moment) -> Interval {
+  private func pause(for sources: [ReplicaSource], at now: Moment) -> Interval {
     let lacksFirstCopy = sources.contains { progress[$0.group]?.asOf == nil }
     let isStarting = problem.isEmpty && lacksFirstCopy && now - started < interval
     return isStarting ? min(interval, Self.startingPause) : interval
@@ -132,7 +132,7 @@ package struct BackupPace: Sendable {
 
   /// Forces a new full backup if the state has been rebuilt. The old state was wrong, so its backup and digests must
   /// not be used further.
-  private mutating func noteRebuilds(of source: Source) {
+  private mutating func noteRebuilds(of source: ReplicaSource) {
     let wasRebuilt = source.rebuilds != rebuilds[source.group, default: 0]
     rebuilds[source.group] = source.rebuilds
     guard wasRebuilt else { return }
@@ -142,7 +142,7 @@ package struct BackupPace: Sendable {
   }
 
   /// Builds the task for a source, and moves any pending request for a new full backup into that task.
-  private mutating func takeTask(for source: Source, isDue: Bool) -> Task {
+  private mutating func takeTask(for source: ReplicaSource, isDue: Bool) -> Task {
     var task = Task(source)
     task.isDue = isDue
     task.digests = digests[source.group] ?? []
@@ -160,7 +160,7 @@ package struct BackupPace: Sendable {
   /// Returns the last revision of the group that has been copied to the backup.
   package func copied(_ group: GroupID) -> Revision { progress[group]?.copied ?? .zero }
 
-  package func status(of sources: [Source], at now: Moment) -> BackupStatus {
+  package func status(of sources: [ReplicaSource], at now: Moment) -> BackupStatus {
     var status = BackupStatus()
     status.problem = problem
     status.keyspaces = sources.map { source in

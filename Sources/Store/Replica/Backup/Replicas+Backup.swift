@@ -2,9 +2,9 @@ package import QuartetBase
 import QuartetRaft
 
 extension Replicas {
-  package func backupSources(at now: Moment) -> [BackupPace.Source] {
+  package func backupSources(at now: Moment) -> [BackupPace.ReplicaSource] {
     groups.indices.map { slot in
-      var source = BackupPace.Source(group: groups[slot].group, keyspace: groups[slot].keyspace)
+      var source = BackupPace.ReplicaSource(group: groups[slot].group, keyspace: groups[slot].keyspace)
       source.isSound = availability(slot).allows([.export, .communicate]) && groups[slot].applied > .genesis
       source.asOf = backupBasis(slot, at: now)
       source.rebuilds = groups[slot].rebuilds.count

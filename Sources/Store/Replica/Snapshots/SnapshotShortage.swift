@@ -3,7 +3,7 @@ import QuartetRaft
 import QuartetWire
 
 /// A disk that has no room for a snapshot, or soon will have none.
-package struct SnapshotShortage: Hashable, Sendable {
+package struct SnapshotSpaceShortage: Hashable, Sendable {
   package let keyspace: String
   /// The node whose disk lacks space.
   package let node: NodeID
@@ -17,7 +17,7 @@ package struct SnapshotShortage: Hashable, Sendable {
 /// sender's and the receiver's disk.
 extension Replicas {
   /// The shortages that block snapshots to this node's followers, plus an early warning about its own disk.
-  package var snapshotShortages: [SnapshotShortage] {
+  package var snapshotShortages: [SnapshotSpaceShortage] {
     let blocked = groups.indices.flatMap { slot in
       let raft = groups[slot].raft
       let behindLog = raft.progress.filter { $0.lastContact != nil && $0.match + 1 < raft.firstIndex }
@@ -30,12 +30,12 @@ extension Replicas {
   }
 
   /// Returns nil if a snapshot for `peer` fits on both disks, as far as they have been measured.
-  func snapshotShortage(_ slot: Int, for peer: ReplicaID) -> SnapshotShortage? {
+  func snapshotShortage(_ slot: Int, for peer: ReplicaID) -> SnapshotSpaceShortage? {
     guard let receiver = node(slot, peer) else { return nil }
     let needed = snapshotBytes(slot)
-    func shortage(on node: NodeID, free: UInt64?) -> SnapshotShortage? {
+    func shortage(on node: NodeID, free: UInt64?) -> SnapshotSpaceShortage? {
       guard let free, free < needed else { return nil }
-      return SnapshotShortage(
+      return SnapshotSpaceShortage(
         keyspace: groups[slot].keyspace, node: node, needed: needed, free: free, waiting: receiver)
     }
     let needsNewCopy = groups[slot].sending == nil
@@ -45,7 +45,7 @@ extension Replicas {
 
   /// An early warning, given when free space falls below 125 % of the largest snapshot. That leaves time to enlarge the
   /// disk.
-  private var predictedShortage: SnapshotShortage? {
+  private var predictedShortage: SnapshotSpaceShortage? {
     let replicated = groups.indices.filter { groups[$0].raft.configuration.members.count > 1 }
     guard let free = disk.free, let largest = replicated.max(by: { snapshotBytes($0) < snapshotBytes($1) }) else {
       return nil
@@ -53,7 +53,7 @@ extension Replicas {
     let needed = snapshotBytes(largest)
     let isUnderWay = groups[largest].sending != nil || groups[largest].receiving != nil
     guard !isUnderWay, free < needed + needed / 4 else { return nil }
-    return SnapshotShortage(
+    return SnapshotSpaceShortage(
       keyspace: groups[largest].keyspace, node: configuration.node, needed: needed, free: free, waiting: nil)
   }
 

@@ -19,7 +19,7 @@ extension Replicas {
     var query = ChangeQuery(range: asked.range, after: asked.after)
     (query.skip, query.keysOnly, query.wantsPrevious) = (asked.skip, asked.keysOnly, asked.wantsPrevious)
     query.limit = asked.limit
-    let poll = WatchTable.Poll(
+    let poll = WatchTable.PendingLongPoll(
       client: token, caller: caller, arrived: now, due: now + min(asked.wait, WatchTable.waitMax), query: query)
     guard !groups[slot].watches.add(poll, applied: groups[slot].revision) else { return }
     let message =
@@ -88,7 +88,7 @@ extension Replicas {
   }
 
   private func answer(
-    _ slot: Int, _ poll: WatchTable.Poll, _ page: ChangePage, basis: Moment?, at now: Moment,
+    _ slot: Int, _ poll: WatchTable.PendingLongPoll, _ page: ChangePage, basis: Moment?, at now: Moment,
     into effects: inout [ReplicaEffect]
   ) {
     // Check permissions again, because a grant may have been withdrawn while the poll was waiting.

@@ -20,7 +20,7 @@ struct WatchTable: Sendable {
   private static let nearRevisions: UInt64 = 1_024
   private static let forgetAfter = Interval.seconds(5)
 
-  struct Poll: Sendable {
+  struct PendingLongPoll: Sendable {
     let client: ClientToken
     let caller: Caller?
     let arrived: Moment
@@ -38,7 +38,7 @@ struct WatchTable: Sendable {
   /// One read of the state file, shared by polls with the same query.
   struct PendingChangeRead: Sendable {
     let query: ChangeQuery
-    var polls: [Poll]
+    var polls: [PendingLongPoll]
     var isFar = false
     /// A moment at which the state being read was known to be up to date, or nil if there is none.
     var basis: Moment?
@@ -53,7 +53,7 @@ struct WatchTable: Sendable {
     var lastAsked: Moment
     /// The polls that wait for a change in this range. Invariant: each has already received all changes through the
     /// revision `touched`.
-    var held: [Poll] = []
+    var held: [PendingLongPoll] = []
   }
 
   private var watched: [WatchedRange] = []
@@ -72,7 +72,7 @@ struct WatchTable: Sendable {
   var isInUse: Bool { !watched.isEmpty || count > 0 }
 
   /// Adds a poll. Returns false if the limit on polls or watched ranges is reached.
-  mutating func add(_ poll: Poll, applied revision: Revision) -> Bool {
+  mutating func add(_ poll: PendingLongPoll, applied revision: Revision) -> Bool {
     if revision != seen { applied(from: seen, through: revision, changing: nil) }
     let range = poll.query.range
     if places[range] == nil, watched.count >= Self.rangesMax { forget(askedBefore: .never) }
@@ -89,7 +89,7 @@ struct WatchTable: Sendable {
     return true
   }
 
-  private mutating func enqueue(_ poll: Poll) {
+  private mutating func enqueue(_ poll: PendingLongPoll) {
     // Look for an equal query among the last 16 only. Equal queries arrive close together, and a longer search would
     // cost more than a second read.
     if let place = ready.indices.suffix(16).last(where: { ready[$0].query == poll.query }) {
@@ -145,8 +145,8 @@ struct WatchTable: Sendable {
 
   /// Removes and returns the polls that have timed out. Each poll is first advanced past the revisions that are known
   /// not to have changed its key range.
-  mutating func takeDue(at now: Moment) -> [Poll] {
-    var due: [Poll] = []
+  mutating func takeDue(at now: Moment) -> [PendingLongPoll] {
+    var due: [PendingLongPoll] = []
     for place in watched.indices where watched[place].held.contains(where: { $0.due <= now }) {
       for var poll in watched[place].held where poll.due <= now {
         poll.advance(to: seen)
@@ -167,7 +167,7 @@ struct WatchTable: Sendable {
     return due
   }
 
-  private mutating func uncount(_ polls: [Poll]) {
+  private mutating func uncount(_ polls: [PendingLongPoll]) {
     count -= polls.count
     for name in polls.lazy.compactMap(\.caller?.writer.name) {
       let left = counts[name, default: 1] - 1
@@ -183,7 +183,7 @@ struct WatchTable: Sendable {
   }
 
   /// Empties the table. The results of reads that are under way are dropped.
-  mutating func takeAll() -> [Poll] {
+  mutating func takeAll() -> [PendingLongPoll] {
     defer { self = WatchTable() }
     return watched.flatMap(\.held) + (ready + readings.map(\.reading)).flatMap(\.polls)
   }

@@ -14,7 +14,7 @@ import QuartetSQLite
 /// at most 32 links back. Until ``IndexConversion`` has migrated the file, the index `rows_by_key` of all rows is used
 /// instead of `past`.
 final class KeyIndex {
-  enum Form {
+  enum MigrationState {
     /// The file is not migrated, and has only the index `rows_by_key`.
     case allVersions
     /// Migration is in progress. The writer maintains `live`, but it is incomplete and reads do not use it.
@@ -92,7 +92,7 @@ final class KeyIndex {
     }
   }
 
-  let form: Form
+  let form: MigrationState
   private let earlierEntry: Statement
   private let everything: OrderedScan
   private let reads: LiveIndexStatements?

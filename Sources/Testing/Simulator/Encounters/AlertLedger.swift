@@ -25,7 +25,8 @@ struct AlertLedger {
   }
 
   private static let orders: Set<String> = [
-    IssuePrescription.name, RecordDispense.name, BookAppointment.name, RebookAppointment.name, TakeOverBooking.name,
+    IssuePrescription.name, RecordDispense.name, BookAppointment.name, RebookAppointment.name,
+    CreateReplacementBooking.name,
   ]
 
   private var known: AcknowledgedAlerts = AcknowledgedAlerts()

@@ -177,7 +177,7 @@ struct HandOverTests {
   /// The previous release's first handover step. It creates a task that can be claimed at once, without marking the
   /// original task.
   private struct PreviousTakeOver: EncounterOperation {
-    static let name = TakeOverTask.name
+    static let name = CreateReplacementTask.name
     var origin: ResourceID
     var service: Service
     var reason: String

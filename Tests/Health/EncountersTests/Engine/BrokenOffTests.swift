@@ -88,7 +88,7 @@ struct BrokenOffTests {
     let ward = Ward()
     let slots = [try await ward.publishSlots(1)[0], try await ward.publishSlots(1, at: .wales)[0]]
     let old = try await ward.run(BookAppointment(slots[0], for: ward.openCall().encounter.id)).id
-    let new = try await ward.run(TakeOverBooking(origin: old, slot: slots[1])).id
+    let new = try await ward.run(CreateReplacementBooking(origin: old, slot: slots[1])).id
     let patients = [
       try await ward.run(RegisterPatient(at: .england, R4.Patient(unknown: nil))).id,
       try await ward.run(RegisterPatient(at: .scotland, R4.Patient(unknown: nil))).id,

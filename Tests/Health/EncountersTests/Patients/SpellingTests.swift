@@ -244,7 +244,7 @@ struct SpellingTests {
       ("ﬁona", "fiona"),
       ("Ş\u{200D}", "s"), ("٣", "3"), ("李", "李"), ("Α\u{301}ννα", "άννα"), ("НИКОЛАИ\u{306}", "николай"),
     ]
-    for (name, plain) in forms { #expect(Array(NameFolding.plain(name).utf8) == Array(plain.utf8), "\(name)") }
+    for (name, plain) in forms { #expect(Array(NameNormaliser.plain(name).utf8) == Array(plain.utf8), "\(name)") }
   }
 
   @Test("Dates of birth are read day first, unless the year is")

@@ -72,7 +72,7 @@ struct ArchiveFaultTests {
       try await archive.run()
       try await archive.recall(call)
     }
-    let interruption = await #expect(throws: JobInterruption.self) { try await archive.run() }
+    let interruption = await #expect(throws: JobInterruptedError.self) { try await archive.run() }
     #expect((interruption?.cause as? EncounterError)?.code == .leaseLost)
     try await expectWhole()
   }
@@ -80,7 +80,7 @@ struct ArchiveFaultTests {
   @Test("A run deletes nothing once another job has begun, even if no row has changed")
   func fence() async throws {
     ward.beforeDeleting("r/") { try await RetentionJob.run(in: archive.cluster) { _ in } }
-    await #expect(throws: JobInterruption.self) { try await archive.run() }
+    await #expect(throws: JobInterruptedError.self) { try await archive.run() }
     try await expectWhole()
   }
 
@@ -95,7 +95,7 @@ struct ArchiveFaultTests {
         try await fresh.archive.run()
         break
       } catch {
-        if error is JobInterruption { interruptions += 1 }
+        if error is JobInterruptedError { interruptions += 1 }
         try await fresh.expectWhole()
       }
     }
@@ -124,7 +124,7 @@ struct ArchiveFaultTests {
     ward.keyspace(.scotland).intercept(nil)
 
     archive.files.fillUp(atWrite: 2)
-    await #expect(throws: JobInterruption.self) { try await archive.run() }
+    await #expect(throws: JobInterruptedError.self) { try await archive.run() }
     archive.files.makeRoom()
 
     try archive.files.createDirectory("/unmounted")

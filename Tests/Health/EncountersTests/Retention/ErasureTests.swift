@@ -103,7 +103,7 @@ struct ErasureTests {
     let hold = LegalHold(ResourceAddress("Patient", merged, in: .wales), reason: "inquest", user: "", time: Ward.now)
     try await archive.holds.place(hold)
     #expect(await refusal(patient) == .legalHold)
-    await #expect(throws: JobInterruption.self) {
+    await #expect(throws: JobInterruptedError.self) {
       try await archive.cluster.erase(plan, reason: "r", from: archive.storage(), holds: archive.holds)
     }
     try await archive.holds.release(hold)
@@ -112,7 +112,7 @@ struct ErasureTests {
     let call = try await ward.call(of: patient)
     #expect(await refusal(patient) == .conflict)
     try await ward.end(call)
-    await #expect(throws: JobInterruption.self, "the plan did not show this call") {
+    await #expect(throws: JobInterruptedError.self, "the plan did not show this call") {
       try await archive.cluster.erase(plan, reason: "r", from: archive.storage(), holds: archive.holds)
     }
     try await expectOnlyProof(archive.erase(patient))

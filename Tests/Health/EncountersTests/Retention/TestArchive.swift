@@ -28,7 +28,7 @@ struct TestArchive {
     for directory in ["/a", "/b"] { try files.createDirectory(directory) }
   }
 
-  var holds: LegalHolds { LegalHolds(system: system, timeout: Self.patience) }
+  var holds: LegalHoldStore { LegalHoldStore(system: system, timeout: Self.patience) }
 
   /// The cluster as the jobs see it, with the clock advanced by `days`. Requests through `ward` keep their own time.
   var cluster: RetentionClient<LaterKeyspace> {
@@ -116,7 +116,7 @@ struct TestArchive {
   func killed(after commits: Int, _ job: () async throws -> Void) async throws -> Bool {
     try await ward.dying(after: commits) { _ in
       do { try await job() } catch {
-        let cause = (error as? JobInterruption)?.cause ?? error
+        let cause = (error as? JobInterruptedError)?.cause ?? error
         throw cause is QuartetError ? EncounterError(.unavailable, "killed") : cause
       }
     }

@@ -33,7 +33,7 @@ struct KeyIndexTests {
     setup.options.convertedPerSlice = 12
     var store = try setup.created(work.founding)
     _ = try Applier.apply(work.batch(60), to: store)
-    var forms: [KeyIndex.Form] = []
+    var forms: [KeyIndex.MigrationState] = []
     while forms.count(where: { $0 == .live }) < 4 {
       forms.append(try rows(setup).index.form)
       var snapshot: StateSnapshot?

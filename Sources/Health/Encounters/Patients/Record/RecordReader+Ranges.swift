@@ -44,12 +44,12 @@ extension RecordReader {
     _ ranges: ArraySlice<KeyRange>, from keyspace: EncryptedKeyspace<Store>, _ listLimit: (type: String, count: Int)?,
     _ options: ReadOptions
   ) async throws(QuartetError) -> [KeyRange: [KeyValue]] {
-    let results = await withTaskGroup(of: RangeRows.self) { group in
+    let results = await withTaskGroup(of: RangeReadResult.self) { group in
       for range in ranges {
         // Apply the limit only to ranges that list the limited type: `quartet/of/PATIENT/TYPE/` or
         // `ix/enc/ENCOUNTER/TYPE/`.
         let limit: Int? = listLimit.flatMap { range.start.parts.dropFirst(3) == [$0.type, ""] ? $0.count : nil }
-        group.addTask { await RangeRows(range, of: keyspace, limit: limit, options) }
+        group.addTask { await RangeReadResult(range, of: keyspace, limit: limit, options) }
       }
       return await group.reduce(into: []) { $0.append($1) }
     }
@@ -59,7 +59,7 @@ extension RecordReader {
 }
 
 /// The rows of one range, or why they could not be read.
-private struct RangeRows: Sendable {
+private struct RangeReadResult: Sendable {
   let range: KeyRange
   private(set) var rows: [KeyValue] = []
   private(set) var error: QuartetError?
