@@ -32,7 +32,7 @@ enum ServeRoute: CaseIterable, Sendable {
   }
 }
 
-/// The forms of a path below `/fhir/R4`. ``Search`` and ``Operation`` have tables of their own.
+/// The forms of a path below `/fhir/R4`. ``SearchDefinition`` and ``FHIROperation`` have tables of their own.
 enum FHIRRoute: CaseIterable, Sendable {
   case base, type, searchByForm, match, operation, resource, everything, safety, compartment, history, version, unknown
 
