@@ -89,7 +89,7 @@ extension RequestContext {
   }
 
   /// Runs a PUT. Some resource types, such as Task, are meant to be written through FHIR operations. If a PUT of such a
-  /// type is refused, the error message also lists the operations to use instead.
+  /// type is refused with 400, 405 or 409, the error message also lists the operations to use instead.
   private func update(_ type: String, _ id: ResourceID, by writer: FHIRWriter) async throws -> HTTPResponse {
     do { return try await writer.update(type, id) } catch {
       var problem = Problem(error)

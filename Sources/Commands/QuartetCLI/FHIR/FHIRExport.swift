@@ -108,8 +108,8 @@ struct FHIRExport {
     return (parts, gaps)
   }
 
-  /// Records the export in the access log, and returns true if that succeeded. Call it before writing any data, so that
-  /// an interrupted export is logged too.
+  /// Records the export in the access log. Returns false if that fails, or if reads are not logged (`recordsReads`).
+  /// Call it before writing any data, so that an interrupted export is logged too.
   private func record(_ subjects: [Access.Subject], of nations: [Nation], _ client: QuartetClient, _ keys: IndexKeys)
     async throws -> Bool
   {

@@ -10,6 +10,7 @@ extension JSONValue {
   private static let changedElementsMax: Int = 32
 
   /// Returns true if this value contains everything in `stated`, ignoring the order of fields and array elements.
+  /// Returns false if more than `changedElementsMax` elements of an array have no exact match.
   func covers(_ stated: JSONValue) -> Bool {
     if self == stated { return true }
     switch stated {

@@ -57,8 +57,8 @@ package struct BackupPace: Sendable {
     package init() {}
   }
 
-  /// The most digests kept per group. They are only used to compare two nodes' backups, so a few minutes' worth is
-  /// enough.
+  /// The most digests kept per group. They serve as cross-checks, between two nodes' backups and of the rows that a
+  /// restore writes, so a few minutes' worth is enough.
   private static let digestsMax = 1_024
   private static let startingPause = Interval.seconds(1)
 
