@@ -94,7 +94,7 @@ extension ClusterScenarios {
         return errors.contains("england has no quorum (waited 2 s). See 'quartet cluster status'") ? true : nil
       }
       let text = try await interrupt("kv put a b", lab)
-      #expect(text.contains(/--request-id [0-9a-f]{32}/), "\(text)")
+      #expect(text.contains(/--request-id [0-9a-f-]{36} within/), "\(text)")
       let json = try JSONValue(
         parsing: Array(try await interrupt("encounter open --service wales/X26 --json", lab).utf8))
       #expect(json["outcome"] == "unknown" && json["request"]?.string.flatMap { Identifier($0) } != nil)

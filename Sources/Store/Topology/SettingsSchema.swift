@@ -106,7 +106,7 @@ public struct SettingsSchema: Hashable, Sendable, CustomStringConvertible {
         switch knob.absence {
         case .refused(let value): lines.append("\(knob.key) = \(value)")
         case .means(let value): lines.append("#\(knob.key) = \(value)")
-        case .off(let value): lines += Self.comment("Off when absent.") + ["#\(knob.key) = \(value)"]
+        case .off(let value): lines += Self.comment("Not set by default. For example:") + ["#\(knob.key) = \(value)"]
         }
         lines.append("")
       }
