@@ -16,8 +16,8 @@ struct RequestRecordEdit: Sendable {
   /// The resource types that can be created without an existing call.
   ///
   /// Archiving removes the request record that stops a retry from running twice. A request that created one of these
-  /// types therefore leaves a tombstone, which rejects the retry. Other requests need none: they act on a call, and
-  /// fail when they find that it is archived.
+  /// types therefore leaves a tombstone, which rejects the retry, unless its operation is in `openings`. Other requests
+  /// need none: they act on a call, and fail when they find that it is archived.
   private static let independentTypes: Set<String> = [R4.Encounter.type, R4.Slot.type]
   /// The operations that open a call. When archived, their requests need no tombstone to reject a retry: the retry
   /// derives the same Encounter id, and finds the stub that archiving left under that id. Omitting the tombstone
