@@ -59,8 +59,8 @@ public struct Roster: Sendable {
   /// The current members, sorted by name.
   public var members: [NodeRow] { nodes.values.filter { $0.state == .member }.sorted { $0.node.id < $1.node.id } }
 
-  /// The members that vote in the keyspaces without a local quorum. Any other member is a learner of a supplier that is
-  /// being readmitted.
+  /// The members that vote in at least one keyspace that has no local quorum policy. Any other member is still a
+  /// learner, because its supplier is being readmitted.
   public var voters: [NodeRow] {
     members.filter { row in
       groups.values.contains { $0.home == nil && $0.voters.contains(row.node.id) }

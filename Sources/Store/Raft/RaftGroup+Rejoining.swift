@@ -46,7 +46,8 @@ extension RaftGroup {
   /// The voters that have not yet answered this rejoining replica. Empty once it has rejoined.
   public var awaitedVoters: [ReplicaID] {
     guard rejoining.isWaiting, let inquiry = rejoining.inquiry else { return [] }
-    // Omit voters that answered but are still rejoining. They are already running, so an operator need not start them.
+    // `unansweredVoters` leaves out voters that answered but are themselves rejoining. That is intended: they are
+    // already running, so an operator need not start them.
     return inquiry.unansweredVoters.filter { $0 != replica }
   }
 

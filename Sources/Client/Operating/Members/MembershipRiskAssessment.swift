@@ -108,8 +108,8 @@ package struct MembershipRiskAssessment {
         "nothing was changed, because\n" + open.map { "  \($0.value)\n" }.joined()
           + "To proceed anyway, add --accept-loss-of '\(costs.keys.sorted().joined(separator: ", "))'")
     }
-    // Also accept the losses that the operator listed although this command found no risk in them. The leaders make
-    // their own assessment and may find more risks, for example if a node answers but lags.
+    // Pass on everything that the operator listed in `--accept-loss-of`, even if this command saw no need for it. The
+    // leaders make their own assessment and may find more risks, for example if a node answers but lags.
     let possible = members.flatMap { [NamedLoss.node($0.id), .supplier($0.supplier), .nation($0.nation)] }
     return Array(existingLosses.union(costs.keys.compactMap { NamedLoss($0) }))
       + possible.filter { named.contains("\($0)".lowercased()) }

@@ -123,8 +123,9 @@ extension EncounterStore {
 extension StoreResources: CheckedFirst {
   /// Rejects resources that belong to an archived call or reuse the id of an archived resource.
   ///
-  /// The check runs before the import's transaction, which has no room for a comparison on each call. So it can race
-  /// with archiving: a resource that arrives just as its call is being archived is accepted, and stays in the cluster.
+  /// The check runs before the import's transaction. A transaction has a limited number of compares, too few to guard
+  /// every encounter that the batch refers to. So the check can race with archiving: a resource that arrives just as
+  /// its encounter is being archived is accepted, and stays in the cluster.
   func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
   {
     let ids: [Key] = resources.compactMap { json in

@@ -57,7 +57,7 @@ extension PendingTaskChange {
 }
 
 extension R4.Task {
-  /// The changes for other tasks that are stored on this task, oldest first.
+  /// The changes that this task stores on behalf of other tasks, oldest first.
   var requestedChanges: [PendingTaskChange] {
     json.extensions(PendingTaskChange.url).compactMap { PendingTaskChange($0) }
   }
@@ -84,7 +84,8 @@ extension R4.Task {
 }
 
 extension DecisionView {
-  /// Stores a change for `target` on `holder`, which is a task of this nation.
+  /// Records a change that the task `target` must receive. A transaction cannot write to `target`'s nation, so the
+  /// change is stored on `holder`, a task of this nation, from which ``SyncTask`` later copies it.
   mutating func requestChange(of target: ResourceID, to priority: Priority?, reason: String?, on holder: ResourceID)
     throws(DecisionStop)
   {

@@ -89,8 +89,8 @@ struct TaskFeed: Sendable {
 
   private func id(at revision: Revision) -> String { "\(name)@\(revision.rawValue)" }
 
-  /// Returns a heartbeat event. It carries an empty Bundle, because `EventSource` drops events without data, and that
-  /// is harmless to a client that treats it as a change.
+  /// Returns a heartbeat event. It carries an empty Bundle, because `EventSource` drops events without data. A client
+  /// that mistakes the event for a change finds no entries in it.
   private func heartbeat(at revision: Revision) -> [UInt8] {
     Self.event("heartbeat", Array(#"{"resourceType":"Bundle","type":"searchset"}"#.utf8), id: id(at: revision))
   }

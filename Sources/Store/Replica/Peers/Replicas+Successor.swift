@@ -11,9 +11,9 @@ struct Successor: Sendable {
 
 /// Verifies a peer's claim that this node's name belongs to another data directory.
 ///
-/// A node running on a disk from an earlier cluster makes that claim about every node, and the refusal does not name
-/// its cluster. So a node sends its genesis record and cluster metadata before such a refusal, and the receiver acts on
-/// the refusal only if they confirm it.
+/// A peer makes that claim by refusing this node's connection. The claim alone proves nothing, because a peer that runs
+/// on a disk from an earlier cluster refuses every node that way. So the peer first sends its genesis record and
+/// cluster metadata, and this node believes the claim only if those confirm it.
 extension Replicas {
   /// Returns the evidence to send before refusing a peer for having the wrong data directory. A blank peer needs none,
   /// and a peer on protocol 1 cannot decode it.
