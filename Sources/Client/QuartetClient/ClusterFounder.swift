@@ -134,7 +134,7 @@ public struct ClusterFounder: Sendable {
         guard member.store == identity.store else {
           throw .refused(
             "cluster \(genesis.cluster) was bootstrapped with data directory \(member.store) of node '\(identity.node)', which now "
-              + "has \(identity.store): it was wiped or replaced, and joins only as a new member")
+              + "has \(identity.store): it was wiped or replaced, so add it as a new member with 'quartet cluster replace'")
         }
       }
     }

@@ -58,7 +58,7 @@ extension ClusterView {
 
   /// Describes the further failures that every keyspace can tolerate without stopping writes.
   package var marginLine: String {
-    guard let narrowest else { return "nothing: no node reports a keyspace" }
+    guard let narrowest else { return "unknown, because no node reports a keyspace" }
     if narrowest.problem == nil, keyspaces.contains(where: \.isRuledAtHome) {
       // With a local quorum the keyspaces have different voters, so combine the margins of all of them.
       return SurvivalMargin(ofAll: keyspaces.map { $0.standing() }).text

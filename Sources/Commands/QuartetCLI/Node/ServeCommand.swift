@@ -16,12 +16,12 @@ enum ServeCommand {
     discussion: """
       FHIR is at /fhir/R4, and /fhir/R4/metadata says what is served. The board is at /board, and a live picture of \
       the cluster at /cluster. The process stores nothing on disk, and you can run several. Access log records wait \
-      in its memory until written. It has /livez, /readyz and /metrics. It reloads its certificates and its key file \
-      every second. SIGTERM or Ctrl-C stops it.
+      in its memory until written. Monitor it at /livez, /readyz and /metrics. It reloads its certificates and its \
+      key file every second. SIGTERM or Ctrl-C stops it.
 
-      If the cluster has TLS, this process needs a service's certificate with the role serve. Callers then present a \
+      If the cluster has TLS, this process needs a service's certificate with the role 'serve'. Callers then present a \
       certificate or a token, and their own roles apply. To listen on an address other than loopback, it also needs \
-      --http-certificate and your own --index-keys.
+      --http-certificate and a key file (--index-keys), because the default keys are public.
       """,
     options: [
       OptionSpec("--listen", "HOST:PORT", "The listen address. Default 127.0.0.1:7403."),

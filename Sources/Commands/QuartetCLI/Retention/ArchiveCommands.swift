@@ -82,8 +82,9 @@ extension EncounterDesk {
     let cluster: RetentionClient<AnyKeyspace> = try retention()
     if !options.isPlan, try await !cluster.hasArchive() {
       try confirm(
-        "This starts archiving. Quartet 0.4.0 and earlier silently omit archived tasks, medicines and accesses. "
-          + "If the key is lost, so are the archived calls.")
+        "This starts archiving. Services built with Quartet 0.4.0 or earlier will show records without their archived "
+          + "tasks, medicines and access log entries, and give no warning. "
+          + "If the archive's key is lost, so are the archived calls.")
     }
     let show: (@autoclosure () -> String) -> Void = progressLine()
     let report: ArchiveReport = try await resumable {

@@ -76,7 +76,7 @@ extension DecisionView {
 
 extension EncounterWarning {
   private static let backupAdvice: String =
-    "for an additional unit, request an ambulance with a different need, such as 'backup'"
+    "for an additional unit, request another ambulance and set its 'need' to a new label, such as 'backup'"
 
   static func alreadyAssigned(_ task: String) -> EncounterWarning {
     EncounterWarning(

@@ -53,7 +53,7 @@ enum CapabilityStatementBuilder {
             [
               "code": "transaction",
               "documentation":
-                "POSTs and PUTs within one nation. Use operations for open tasks, prescriptions and bookings.",
+                "Takes POSTs and PUTs for one nation. To dispatch, prescribe or book, use the Encounter operations.",
             ],
             ["code": "batch"],
           ],
