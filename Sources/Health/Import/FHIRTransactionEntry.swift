@@ -9,8 +9,8 @@ package struct FHIRTransactionEntry: Sendable {
   /// if there is neither, or if the condition is on an NHS, CHI or H&C number.
   package var name: SourceID?
   /// The stored resource that ``name`` resolves to, if any.
-  package var match: SenderLookupResult.Match?
-  /// All records found when ``name`` was looked up, for detecting a concurrent write. See ``SenderLookupResult/seen``.
+  package var match: ResourcesBySenderID.Match?
+  /// All records found when ``name`` was looked up, for detecting a concurrent write. See ``ResourcesBySenderID/seen``.
   package var seen: Set<ResourceID> = []
   /// True for a PUT.
   package var replaces: Bool = false

@@ -75,7 +75,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     async throws(EncounterError)
   {
     let outside: [Int] = catalogue.names.indices.filter { catalogue.names[$0].node == nil }
-    guard outside.count <= SenderLookupResult.namesMax else { throw SenderLookupResult.tooMany }
+    guard outside.count <= ResourcesBySenderID.namesMax else { throw ResourcesBySenderID.tooMany }
     let given: Int = catalogue.source(named: sender.source)
     let sources: Set<Int> = Set(inputs.map(\.context.source) + [0, given])
     var asked: [Int] = []
@@ -87,14 +87,14 @@ package struct TransactionPlanner<Store: KeyValueStore> {
       }
     }
     let names: [SourceID] = asked.map { sender.name(catalogue.names[$0].type, id: catalogue.names[$0].id) }
-    let found: [SenderLookupResult] = try await directory.lookUp(
+    let found: [ResourcesBySenderID] = try await directory.lookUp(
       names, of: sender, needsAllNations: true, timeout: timeout)
     for (place, lookup) in zip(asked, found) {
       // The lookup also finds a resource whose Quartet id equals the referenced id (`isByStoreID`). Ignore such a match
       // if the reference is under the sender's own base URL, because it then means an id in the sender's system. Also
       // ignore it if it is the only match and the id is all digits: every supplier counts from 1, so it may be a
       // coincidence.
-      let matches: [SenderLookupResult.Match] = lookup.matches.filter {
+      let matches: [ResourcesBySenderID.Match] = lookup.matches.filter {
         !$0.isByStoreID
           || catalogue.names[place].source == given
             && (!catalogue.names[place].id.isBareNumber || lookup.matches.count > 1)
@@ -252,7 +252,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     var homes: Set<Nation> = Set(new.compactMap { HomeNationDetector.taggedHome(of: entries[$0].resource) })
     if homes.isEmpty { homes = Set(new.compactMap(home(ofNew:))) }
     for node in entries.indices where action(of: node) == .replace {
-      let match: SenderLookupResult.Match? = entries[node].match
+      let match: ResourcesBySenderID.Match? = entries[node].match
       if match?.isOwn == true, match?.json?.withSortedMembers == body(of: node).withSortedMembers { continue }
       homes.insert(record(of: node).home ?? .england)
     }

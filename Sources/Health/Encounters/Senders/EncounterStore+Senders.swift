@@ -4,7 +4,7 @@ package import QuartetJSON
 import QuartetModel
 
 /// The stored resources that one sender's id or identifier resolves to.
-package struct SenderLookupResult: Sendable {
+package struct ResourcesBySenderID: Sendable {
   package struct Match: Sendable {
     package let record: ResourceID
     /// The same as `record`, or the surviving patient record if that one was merged.
@@ -45,7 +45,7 @@ extension EncounterStore {
   /// For a nation without a quorum, falls back to a stale read, so that it does not block writes in other nations.
   /// - Parameter needsAllNations: if true, throws when even the stale read of a nation fails.
   package func lookUp(_ names: [SourceID], of sender: ResourceSender, needsAllNations: Bool, timeout: Interval)
-    async throws(EncounterError) -> [SenderLookupResult]
+    async throws(EncounterError) -> [ResourcesBySenderID]
   {
     guard !names.isEmpty else { return [] }
     let ids: [ResourceID?] = names.map { ResourceID($0.id) }
@@ -55,7 +55,7 @@ extension EncounterStore {
     let answers: Answers<[KeyValue?]> = try await inEachNation { (nation) async throws(QuartetError) in
       try await Self.lastKnown(keys, in: watchedStore(of: nation), timeout)
     }
-    var found: [SenderLookupResult] = names.map { _ in SenderLookupResult() }
+    var found: [ResourcesBySenderID] = names.map { _ in ResourcesBySenderID() }
     for (nation, list) in needsAllNations ? try answers.all() : answers.heard {
       let rows: [Key: KeyValue] = Dictionary(uniqueKeysWithValues: zip(keys, list)).compactMapValues(\.self)
       for place in names.indices {
@@ -73,7 +73,7 @@ extension EncounterStore {
     return found
   }
 
-  private func readMatches(in found: inout [SenderLookupResult], _ names: [SourceID], timeout: Interval)
+  private func readMatches(in found: inout [ResourcesBySenderID], _ names: [SourceID], timeout: Interval)
     async throws(EncounterError)
   {
     let all: [(name: Int, match: Int)] = found.indices.flatMap { name in found[name].matches.indices.map { (name, $0) }
@@ -94,7 +94,7 @@ extension EncounterStore {
   }
 }
 
-extension SenderLookupResult {
+extension ResourcesBySenderID {
   fileprivate mutating func keepCurrentMatches(of name: SourceID, _ sender: ResourceSender) {
     var kept: [Match] = []
     for match in matches {

@@ -11,7 +11,7 @@ extension RequestContext {
 
   /// Looks up the caller's own ids and identifiers. This uses the server's permissions, which is safe because the
   /// caller learns only what it wrote itself.
-  func lookUp(_ names: [SourceID]) async throws -> [SenderLookupResult] {
+  func lookUp(_ names: [SourceID]) async throws -> [ResourcesBySenderID] {
     try await cluster.lookUp(names, of: sender, needsAllNations: false, timeout: min(timeout / 2, .seconds(1)))
   }
 
@@ -22,7 +22,7 @@ extension RequestContext {
   }
 }
 
-extension SenderLookupResult {
+extension ResourcesBySenderID {
   func onlyMatch(of type: String) throws(Problem) -> Match? {
     guard matches.count > 1 else { return matches.first }
     let names: String = matches.map { "\(type)/\($0.record)" }.joined(separator: ", ")

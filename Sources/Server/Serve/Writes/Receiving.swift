@@ -56,7 +56,7 @@ extension FHIRWriter {
   private func attempt(_ writes: [PlainWrite], _ given: [FHIRTransactionEntry], doubts: [[String]]) async throws
     -> SaveResult
   {
-    var lookups: ArraySlice<SenderLookupResult> = try await call.cluster.lookUp(
+    var lookups: ArraySlice<ResourcesBySenderID> = try await call.cluster.lookUp(
       given.compactMap(\.name), of: call.sender, needsAllNations: true, timeout: call.timeout / 2)[...]
     var entries: [FHIRTransactionEntry] = try Problem.forEach(of: writes) { write, place in
       try matching(given[place], write, given[place].name == nil ? nil : lookups.popFirst())
@@ -102,10 +102,10 @@ extension FHIRWriter {
     {
       guard let patient, !new.contains(patient) else { continue }
       for (type, places) in Dictionary(grouping: places, by: { entries[$0].type }) {
-        var lookups: [SourceID?: SenderLookupResult] = [:]
+        var lookups: [SourceID?: ResourcesBySenderID] = [:]
         for (id, json) in try await record(of: locate(R4.Patient.type, patient), type) where !json.isEnteredInError {
           for name in Set(call.sender.names(ofIdentifiersIn: json)) {
-            lookups[name, default: SenderLookupResult()].matches.append(SenderLookupResult.Match(id))
+            lookups[name, default: ResourcesBySenderID()].matches.append(ResourcesBySenderID.Match(id))
           }
         }
         for place in places {
@@ -190,7 +190,7 @@ extension FHIRWriter {
 
   /// Applies FHIR R4's rules for updates and conditional writes to the result of looking up the entry's id or
   /// identifier.
-  private func matching(_ given: FHIRTransactionEntry, _ write: PlainWrite, _ lookup: SenderLookupResult?)
+  private func matching(_ given: FHIRTransactionEntry, _ write: PlainWrite, _ lookup: ResourcesBySenderID?)
     throws(Problem)
     -> FHIRTransactionEntry
   {

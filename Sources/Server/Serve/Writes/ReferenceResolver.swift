@@ -25,7 +25,7 @@ struct ReferenceResolver: Sendable {
   /// A cache of the resolved target of each conditional reference.
   private var targets: [String: String] = [:]
   /// The lookup results for the caller's own ids and identifiers that occur in references.
-  private var own: [SourceID: SenderLookupResult] = [:]
+  private var own: [SourceID: ResourcesBySenderID] = [:]
   /// A cache of the patient's stored resources by type, against which conditions are matched.
   private var records: [String: [Found]] = [:]
 
@@ -167,7 +167,7 @@ struct ReferenceResolver: Sendable {
       ]
     }
     let names = Array(Set(references.compactMap(ownName)))
-    guard names.count <= SenderLookupResult.namesMax else { throw SenderLookupResult.tooMany }
+    guard names.count <= ResourcesBySenderID.namesMax else { throw ResourcesBySenderID.tooMany }
     own = Dictionary(uniqueKeysWithValues: zip(names, try await writer.call.lookUp(names)))
   }
 
