@@ -1,6 +1,7 @@
 import QuartetAdministration
 import QuartetBase
 import QuartetJSON
+import QuartetNetwork
 import QuartetOperating
 
 /// `quartet grant`
