@@ -263,7 +263,7 @@ extension EncounterDesk {
     } else if let task {
       console.line(task.text)
     } else {
-      console.say("\(unit.callsign) is not assigned to a task")
+      console.say("\(unit.callsign) is not assigned to a task: 'quartet dispatch units NATION/ODS' lists busy units")
     }
     return task == nil ? .no : .ok
   }

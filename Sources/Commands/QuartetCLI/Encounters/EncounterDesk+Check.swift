@@ -123,6 +123,9 @@ extension EncounterDesk {
       ])
     } else {
       console.line("\(rebuilt.mended) rows repaired")
+      console.say(
+        "a rebuild repairs only indexes, and restores no records. If records were deleted or overwritten, "
+          + "look for them with 'quartet encounters check' and restore them with 'quartet kv revert'")
       if rebuilt.passedOver > 0 {
         console.line("\(rebuilt.passedOver) rows changed during the rebuild and were skipped: run it again")
       }

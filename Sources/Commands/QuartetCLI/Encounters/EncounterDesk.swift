@@ -92,7 +92,7 @@ struct EncounterDesk: Sendable {
 
   /// A repeat may fail to find its task only because a restore has undone both the task and the request.
   func explained(_ failure: CommandFailure) async throws(CommandFailure) -> CommandFailure {
-    guard failure.code == EncounterError.Code.notFound.name else { return failure }
+    guard failure.code == EncounterError.Code.notFound.name else { return adding(nextStep(after: failure), to: failure) }
     if invocation.has("--request-id"), let undone = await store.undoneRefusal(of: requestID, timeout: try invocation.timeout()) {
       return CommandFailure(undone)
     }
@@ -146,8 +146,11 @@ struct EncounterDesk: Sendable {
     do {
       return try await called.find(type, in: store, timeout: timeout)
     } catch {
-      guard error.code == .notFound, let hint = Self.hint(forNumber: word) else { throw CommandFailure(error) }
-      throw CommandFailure(error).adding(hint)
+            let failure = CommandFailure(error)
+            guard error.code == .notFound else { throw failure }
+            if let hint = Self.hint(forNumber: word) { throw failure.adding(hint) }
+            // A failure that names the missing resource gets its hint from `namingActualType`.
+            throw failure.missingResource == nil ? adding(listingHint(for: type), to: failure) : failure
     }
   }
 

@@ -50,7 +50,12 @@ extension EncounterDesk {
   /// Suggests checking the service's code after an empty result. There is no register of services to validate the code
   /// against, so a mistyped one just gives an empty list.
   func hintAtMistypedService() {
-    console.say("nothing to list. If you expected something, check the service's code with 'quartet dispatch queues'")
+    reportEmptyList(check: "the service's code with 'quartet dispatch queues'")
+  }
+
+  /// Says on standard error that a table has no rows, and what to check. Not for use under `--json`.
+  func reportEmptyList(check advice: String) {
+    console.say("nothing to list. If you expected something, check \(advice)")
   }
 
   func json(_ items: [QueueItem], at now: Instant, places: [ResourceID: String]?) -> JSONValue {

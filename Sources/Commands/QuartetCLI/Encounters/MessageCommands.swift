@@ -49,6 +49,7 @@ enum MessageCommands {
         var table = TextTable(["MESSAGE", "CHANNEL", "DUE"])
         for (channel, found) in due { table.add([found.message.text, channel.rawValue, found.due.shown]) }
         desk.console.write(table.text)
+        if due.isEmpty { desk.reportEmptyList(check: "--nation and --channel; --within adds messages due later") }
       }
       return .ok
     })

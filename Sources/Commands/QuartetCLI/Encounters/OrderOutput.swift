@@ -52,7 +52,10 @@ extension ListedOrder {
   var allergyText: String {
     let isIncomplete: Bool = allergyStatus != nil && warnings.contains { $0.code == .unchecked }
     let texts: [String] = allergies.map(\.line) + (isIncomplete ? ["some allergy records could not be read"] : [])
-    return texts.joined(separator: "; ").unlessBlank ?? (allergyStatus == nil ? "not listed" : "nothing recorded here")
+    let hasEnded: Bool = ["completed", "cancelled", "stopped", "entered-in-error"].contains(
+      json["status"]?.string ?? "")
+    let unchecked: String = hasEnded ? "not checked (item ended)" : "not checked"
+    return texts.joined(separator: "; ").unlessBlank ?? (allergyStatus == nil ? unchecked : "nothing recorded here")
   }
 }
 
@@ -114,6 +117,7 @@ extension EncounterDesk {
       return .ok
     }
     console.write(table.text)
+    if ids.isEmpty { reportEmptyList(check: "the service's id, --nation and the period (--at, --within)") }
     show(orders.flatMap(\.warnings) + warnings)
     if hasMore { warnOfMore() }
     return .ok

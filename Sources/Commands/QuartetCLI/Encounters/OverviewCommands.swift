@@ -39,6 +39,9 @@ extension DispatchCommands {
           ])
         }
         desk.console.write(table.text)
+        if queues.isEmpty, silent.isEmpty {
+          desk.reportEmptyList(check: "'quartet dispatch units NATION/ODS': a task that has a unit is in no queue")
+        }
       }
       return desk.report(silent: silent)
     })

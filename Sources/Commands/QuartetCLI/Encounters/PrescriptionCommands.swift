@@ -148,7 +148,11 @@ extension EncounterDesk {
           + (order(item)?.itemCells ?? details.map { _ in Self.unknown }))
       }
       console.write(table.text)
-      show(orders.flatMap(\.warnings) + warnings)
+            if items.isEmpty, silent.isEmpty {
+              let scope: String = invocation.has("--nation") ? ", and omit --nation to search all four nations" : ""
+              reportEmptyList(check: "the pharmacy's code with 'quartet prescription status NUMBER'\(scope)")
+            }
+            show(orders.flatMap(\.warnings) + warnings)
     }
     return report(silent: silent)
   }
@@ -191,7 +195,7 @@ extension EncounterDesk {
         "warnings": .array(warnings.map(\.json)),
       ])
     } else if items.isEmpty {
-      console.say("no prescription with this number is recorded here")
+      console.say("no prescription with this number is recorded here: check it with 'quartet prescription list ODS'")
     } else {
       var table = TextTable(["ITEM", "KEYSPACE", ">VERSION", "STATUS", "PHARMACY"])
       for item in items {

@@ -78,7 +78,7 @@ public struct DowngradePriority: EncounterOperation {
     try view.requireAmbulance(priority)
     try view.require(
       priority.rank > (loaded.resource.rank ?? 0), "priority",
-      "the new priority must be less urgent than the task's current priority")
+      "the new priority must be less urgent than the task's current priority: to raise it, upgrade the task")
     return try view.reprioritise(loaded, to: priority, reason: reason)
   }
 }

@@ -28,7 +28,9 @@ extension DecisionView {
   /// Loads the task that the operation acts on, and refuses a task of another kind.
   mutating func task(_ id: ResourceID, _ kind: R4.Task.Kind) throws(DecisionStop) -> Loaded<R4.Task> {
     let loaded = try subject(R4.Task.self, id)
-    try require(loaded.resource.kind == kind, "task", "the task is not a \(kind.rawValue) task")
+    try require(
+      loaded.resource.kind == kind, "task",
+      "the task is not a \(kind.rawValue) task: use an id from the \(kind.rawValue) list")
     note(encounter: loaded.resource.encounter, patient: loaded.resource.patient)
     return loaded
   }

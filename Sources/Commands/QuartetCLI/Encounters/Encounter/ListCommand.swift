@@ -90,5 +90,10 @@ extension EncounterDesk {
       table.add([one.encounter.text, start, one.status.rawValue, one.rank.map { "\($0)" } ?? "-"])
     }
     console.write(table.text)
+    guard found.isEmpty, silent.isEmpty else { return }
+    reportEmptyList(
+      check: invocation.has("--patient")
+        ? "the patient's id with 'quartet patient find NUMBER'"
+        : "the service's nation and code. For calls that have ended, use --patient instead of --open")
   }
 }
