@@ -163,10 +163,10 @@ extension EncounterDesk {
     }
     var table = TextTable(["SLOT", "START", "END", "STATUS"])
     for slot in slots { table.add([slot.slot.text, slot.start.shown, slot.end?.shown ?? "-", slot.status.rawValue]) }
-        console.write(table.text)
-        if slots.isEmpty {
-          reportEmptyList(check: "the service's id, --nation, --at and --within. 'quartet appointment publish' adds slots")
-        }
+    console.write(table.text)
+    if slots.isEmpty {
+      reportEmptyList(check: "the service's id, --nation, --at and --within. 'quartet appointment publish' adds slots")
+    }
     show(warnings)
   }
 

@@ -146,11 +146,11 @@ struct EncounterDesk: Sendable {
     do {
       return try await called.find(type, in: store, timeout: timeout)
     } catch {
-            let failure = CommandFailure(error)
-            guard error.code == .notFound else { throw failure }
-            if let hint = Self.hint(forNumber: word) { throw failure.adding(hint) }
-            // A failure that names the missing resource gets its hint from `namingActualType`.
-            throw failure.missingResource == nil ? adding(listingHint(for: type), to: failure) : failure
+      let failure = CommandFailure(error)
+      guard error.code == .notFound else { throw failure }
+      if let hint = Self.hint(forNumber: word) { throw failure.adding(hint) }
+      // A failure that names the missing resource gets its hint from `namingActualType`.
+      throw failure.missingResource == nil ? adding(listingHint(for: type), to: failure) : failure
     }
   }
 

@@ -151,9 +151,9 @@ extension EncounterDesk {
         "former_holders": .array(found.formerHolders.map { .string("Patient/\($0)") }),
       ])
     } else if found.patients.isEmpty {
-            console.say(
-              "no matching patient was found: check the details. 'quartet patient find' searches by number, "
-                + "'quartet patient match' by name and date of birth, and 'quartet patient register' adds a patient")
+      console.say(
+        "no matching patient was found: check the details. 'quartet patient find' searches by number, "
+          + "'quartet patient match' by name and date of birth, and 'quartet patient register' adds a patient")
     } else {
       var table = TextTable(["PATIENT", "KEYSPACE", "VERIFIED", ">MATCHES", "ALERTS", "BORN", "NAME"])
       for match in found.patients {

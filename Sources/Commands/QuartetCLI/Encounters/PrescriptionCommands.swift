@@ -148,11 +148,11 @@ extension EncounterDesk {
           + (order(item)?.itemCells ?? details.map { _ in Self.unknown }))
       }
       console.write(table.text)
-            if items.isEmpty, silent.isEmpty {
-              let scope: String = invocation.has("--nation") ? ", and omit --nation to search all four nations" : ""
-              reportEmptyList(check: "the pharmacy's code with 'quartet prescription status NUMBER'\(scope)")
-            }
-            show(orders.flatMap(\.warnings) + warnings)
+      if items.isEmpty, silent.isEmpty {
+        let scope: String = invocation.has("--nation") ? ", and omit --nation to search all four nations" : ""
+        reportEmptyList(check: "the pharmacy's code with 'quartet prescription status NUMBER'\(scope)")
+      }
+      show(orders.flatMap(\.warnings) + warnings)
     }
     return report(silent: silent)
   }

@@ -9,9 +9,9 @@ extension DecisionView {
     _ cycle: LifeCycle<State, Event>, _ state: State?, _ event: Event, of about: String
   ) throws(DecisionStop) -> State {
     guard let state else { throw .refused(.damaged("a resource has no valid FHIR R4 status", [about])) }
-        guard let next = cycle.next(state, event) else {
-          let allowed: [String] = cycle.steps.filter { $0.event == event }.map { "'\($0.from.rawValue)'" }
-          let needed: String = allowed.isEmpty ? "" : ": it must be " + allowed.joined(separator: " or ")
+    guard let next = cycle.next(state, event) else {
+      let allowed: [String] = cycle.steps.filter { $0.event == event }.map { "'\($0.from.rawValue)'" }
+      let needed: String = allowed.isEmpty ? "" : ": it must be " + allowed.joined(separator: " or ")
       throw .refused(
         EncounterError(
           .invalidTransition, "'\(event.rawValue)' is not allowed while the status is '\(state.rawValue)'\(needed)",
