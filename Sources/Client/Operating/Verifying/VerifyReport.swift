@@ -40,7 +40,8 @@ package struct VerifyReport: Sendable {
     }
     if let keyspace {
       guard names.contains(keyspace) else {
-        throw OperatingError(.notApplied, "unknownKeyspace", "there is no keyspace '\(keyspace)'")
+        let known: String = names.joined(separator: ", ")
+        throw OperatingError(.notApplied, "unknownKeyspace", "there is no keyspace '\(keyspace)'; there are \(known)")
       }
       names = [keyspace]
     }

@@ -139,6 +139,14 @@ enum AuditCommand {
       } else {
         for warning in warnings { invocation.console.say("warning: \(warning)") }
         invocation.console.say("revisions: \(revisions), changed keys: \(keys), compactions: \(compactions)")
+        if revisions == 0, invocation.has("--by") {
+          invocation.console.say(
+            "--by takes a supplier, or a full name such as b/service/booking. Omit it to see every writer")
+        }
+        if revisions == 0, invocation.has("--since") {
+          let order: String = invocation.has("--until") ? ", which must be before --until" : ""
+          invocation.console.say("no change matches: try an earlier --since\(order)")
+        }
       }
       return revisions == 0 ? .no : .ok
     }

@@ -63,7 +63,11 @@ enum TokenCommands {
         one.setMember("issuer", to: issuers[hash].map { .string($0) } ?? .null)
         list.append(one)
       }
-      return invocation.report(["tokens": .array(list)], list.isEmpty ? ["There are no tokens."] : table.lines)
+      let code = invocation.report(["tokens": .array(list)], list.isEmpty ? ["There are no tokens."] : table.lines)
+      if list.isEmpty, !invocation.isJSON {
+        invocation.console.say("to create one, run 'quartet token create NAME --role ROLE --supplier SUPPLIER'")
+      }
+      return code
     })
 
   private static let renew = CommandSpec(

@@ -180,7 +180,9 @@ enum AsideCommands {
     }
     let names = (try? LocalFiles.names(in: directory)) ?? []
     guard names.contains(where: { $0 == "raft.db" || $0.hasPrefix("aside-") || $0.hasPrefix("truncated-") }) else {
-      throw .usage("'\(directory)' is not a node's data directory: there is no raft.db in it")
+      throw .usage(
+        "'\(directory)' is not a node's data directory: there is no raft.db in it. "
+          + "Give --data the directory of one node, such as .quartet/england-1")
     }
     return (engine, directory)
   }

@@ -57,6 +57,9 @@ enum BackupCreateCommand {
     } else {
       let writers = WriteProblem.list(backup.done)
       invocation.console.line("Backed up by \(writers). To restore this point: --at \(point)")
+      invocation.console.say(
+        "backups go to the directory in each node's [backup] settings, or that of 'quartet dev --backup'. "
+          + "'quartet backup list DIR' shows them")
     }
   }
 }

@@ -16,7 +16,11 @@ enum BackupListCommand {
     action: .blocking { try run($0) })
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {
-    let repositories = try BackupRepository.all(in: invocation.required(0))
+    let repositories: [BackupRepository] = try invocation.advising(
+      "'quartet backup list --help' says which directory to give"
+    ) {
+      try BackupRepository.all(in: invocation.required(0))
+    }
     if invocation.isJSON {
       invocation.console.json(["clusters": .array(repositories.map(json))])
     } else {

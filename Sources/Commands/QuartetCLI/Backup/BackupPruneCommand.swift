@@ -88,7 +88,8 @@ enum BackupPruneCommand {
       if plan.unproven.isEmpty { continue }
       warnings.append(
         "\(WriteProblem.list(plan.unproven)) of cluster \(repository.cluster): "
-          + "'quartet backup verify --key' has not completed a test restore in the last 7 days")
+          + "'quartet backup verify --key' has not completed a test restore in the last 7 days. "
+          + "Run 'quartet backup verify REPO --key FILE' first")
     }
 
     guard isAnyProven else {

@@ -191,7 +191,10 @@ enum RestoreCommand {
 
     restoring.keys = try keys(invocation)
     let lacksKey = !restoring.repositories.isEmpty && restoring.keys.isEmpty
-    if lacksKey { throw CommandFailure.usage("--key FILE is needed to decrypt the backups") }
+    if lacksKey {
+      throw CommandFailure.usage(
+        "--key FILE is needed to decrypt the backups: give their private key, such as .quartet/backup.key")
+    }
     return restoring
   }
 
@@ -221,7 +224,8 @@ enum RestoreCommand {
         // Skip lost+found, which a shell pattern such as survivors/* matches at the root of a volume.
         continue
       } else if expectsOnlyNodes {
-        throw CommandFailure.badData("'\(path)' is not a node's data directory: it has no raft.db")
+        throw CommandFailure.badData(
+          "'\(path)' is not a node's data directory: it has no raft.db. Give its path, such as .quartet/wales-1")
       } else {
         restoring.repositories += try BackupRepository.all(in: path)
       }
@@ -230,7 +234,9 @@ enum RestoreCommand {
 
   static func keys(_ invocation: Invocation) throws -> [PrivateKey] {
     let paths = (invocation.text("--key") ?? "").split(separator: ",")
-    return try paths.map { try PrivateKey(path: String($0)) }
+    return try invocation.advising("--key takes the backups' private key, such as .quartet/backup.key") {
+      try paths.map { try PrivateKey(path: String($0)) }
+    }
   }
 
   static func keyspaces(_ invocation: Invocation) throws(CommandFailure) -> [String] {

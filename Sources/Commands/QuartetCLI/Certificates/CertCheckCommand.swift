@@ -20,7 +20,8 @@ enum CertCheckCommand {
 
   private static func run(_ invocation: Invocation) async throws -> ExitCode {
     guard let address = try? Address(parsing: invocation.required(0)) else {
-      throw CommandFailure.usage("ADDRESS must be HOST:PORT, such as 10.1.3.2:7400")
+      throw CommandFailure.usage(
+        "ADDRESS must be HOST:PORT, such as 10.1.3.2:7400. For a file, use 'quartet cert show FILE'")
     }
     let found = invocation.has("--cluster") ? try invocation.findCluster() : try? invocation.findCluster()
     guard let files = try invocation.tlsFiles(for: found) else {
@@ -29,7 +30,10 @@ enum CertCheckCommand {
     }
     let timeout = try invocation.timeout()
     switch try await TLSProbe.ask([address], as: try TLSCredentials(files), within: timeout)[0] {
-    case .unreachable(let reason): throw CommandFailure(.unreachable, "unreachable", "\(address): \(reason)")
+    case .unreachable(let reason):
+      throw CommandFailure(
+        .unreachable, "unreachable",
+        "\(address): \(reason). Check that the node is running, and that this is its client port")
     case .failed(let error): return report(nil, problem: "\(error)", invocation)
     case .node(let node):
       // The handshake does not prove that the node accepts our certificate, so send a request as well.

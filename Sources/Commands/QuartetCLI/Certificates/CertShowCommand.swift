@@ -18,7 +18,8 @@ enum CertShowCommand {
   private static func run(_ invocation: Invocation) throws -> ExitCode {
     let files = TLSFiles(
       root: invocation.text("--tls-root"), certificate: invocation.required(0), key: invocation.text("--tls-key"))
-    var chain = try Certificate.all(in: files.certificate)
+    let advice = "Give a certificate's .pem file. For a running node, use 'quartet cert check HOST:PORT'"
+    var chain: [Certificate] = try invocation.advising(advice) { try Certificate.all(in: files.certificate) }
     var problems: [String] = []
     do {
       _ = try Certificate.chain(in: try SmallFileContents(files.certificate))

@@ -101,7 +101,14 @@ enum RevokeCommands {
     if let hash = Digest(hexadecimal: word.lowercased()) { return (hash, nil) }
     // Revoke the file's first certificate. Load it with `chain(in:)`, which throws if the file lists the authority
     // before the holder, because revoking the authority by mistake would lock out a whole supplier.
-    let certificate = try Certificate.chain(in: try SmallFileContents(word))[0]
+    let contents: SmallFileContents
+    do {
+      contents = try SmallFileContents(word)
+    } catch {
+      throw CommandFailure(error).adding(
+        "Give a certificate's file, or a full name such as b/service/booking; see 'quartet cluster credentials'")
+    }
+    let certificate = try Certificate.chain(in: contents)[0]
     return (certificate.keyHash, certificate)
   }
 

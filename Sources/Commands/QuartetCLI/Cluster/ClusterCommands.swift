@@ -66,7 +66,10 @@ enum ClusterCommands {
       func leader() async throws -> ClusterMap.Keyspace {
         let map = try await client.cluster(timeout: timeout)
         guard let found = map.keyspaces.first(where: { $0.name == keyspace }) else {
-          throw CommandFailure(.notApplied, "unknownKeyspace", "there is no keyspace '\(keyspace)'")
+          let known: String = map.keyspaces.map(\.name).joined(separator: ", ")
+                    throw CommandFailure(
+                      .notApplied, "unknownKeyspace",
+                      "there is no keyspace '\(keyspace)'; there are \(known). Write 'quartet cluster transfer KEYSPACE NODE'")
         }
         return found
       }
@@ -75,7 +78,13 @@ enum ClusterCommands {
         show(before, invocation)
         return .ok
       }
-      try await client.transferLeadership(of: keyspace, to: target, timeout: timeout)
+      do {
+              try await client.transferLeadership(of: keyspace, to: target, timeout: timeout)
+            } catch {
+              let failure = CommandFailure(error)
+              guard failure.code == "invalidArgument", !invocation.isJSON else { throw failure }
+              throw failure.adding("Check the name of NODE: 'quartet cluster status' lists the nodes")
+            }
       let after = try await Polling.first(until: Clock.now() + timeout, every: .milliseconds(20)) {
         let now = try await leader()
         let hasMoved = !now.leader.isEmpty && now.leader != before.leader
@@ -158,7 +167,10 @@ enum ClusterCommands {
     switch (invocation.text("--topology"), invocation.text("--nodes")) {
     case (let path?, nil):
       do {
-        return try ClusterFile(parsing: try LocalFiles.contents(of: path, limit: 4 << 20))
+        let bytes: [UInt8] = try invocation.advising("Give the path of a topology file, or use --nodes ADDRESSES") {
+                  try LocalFiles.contents(of: path, limit: 4 << 20)
+                }
+                return try ClusterFile(parsing: bytes)
       } catch let failure as OperatingError {
         throw CommandFailure.badData("'\(path)': \(failure.message)")
       }

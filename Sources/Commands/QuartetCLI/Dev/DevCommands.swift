@@ -65,7 +65,8 @@ enum DevCommands {
       case ("restart", _, _): try DevRemote(invocation).restart()
       case ("stop", nil, false): try DevRemote(invocation).stop()
       default:
-        throw CommandFailure.usage("the action must be 'stop', 'kill' or 'restart'. Only the last two take NODE or --supplier NAME")
+        throw CommandFailure.usage("the action must be 'stop', 'kill' or 'restart'. Only the last two take NODE or --supplier NAME"
+                  + ". The action comes first, as in 'quartet dev kill wales-1'")
       }
     })
 

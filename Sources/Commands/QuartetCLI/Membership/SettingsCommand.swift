@@ -39,7 +39,12 @@ enum SettingsCommand {
 
 extension TopologyFile {
   init(reading path: String) throws {
-    let bytes = try LocalFiles.contents(of: path, limit: 4 << 20)
+    let bytes: [UInt8]
+    do {
+      bytes = try LocalFiles.contents(of: path, limit: 4 << 20)
+    } catch {
+      throw CommandFailure(error).adding("Give the path of a topology file, which has a [[node]] table for each node")
+    }
     do { try self.init(parsing: bytes) } catch { throw CommandFailure.badData("'\(path)':\n\(error)") }
   }
 }

@@ -192,7 +192,10 @@ enum SupplierCommands {
   }
 
   private static func runReadmission(_ invocation: Invocation) async throws -> ExitCode {
-    let authority = try invocation.text("--authority").map { try Certificate.all(in: $0)[0] }
+    let advice = "--authority takes the authority.pem that 'quartet cert authority' wrote"
+    let authority: Certificate? = try invocation.advising(advice) {
+      try invocation.text("--authority").map { try Certificate.all(in: $0)[0] }
+    }
     let addresses = invocation.text("--nodes")?.split(separator: ",").map { String($0).trimmed }
     return try await invocation.withClient { client, file in
       let readmission = try await SupplierReadmission(

@@ -69,7 +69,9 @@ enum NodeCommand {
     } catch let error as TLSError {
       throw CommandFailure.badData("node \(configuration.node.id) cannot start: \(error)")
     } catch {
-      throw CommandFailure(.storage, "cannotStart", "node \(configuration.node.id) cannot start: \(error)")
+      let failure = CommandFailure(.storage, "cannotStart", "node \(configuration.node.id) cannot start: \(error)")
+            guard failure.message.contains("in use by process") else { throw failure }
+            throw failure.adding("Stop that process first, or give this node its own data directory in '\(path)'")
     }
     let signals = stopping
     let watcher = try WorkerThread(name: "signals") {
@@ -98,7 +100,7 @@ enum NodeCommand {
     do {
       bytes = try LocalFiles.contents(of: path, limit: 1 << 20)
     } catch {
-      throw .badData("\(error)")
+      throw .badData("\(error). Check the path, or create a settings file with 'quartet node --print-config > FILE'")
     }
     do {
       var configuration = try NodeConfiguration(parsing: bytes)

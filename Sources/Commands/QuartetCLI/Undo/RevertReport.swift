@@ -47,7 +47,9 @@ struct RevertReport {
     lines += tallyLines(revert)
     if let span = revert.span {
       let options = "--keyspace \(revert.keyspace) --after \(span.after) --through \(span.through)"
-      lines.append("  to repeat this revert, replace --since and --until with: \(options)")
+      let isByTime: Bool = invocation.has("--since") || invocation.has("--until")
+      let action: String = isByTime ? "replace --since and --until" : "select the revisions"
+      lines.append("  to repeat this revert, \(action) with: \(options)")
     }
     let putBack = plan.undone.filter { account(of: $0, in: revert) != nil }
     return lines + operationLines(putBack, of: revert, heading: "Revert")
@@ -102,6 +104,9 @@ struct RevertReport {
       "keyspaces": .array(keyspaces),
     ]
     _ = invocation.report(summary, lines)
+    if keyCount == 0, !invocation.isJSON {
+      invocation.console.say("to see who changed what, and at which revisions, run 'quartet audit --since TIME'")
+    }
     return needsMending ? .no : .ok
   }
 
