@@ -227,14 +227,14 @@ enum RestoreCommand {
         throw CommandFailure.badData(
           "'\(path)' is not a node's data directory: it has no raft.db. Give its path, such as .quartet/wales-1")
       } else {
-        restoring.repositories += try BackupRepository.all(in: path)
+        restoring.repositories += try BackupRepository.all(inArgument: path)
       }
     }
   }
 
   static func keys(_ invocation: Invocation) throws -> [PrivateKey] {
     let paths = (invocation.text("--key") ?? "").split(separator: ",")
-    return try invocation.advising("--key takes the backups' private key, such as .quartet/backup.key") {
+    return try invocation.advising("--key takes the path of a private key, such as backup.key or archive.key") {
       try paths.map { try PrivateKey(path: String($0)) }
     }
   }

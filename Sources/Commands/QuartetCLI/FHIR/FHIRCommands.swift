@@ -123,7 +123,9 @@ enum FHIRCommands {
     let keys = try IndexKeyFile(invocation)
     let files = words.map { ImportFile($0) }
     // A file that is not there is found before the first is begun.
-    for file in files { try file.check() }
+    try invocation.advising("Give JSON or NDJSON files, such as DIR/*.ndjson, or '-' for standard input") {
+      for file in files { try file.check() }
+    }
     let begun = Clock.now()
     let console = invocation.console
     let report = try await invocation.withClient { client, cluster in
