@@ -67,9 +67,9 @@ enum ClusterCommands {
         let map = try await client.cluster(timeout: timeout)
         guard let found = map.keyspaces.first(where: { $0.name == keyspace }) else {
           let known: String = map.keyspaces.map(\.name).joined(separator: ", ")
-                    throw CommandFailure(
-                      .notApplied, "unknownKeyspace",
-                      "there is no keyspace '\(keyspace)'; there are \(known). Write 'quartet cluster transfer KEYSPACE NODE'")
+          throw CommandFailure(
+            .notApplied, "unknownKeyspace",
+            "there is no keyspace '\(keyspace)'; there are \(known). Write 'quartet cluster transfer KEYSPACE NODE'")
         }
         return found
       }
@@ -79,12 +79,12 @@ enum ClusterCommands {
         return .ok
       }
       do {
-              try await client.transferLeadership(of: keyspace, to: target, timeout: timeout)
-            } catch {
-              let failure = CommandFailure(error)
-              guard failure.code == "invalidArgument", !invocation.isJSON else { throw failure }
-              throw failure.adding("Check the name of NODE: 'quartet cluster status' lists the nodes")
-            }
+        try await client.transferLeadership(of: keyspace, to: target, timeout: timeout)
+      } catch {
+        let failure = CommandFailure(error)
+        guard failure.code == "invalidArgument", !invocation.isJSON else { throw failure }
+        throw failure.adding("Check the name of NODE: 'quartet cluster status' lists the nodes")
+      }
       let after = try await Polling.first(until: Clock.now() + timeout, every: .milliseconds(20)) {
         let now = try await leader()
         let hasMoved = !now.leader.isEmpty && now.leader != before.leader
@@ -168,9 +168,9 @@ enum ClusterCommands {
     case (let path?, nil):
       do {
         let bytes: [UInt8] = try invocation.advising("Give the path of a topology file, or use --nodes ADDRESSES") {
-                  try LocalFiles.contents(of: path, limit: 4 << 20)
-                }
-                return try ClusterFile(parsing: bytes)
+          try LocalFiles.contents(of: path, limit: 4 << 20)
+        }
+        return try ClusterFile(parsing: bytes)
       } catch let failure as OperatingError {
         throw CommandFailure.badData("'\(path)': \(failure.message)")
       }

@@ -66,7 +66,7 @@ enum DevCommands {
       case ("stop", nil, false): try DevRemote(invocation).stop()
       default:
         throw CommandFailure.usage("the action must be 'stop', 'kill' or 'restart'. Only the last two take NODE or --supplier NAME"
-                  + ". The action comes first, as in 'quartet dev kill wales-1'")
+          + ". The action comes first, as in 'quartet dev kill wales-1'")
       }
     })
 

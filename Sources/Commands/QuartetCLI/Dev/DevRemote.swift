@@ -125,7 +125,7 @@ struct DevRemote {
         // One that was killed could not say so in the file.
         if LocalFiles.exists(layout.clusterFile) { try publish { LocalFiles.exists(layout.settings($0.name)) ? 0 : nil } }
         throw CommandFailure(.unreachable, "notRunning", "no cluster is running in '\(layout.directory)'"
-                  + ". 'quartet dev' starts one; for a cluster elsewhere, add --cluster DIR/cluster.json")
+          + ". 'quartet dev' starts one; for a cluster elsewhere, add --cluster DIR/cluster.json")
       }
       try end(running)
       try publish { node in running.contains { $0.name == node.name } ? 0 : nil }

@@ -70,8 +70,8 @@ enum NodeCommand {
       throw CommandFailure.badData("node \(configuration.node.id) cannot start: \(error)")
     } catch {
       let failure = CommandFailure(.storage, "cannotStart", "node \(configuration.node.id) cannot start: \(error)")
-            guard failure.message.contains("in use by process") else { throw failure }
-            throw failure.adding("Stop that process first, or give this node its own data directory in '\(path)'")
+      guard failure.message.contains("in use by process") else { throw failure }
+      throw failure.adding("Stop that process first, or give this node its own data directory in '\(path)'")
     }
     let signals = stopping
     let watcher = try WorkerThread(name: "signals") {
