@@ -110,7 +110,7 @@ class Losses(DeskTest):
         self.expect_within(5, "the board leaves a dead server", page, "#tasks", "Canal Walk")
         page.get_by_role("button", name="Cluster").click()
         expect(page.locator(".node.down")).to_have_count(2, timeout=10000)
-        expect(page.locator("#cluster h2").first).to_contain_text("One more failure would stop writes")
+        expect(page.locator("#cluster h2").first).to_contain_text("One more failure stops them")
         expect(page.locator("#cluster")).not_to_contain_text("errno")
         page.get_by_role("button", name="Dispatch").click()
         self.kill("C")

@@ -125,7 +125,8 @@ extension ClusterScenarios {
     }
 
     private func leaver(_ lab: LabCluster) async throws {
-      try await lab.does("grant", "c/person/leaver", "dispatch", "--serve")
+      let granted = try await lab.quartet("grant", "c/person/leaver", "dispatch", "--serve")
+      #expect(granted.code == 0 && granted.errors.contains("no node has seen c/person/leaver"))
       let advice = "quartet grant c/person/leaver serve.dispatch --undo"
       #expect(try await lab.does("grant", "c/person/leaver", "dispatch", "--undo").contains(advice))
       #expect(try await !lab.does("grant", "c/person/leaver", "serve.dispatch", "--undo").contains("remains"))

@@ -34,6 +34,8 @@ extension ClusterScenarios {
     private func deleteAndRevert(_ lab: LabCluster) async throws {
       for key in ["apple", "mango", "zebra"] { try await run("kv put \(key) 1", lab) }
       #expect(try await run("kv delete apple zebra --plan", lab).text == "apple\nmango\n")
+      #expect(try await run("kv range app", lab).errors.contains("add --prefix"))
+      #expect(try await run("kv range app --prefix", lab).errors.isEmpty)
       let deletion = "kv delete apple zebra --cluster \(lab.clusterFile) --request-id 8f14e45fceea467fa0d66f1a2b3c4d5e"
       let message = try await run(deletion, lab).errors
       #expect(message.contains("deleted 2 keys") && message.contains("patients' records"))
@@ -94,7 +96,8 @@ extension ClusterScenarios {
         return errors.contains("england has no quorum (waited 2 s). See 'quartet cluster status'") ? true : nil
       }
       let text = try await interrupt("kv put a b", lab)
-      #expect(text.contains(/--request-id [0-9a-f-]{36} within/), "\(text)")
+      #expect(text.contains(/--request-id [0-9a-f-]{36} to retry safely within/), "\(text)")
+      #expect(try await interrupt("encounters rebuild", lab).contains("Run it again"))
       let json = try JSONValue(
         parsing: Array(try await interrupt("encounter open --service wales/X26 --json", lab).utf8))
       #expect(json["outcome"] == "unknown" && json["request"]?.string.flatMap { Identifier($0) } != nil)

@@ -52,6 +52,7 @@ public enum CommandLineTool {
     case nil: preconditionFailure("the parser let through a command without an action")
     case .blocking(let action): return try action(invocation)
     case .asynchronous(let action):
+      invocation.adviseIfInterrupted()
       let queue = BlockingQueue<Result<ExitCode, any Error>>()
       Task.detached {
         do {

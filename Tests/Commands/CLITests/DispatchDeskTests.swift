@@ -28,7 +28,7 @@ import Testing
     // The repeat of a request gives the same warning.
     for _ in 1...2 {
       let second = try await send(to: "england/RX6", "2")
-      #expect(second.exit == .partly && second.errors.contains("is with england/RX66"))
+      #expect(second.exit == .partly && second.errors.contains("england/RX66 already has an open task"))
       #expect(second.errors.contains("quartet dispatch move Task/\(task) --to-service england/RX6"))
     }
     #expect(

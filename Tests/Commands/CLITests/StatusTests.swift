@@ -197,7 +197,7 @@ struct MadeUpCluster {
     let full: Set = ["england-2", "scotland-1", "wales-1"]
     let line = """
       No keyspace takes writes: england-2, scotland-1 and wales-1 are low on disk space: free space there, or add disks. \
-      Reads and deletes go on. Revert any damage before you compact: see 'Full disks' in RECOVERY.md.
+      Reads and deletes still work. Revert any unwanted writes before you compact: see 'Full disks' in RECOVERY.md.
       """
     expect(MadeUpCluster(lowOnSpace: full), line, .unavailable)
     let none = """

@@ -11,7 +11,7 @@ struct StatusVerdictTests {
   @Test("A lost supplier is named, with what that means and what to do")
   func lostSupplier() throws {
     let view = MadeUpCluster(down: ["england-1", "england-2"], leaders: abroad).view
-    #expect(view.verdict == "Degraded: supplier A is down. Writes continue. One more failure would stop writes.")
+    #expect(view.verdict == "Degraded: supplier A is down. Writes continue. One more failure stops them.")
     try expectGolden(StatusScreen(view: view).lines.page, "status-screen.txt")
   }
 

@@ -116,7 +116,7 @@ extension ClusterView {
 
   private var outlook: String {
     let margin = SurvivalMargin(ofAll: keyspaces.map { $0.standing() })
-    guard margin.nodes > 0 else { return "One more failure would stop writes." }
+    guard margin.nodes > 0 else { return "One more failure stops them." }
     let start: String = "They survive the loss of any \(margin.nodes == 1 ? "one node" : "\(margin.nodes) nodes")"
     guard !margin.harmfulSuppliers.isEmpty else { return "\(start) or any one supplier." }
     return "\(start), but not of supplier \(margin.harmfulSuppliers.map(\.name).joined(separator: " or "))."

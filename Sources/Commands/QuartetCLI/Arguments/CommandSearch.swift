@@ -73,6 +73,7 @@ struct CommandSearch {
     "node list": ["cluster status"],
     "node remove": ["cluster remove"],
     "patient search": ["patient find", "patient match"],
+    "patient unmerge": ["kv revert --operations"],
     "prescription issue": ["encounter prescribe"],
     "recover": ["restore", "kv revert", "cluster replace"],
     "role revoke": ["grant --undo"],

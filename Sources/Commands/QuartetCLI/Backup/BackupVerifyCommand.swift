@@ -70,7 +70,7 @@ enum BackupVerifyCommand {
     let keyFile = wantsTrial ? try IndexKeyFile(invocation) : nil
 
     let scratch = RestoreCommand.scratchDirectory(invocation)
-    if wantsTrial { try RestoreCommand.removeOnSignal(scratch) }
+    if wantsTrial { try RestoreCommand.removeOnSignal(scratch, invocation) }
 
     var findings = VerificationTotals()
     for repository in try BackupRepository.all(inArgument: invocation.required(0)) {

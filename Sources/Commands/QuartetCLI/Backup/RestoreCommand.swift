@@ -108,7 +108,7 @@ enum RestoreCommand {
     -> RestoreReport
   {
     let work = try WorkDirectory(for: target)
-    try removeOnSignal(work.leftovers)
+    try removeOnSignal(work.leftovers, invocation)
 
     let list = try UndoneRequestsFile(in: work.path)
     let begun = Clock.now()
@@ -134,7 +134,7 @@ enum RestoreCommand {
     var work: WorkDirectory?
     if !restoring.nodeDirectories.isEmpty {
       work = try WorkDirectory(for: scratch)
-      try removeOnSignal(scratch)
+      try removeOnSignal(scratch, invocation)
     }
     return try withExtendedLifetime(work) {
       try run(restoring, in: work?.path ?? scratch, UndoneRequestCounter(list: nil, keys: keys), target: nil)
@@ -164,12 +164,13 @@ enum RestoreCommand {
   }
 
   /// On SIGINT, SIGTERM or SIGHUP, deletes `path` and exits, so that an interrupted restore leaves no patient data.
-  static func removeOnSignal(_ path: String) throws {
+  static func removeOnSignal(_ path: String, _ invocation: Invocation) throws {
     var signals = Signals.heard(among: [SIGINT, SIGTERM, SIGHUP])
     signals.block()
     _ = try WorkerThread(name: "signals") { [signals] in
       let signal = signals.wait()
       for _ in 0..<removalAttempts { try? LocalFiles.remove(path) }
+      invocation.console.say(raw: invocation.interruptNotice("interrupted. The backups are unchanged: run it again"))
       _exit(signalExitBase + signal)
     }
   }

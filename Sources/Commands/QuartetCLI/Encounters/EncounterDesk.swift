@@ -36,6 +36,7 @@ struct EncounterDesk: Sendable {
     requestID = try invocation.text("--request-id").map { (text) throws(CommandFailure) in
       try invocation.requestID(text)
     } ?? .random()
+    invocation.printIfInterrupted(request: requestID)
   }
 
   // MARK: Requests
@@ -58,7 +59,6 @@ struct EncounterDesk: Sendable {
       expecting: version)
     request.isNew = !invocation.has("--request-id")
     request.isFromPaper = invocation.has("--at")
-    invocation.printIfInterrupted(request: requestID)
     return request
   }
 

@@ -90,6 +90,9 @@ enum PatientCommands {
     discussion: """
       DUPLICATE becomes inactive, and the two records are linked to each other. The encounters of DUPLICATE are not \
       changed. If one command merges A into B and another merges B into A, one of them is refused.
+
+      Check both records first, because no command unmerges them. While neither has changed again, an administrator can \
+      undo the merge's transactions with 'quartet kv revert --operations'.
       """,
     arguments: [ArgumentSpec("DUPLICATE", "The record to deactivate."), ArgumentSpec("SURVIVOR", "The record to keep.")],
     options: DeskWords.writing,

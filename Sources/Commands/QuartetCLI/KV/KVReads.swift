@@ -151,12 +151,15 @@ struct KVReads {
     var left = limit
     // A later page counts from where it begins.
     var count: Int?
+    let openStart = query.range.end == nil ? query.range.start.bytes : []
+    var isBeyondPrefix = false
     while true {
       query.limit = min(left, 1_000)
       let answer = try await range(query, freshness, of: store)
       if query.revision == .zero { query.revision = answer.origin.revision }
       count = count ?? answer.value.count
       for row in answer.value.items {
+        if !row.key.bytes.starts(with: openStart) { isBeyondPrefix = true }
         if invocation.isJSON { rows.append(output.json(row)) } else { console.line(output.line(row)) }
       }
       left -= answer.value.items.count
@@ -165,6 +168,9 @@ struct KVReads {
           printRange(answer, count: count ?? 0, rows: rows, more: answer.value.more)
         } else if let age = answer.ageText {
           console.say(age)
+        }
+        if isBeyondPrefix, !invocation.isJSON {
+          console.say("The range goes from START to the last key. For only the keys that begin with START, add --prefix.")
         }
         if count == 0, !invocation.isJSON {
           console.say("no keys in that range in \(answer.origin.keyspace)")

@@ -22,6 +22,14 @@ public struct MergePatients: EncounterOperation {
     try view.requireMergeable(loaded.resource, duplicate)
     var staying = try view.activePatient(survivor)
     view.warn(ifTwoPeople: loaded.resource, staying, about: [duplicate, survivor])
+    let identity = PersonIdentity(patient: loaded.resource.json)
+    if identity.hasDifferentVerifiedNumber(from: PersonIdentity(patient: staying.json)) {
+      view.warnings.append(
+        EncounterWarning(
+          .contradiction,
+          "the two records have different verified numbers: if they are two people, tell an administrator at once",
+          about: [duplicate, survivor].map { "\(R4.Patient.type)/\($0)" }))
+    }
     if try view.home(of: R4.Patient.type, survivor) == view.home {
       staying.setReplaces(duplicate, true)
       view.warn(ofGained: staying.takeAlerts(from: loaded.resource), survivor)

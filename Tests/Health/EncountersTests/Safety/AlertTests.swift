@@ -168,6 +168,15 @@ struct AlertTests {
     #expect(shared.codes == [.sharedNumber] && shared.warnings[0].message.contains("another person's"))
   }
 
+  @Test("Merging records with different numbers warns if both are verified", arguments: [false, true])
+  func mergeOfTwoNumbers(isVerified: Bool) async throws {
+    let one = try await ward.perform(RegisterPatient(at: .england, R4.Patient(number("9991234004"), isVerified: true)))
+    let other = try await ward.perform(
+      RegisterPatient(at: .england, R4.Patient(number("9990000018"), isVerified: isVerified)))
+    let merged = try await ward.perform(MergePatients(other.result.id, into: one.result.id))
+    #expect(merged.codes == (isVerified ? [.contradiction] : []))
+  }
+
   @Test("Twins are told apart by a name that is one text")
   func namesInText() {
     func differ(_ one: JSONValue, _ other: JSONValue) -> Bool {
