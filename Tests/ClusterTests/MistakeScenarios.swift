@@ -84,6 +84,13 @@ extension ClusterScenarios {
         let next = try #require(errors.firstMatch(of: /'quartet (encounter show .*?)'/), "\(errors)").1
         #expect(try await run(next, lab).text.contains(wanted))
       }
+      let hints: [(line: String, exit: Int32, hint: String)] = [
+        ("prescription list FH132 --nation england", 0, "omit --nation"),
+        ("dispatch release \(task) --lease 1", 2, "'quartet dispatch claim'"),
+        ("cluster transfer england-2 england", 2, "KEYSPACE NODE"),
+        ("cert show 127.0.0.1:1", 65, "'quartet cert check"),
+      ]
+      for (line, exit, hint) in hints { #expect(try await run(line, lab, exit: exit).errors.contains(hint), "\(line)") }
       let dispense = "prescription dispense 24F5DA-A83008-7EFE6Z --pharmacy FH123"
       #expect(try await run(dispense, lab, exit: 2).errors.contains("'quartet prescription status NUMBER'"))
       #expect(try await run("allergy list 9991234004", lab, exit: 2).errors.contains("'quartet patient find NUMBER'"))

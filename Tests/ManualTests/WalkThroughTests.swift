@@ -21,14 +21,13 @@ struct WalkThroughTests {
     let file = URL.temporaryDirectory.appending(path: "pending-\(Identifier.random())")
     defer { try? FileManager.default.removeItem(at: file) }
     let other = CallCentre(node.client) { _ in }
-    let record = R4.Patient(try PatientNumber("9991234004"), isVerified: true)
-    let patient = try await other.run(RegisterPatient(at: .england, record)).id
-    try await other.run(RecordAllergy(R4.AllergyIntolerance(to: nil, text: "latex"), of: patient))
+    let patient = try await other.register(PatientNumber("9991234004"), allergicTo: "latex")
 
     let shown = Mutex<[String]>([])
     let items = try await handleCall(nodes: [node.address], file: file) { line in shown.withLock { $0.append(line) } }
     let lines = shown.withLock { $0 }
     #expect(lines.contains { $0.contains("latex") } && !lines.contains { $0.hasPrefix("incomplete") }, "\(lines)")
+    #expect(lines.contains("danger at the scene: a dog"))
     try #require(items.count == 1)
     #expect(try await other.store.read(R4.MedicationRequest.self, items[0].id).resource.patient == patient)
     #expect(try await other.prescribe(from: file) == items)

@@ -80,7 +80,7 @@ public enum CommandLineTool {
   private static func usage(after error: UsageError) -> String {
     let spec = CommandTree.root.descendant(at: error.path) ?? CommandTree.root
     let help = (["quartet"] + error.path + ["--help"]).joined(separator: " ")
-    let example = spec.children.isEmpty ? spec.examples.first.map { "Example: \($0.command)\n" } : nil
+    let example = spec.children.isEmpty ? spec.examples.first.map { "Example: \($0.command)  # \($0.meaning)\n" } : nil
     return "Usage: \(HelpPage(path: error.path, spec: spec).usage)\n\(example ?? "")See '\(help)'.\n"
   }
 }

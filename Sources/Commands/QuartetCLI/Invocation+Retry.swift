@@ -1,7 +1,17 @@
 import QuartetBase
 import QuartetJSON
 
+/// Tells the user what to do after a failure or an interruption.
 extension Invocation {
+  /// Runs `body`. If it throws, appends `advice` to the error's message.
+  func advising<Value>(_ advice: String, onFailureOf body: () throws -> Value) throws -> Value {
+    do {
+      return try body()
+    } catch {
+      throw CommandFailure(error).adding(advice)
+    }
+  }
+
   /// The options that chose the cluster and the certificate, each after a space. A suggested command must repeat them,
   /// or it could act on another cluster.
   var connectionOptions: String {

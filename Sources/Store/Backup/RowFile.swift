@@ -128,7 +128,9 @@ package final class RowFile {
       let wanted = label.recipients.map(\.short).joined(separator: " or ")
       let given = keys.map(\.keyHash.short).joined(separator: " or ")
       throw ArchiveError(
-        .wrongKey, "wrong key: '\(path)' is encrypted to the key \(wanted), and not to \(given)")
+        .wrongKey,
+        "wrong key: '\(path)' is encrypted to the key \(wanted), and not to \(given). "
+          + "Give its private key with --key")
     }
     return key
   }

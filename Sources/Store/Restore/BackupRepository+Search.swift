@@ -18,7 +18,8 @@ extension BackupRepository {
       names = try files.list(path)
     } catch {
       if error.isMissing, let refusal = ArchiveError.objectStorage(path) { throw refusal }
-      throw ArchiveError(.notThere, "'\(path)' cannot be read: \(error.systemText)")
+      let advice: String = error.isMissing ? ". Give the directory from a node's [backup] settings" : ""
+      throw ArchiveError(.notThere, "'\(path)' cannot be read: \(error.systemText)\(advice)")
     }
 
     var found = names.compactMap { name in

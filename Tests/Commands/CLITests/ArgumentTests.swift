@@ -60,6 +60,7 @@ import Testing
       ("kv get a --keyspace", "--keyspace needs a value"), ("kv get a --hex=yes", "--hex takes no value"),
       ("dispatch list z17k2", "'Z17K2' needs its nation, as in england/Z17K2 or wales/Z17K2"),
       ("dispatch list M11AE", "NATION/ODS takes a nation and an ODS code, such as england/X26 or northern-ireland/ZT001"),
+      ("cluster isolate B supplier", "WHAT takes only the word 'supplier'"),
       ("dispatch list Smith", "NATION/ODS takes a nation and an ODS code, such as england/X26 or northern-ireland/ZT001"),
       ("kv get a --encounters 5", "'quartet kv get' has no option --encounters"),
       ("kv", "a command is required. Choose one of get, put, delete, range, txn, history, watch, outcome, revert, compact"),

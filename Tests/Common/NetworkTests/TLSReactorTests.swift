@@ -84,7 +84,8 @@ import Testing
     run(untilClosed: 2)
     #expect(
       script.failures == [
-        "the other side does not speak TLS", "the other side requires TLS, but no certificate is configured here",
+        "the other side does not speak TLS",
+        "the other side requires TLS, but no certificate is configured here: see 'quartet help tls'",
       ])
   }
 

@@ -22,13 +22,14 @@ struct CallCentre {
 }
 
 extension CallCentre {
-  func takeCall() async throws -> ResourceID {
-    let patient = R4.Patient(Demographics(family: "Example", birthDate: "1961-04-12"))
+  func takeCall(number: PatientNumber? = nil) async throws -> ResourceID {
+    let details = Demographics(given: "Test", family: "Example", birthDate: "1961-04-12", gender: "female")
+    let patient = number.map { R4.Patient($0, isVerified: false, details) } ?? R4.Patient(details)
     let opened = try await run(TakeCall(at: Service(.england, "X26")!, about: patient, R4.Encounter(.virtual)))
     if opened.repeatCaller.answer == .yes { show("repeat caller") }
 
     let call = opened.encounter.id
-    try await run(AmendEncounter(call, complaint: "fall at home", note: "a neighbour has the key", scene: .safe))
+    try await run(AmendEncounter(call, complaint: "fall at home", note: "the door is open", scene: .danger("a dog")))
     return call
   }
 }
@@ -92,6 +93,13 @@ extension CallCentre {
     guard found.count == 1 else { return show("\(found.count) records were found: choose or register one") }
     try await run(LinkPatient(encounter: call, patient: found[0].patient, reason: "identified by the crew"))
     try await showSafety(of: call)
+  }
+
+  /// Makes the record of a patient who has none, with an allergy.
+  func register(_ number: PatientNumber, allergicTo substance: String) async throws -> ResourceID {
+    let patient = try await run(RegisterPatient(at: .england, R4.Patient(number, isVerified: true))).id
+    try await run(RecordAllergy(R4.AllergyIntolerance(to: nil, text: substance), of: patient))
+    return patient
   }
 }
 

@@ -54,7 +54,7 @@ private func exchange(_ address: Address, _ text: String) async throws -> String
     #expect(try await answer("User-Agent", 0x92).hasPrefix("HTTP/1.1 200"))
     #expect(try await answer("X-Actor", 0xE2).hasPrefix("HTTP/1.1 200"))
     let refused = try await answer("X-Actor", 0x92)
-    #expect(refused.hasPrefix("HTTP/1.1 400") && refused.contains("header 'x-actor' is no text"))
+    #expect(refused.hasPrefix("HTTP/1.1 400") && refused.contains("header 'x-actor' is not valid text"))
   }
 
   @Test("What the server itself refuses has every error's shape, and is notApplied only if each copy meets it")

@@ -18,7 +18,7 @@ struct ChangeFeed {
           .notApplied, "futureRevision",
           "that revision does not exist yet: the newest revision of \(keyspace) is \(newest)")
       }
-      guard after <= through else { throw .usage("the start revision must not be after the end revision: swap them") }
+      guard after <= through else { throw .usage("the start revision must not be after the end revision") }
       guard after >= compacted else {
         throw OperatingError(
           .notApplied, "compacted",

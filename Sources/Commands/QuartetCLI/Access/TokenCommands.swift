@@ -63,11 +63,7 @@ enum TokenCommands {
         one.setMember("issuer", to: issuers[hash].map { .string($0) } ?? .null)
         list.append(one)
       }
-      let code = invocation.report(["tokens": .array(list)], list.isEmpty ? ["There are no tokens."] : table.lines)
-      if list.isEmpty, !invocation.isJSON {
-        invocation.console.say("to create one, run 'quartet token create NAME --role ROLE --supplier SUPPLIER'")
-      }
-      return code
+      return invocation.report(["tokens": .array(list)], list.isEmpty ? ["There are no tokens."] : table.lines)
     })
 
   private static let renew = CommandSpec(

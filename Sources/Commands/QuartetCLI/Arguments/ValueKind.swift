@@ -126,7 +126,8 @@ public enum ValueKind: Hashable, Sendable {
   }
 
   private static func noneOf(_ words: [String]) -> Problem {
-    Problem("takes \(words.dropLast().joined(separator: ", ")) or \(words.last ?? "")")
+    guard words.count > 1 else { return Problem("takes only the word '\(words.joined())'") }
+    return Problem("takes \(words.dropLast().joined(separator: ", ")) or \(words.last ?? "")")
   }
 
   /// Returns the entry of `words` that matches `text`, ignoring case, whitespace, hyphens and underscores.

@@ -16,15 +16,3 @@ enum BackupCommands {
   static let repository = ArgumentSpec(
     "REPO", "The directory that the nodes' [backup] tables name, or a copy of it.")
 }
-
-extension Invocation {
-  /// Runs `body`. If it throws, appends `advice` to the error's message, except under --json.
-  func advising<Value>(_ advice: String, onFailureOf body: () throws -> Value) throws -> Value {
-    do {
-      return try body()
-    } catch {
-      if isJSON { throw error }
-      throw CommandFailure(error).adding(advice)
-    }
-  }
-}

@@ -3,19 +3,6 @@ import QuartetBase
 import QuartetJSON
 import QuartetRestore
 
-extension BackupRepository {
-  /// Like `all(in:)`, but if `path` does not exist, the error also says which directory to give.
-  static func all(inArgument path: String) throws -> [BackupRepository] {
-    do {
-      return try BackupRepository.all(in: path)
-    } catch {
-      let failure = CommandFailure(error)
-      guard failure.message.hasSuffix("No such file or directory") else { throw error }
-      throw failure.adding("Give the directory from a node's [backup] settings, or that of 'quartet dev --backup'")
-    }
-  }
-}
-
 /// `quartet backup list`
 enum BackupListCommand {
   static let spec = CommandSpec(
@@ -29,7 +16,7 @@ enum BackupListCommand {
     action: .blocking { try run($0) })
 
   private static func run(_ invocation: Invocation) throws -> ExitCode {
-    let repositories = try BackupRepository.all(inArgument: invocation.required(0))
+    let repositories = try BackupRepository.all(in: invocation.required(0))
     if invocation.isJSON {
       invocation.console.json(["clusters": .array(repositories.map(json))])
     } else {

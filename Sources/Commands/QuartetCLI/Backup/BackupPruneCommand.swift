@@ -33,7 +33,7 @@ enum BackupPruneCommand {
   private static func run(_ invocation: Invocation) throws -> ExitCode {
     let console = invocation.console
     let keep = try invocation.interval("--keep") ?? defaultKeep
-    let repositories = try BackupRepository.all(inArgument: invocation.required(0))
+    let repositories = try BackupRepository.all(in: invocation.required(0))
     let now = Clock.wall()
     let plans = try repositories.map { try BackupPruner($0, keep: keep, at: now) }
     for warning in Set(repositories.flatMap(\.unreadWarnings)).sorted() { console.say("warning: \(warning)") }

@@ -73,7 +73,7 @@ enum BackupVerifyCommand {
     if wantsTrial { try RestoreCommand.removeOnSignal(scratch, invocation) }
 
     var findings = VerificationTotals()
-    for repository in try BackupRepository.all(inArgument: invocation.required(0)) {
+    for repository in try BackupRepository.all(in: invocation.required(0)) {
       var verdict = try repository.verify(keyspaces, keys: keys) { count in
         guard count.isMultiple(of: filesPerProgressLine) else { return }
         console.progress("\(count) files checked", isMilestone: false)

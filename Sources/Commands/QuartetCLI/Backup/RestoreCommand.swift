@@ -87,9 +87,9 @@ enum RestoreCommand {
 
     let report: RestoreReport
     if let target, !isPlan {
-      report = try restore(restoring, into: target, keys)
+      report = try restore(restoring, into: target, keys, invocation)
     } else {
-      report = try plan(restoring, scratch: scratchDirectory(invocation), keys)
+      report = try plan(restoring, keys, invocation)
     }
     invocation.console.clearProgress()
     if isPlan, keys?.path != nil {
@@ -104,7 +104,9 @@ enum RestoreCommand {
     return report.undone.unreadable == 0 && report.keyMisfits.isEmpty ? .ok : .partly
   }
 
-  private static func restore(_ restoring: RestoreJob, into target: String, _ keys: IndexKeyFile?) throws
+  private static func restore(
+    _ restoring: RestoreJob, into target: String, _ keys: IndexKeyFile?, _ invocation: Invocation
+  ) throws
     -> RestoreReport
   {
     let work = try WorkDirectory(for: target)
@@ -127,7 +129,10 @@ enum RestoreCommand {
     return report
   }
 
-  private static func plan(_ restoring: RestoreJob, scratch: String, _ keys: IndexKeyFile?) throws -> RestoreReport {
+  private static func plan(_ restoring: RestoreJob, _ keys: IndexKeyFile?, _ invocation: Invocation) throws
+    -> RestoreReport
+  {
+    let scratch: String = scratchDirectory(invocation)
     var restoring = restoring
     restoring.isPlan = true
 
@@ -228,7 +233,7 @@ enum RestoreCommand {
         throw CommandFailure.badData(
           "'\(path)' is not a node's data directory: it has no raft.db. Give its path, such as .quartet/wales-1")
       } else {
-        restoring.repositories += try BackupRepository.all(inArgument: path)
+        restoring.repositories += try BackupRepository.all(in: path)
       }
     }
   }

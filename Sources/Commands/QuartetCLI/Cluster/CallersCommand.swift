@@ -45,7 +45,7 @@ enum CallersCommand {
 
   private static func lines(of report: CallerReport) -> [String] {
     guard !report.uses.isEmpty else {
-      let nobody = "No authenticated caller has used the cluster recently. Authentication needs TLS."
+      let nobody = "No authenticated caller has used the cluster recently. Without TLS, nobody is listed."
       return [report.untold.isEmpty ? nobody : "No leader has reported a caller."]
     }
     var table = TextTable([

@@ -82,7 +82,7 @@ enum ClusterCommands {
         try await client.transferLeadership(of: keyspace, to: target, timeout: timeout)
       } catch {
         let failure = CommandFailure(error)
-        guard failure.code == "invalidArgument", !invocation.isJSON else { throw failure }
+        guard failure.code == QuartetError.Code.invalidArgument.name, !invocation.isJSON else { throw failure }
         throw failure.adding("Check the name of NODE: 'quartet cluster status' lists the nodes")
       }
       let after = try await Polling.first(until: Clock.now() + timeout, every: .milliseconds(20)) {

@@ -131,7 +131,7 @@ extension EncounterDesk {
     do throws(IdentifierFault) {
       return try PatientNumber(text)
     } catch {
-      throw .usage("\(name) \(error)")
+      throw .usage("\(name) \(error): give a ten-digit NHS, CHI or H&C number, and check it with the patient")
     }
   }
 

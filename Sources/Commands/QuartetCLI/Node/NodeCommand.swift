@@ -69,9 +69,7 @@ enum NodeCommand {
     } catch let error as TLSError {
       throw CommandFailure.badData("node \(configuration.node.id) cannot start: \(error)")
     } catch {
-      let failure = CommandFailure(.storage, "cannotStart", "node \(configuration.node.id) cannot start: \(error)")
-      guard failure.message.contains("in use by process") else { throw failure }
-      throw failure.adding("Stop that process first, or give this node its own data directory in '\(path)'")
+      throw CommandFailure(.storage, "cannotStart", "node \(configuration.node.id) cannot start: \(error)")
     }
     let signals = stopping
     let watcher = try WorkerThread(name: "signals") {
