@@ -8,9 +8,9 @@ extension Reactor {
   private static let queuingTime: Interval = .milliseconds(100)
   /// With at least this many handshakes in progress, a wait of `queuingTime` marks the listener as busy.
   ///
-  /// With fewer, it takes a wait of `shortQueueTime`, which is long enough to delay the peers' health probes, and the
-  /// mark expires sooner. Short queues are normal when nodes start, and a needless mark has a cost: clients are slower
-  /// to fail over from a node that is marked busy.
+  /// With fewer handshakes, the threshold is higher (`shortQueueTime`, at which the peers' health probes are delayed),
+  /// and the listener stays marked for a shorter time. Short queues are normal when nodes start, and marking a node
+  /// needlessly makes clients slower to fail over from it.
   private static let manyHandshakes: Int = 16
   private static let shortQueueTime: Interval = .milliseconds(500)
   private static let observationPeriod: Interval = .seconds(2)

@@ -341,7 +341,7 @@ struct ImportCatalogue {
   }
 
   /// Records that the search condition `query`, such as `identifier=…`, matches `node`. A condition that matches
-  /// different resources is marked as ambiguous.
+  /// different resources is marked as ambiguous, unless they are records of the same person.
   mutating func setCondition(_ type: String, _ query: String, to node: Int) {
     let place = name(type, "?\(query)", of: 0)
     guard let first = names[place].node else {

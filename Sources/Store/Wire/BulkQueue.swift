@@ -5,7 +5,8 @@ import QuartetRaft
 /// between the fragments, so they never wait for a whole large message. A group's appends and snapshots keep their order.
 package struct BulkQueue: Sendable {
   package static let fragmentBytes: Int = 16 << 10
-  /// An append bypasses the queue if it and the connection's unsent data together fit in this many bytes.
+  /// An append bypasses the queue if its group has nothing queued, and the append plus the connection's unsent data fit
+  /// in this many bytes.
   private static let immediateBytesMax: Int = 64 << 10
 
   private struct QueuedFrame: Sendable {

@@ -7,7 +7,8 @@ public struct RequestCallback: EncounterOperation {
   /// The service whose queue gets the callback. It must be in the encounter's nation.
   public var provider: Service
   public var priority: Priority
-  /// When the callback is due. If nil, the priority's target time is added to the time of the request.
+  /// When the callback is due. If nil or implausible, the priority's target time is added to the time of the request. A
+  /// repeat caller's callback is due within four hours at most.
   public var due: Instant?
 
   /// How far ahead a callback may be due. A later time is assumed to have a mistyped month or year.

@@ -121,7 +121,8 @@ package final class RecentContacts: Sendable {
 
 extension EncounterStore {
   /// Runs a query against a nation. If the nation is partitioned, the value comes from stale reads and `isAway` is
-  /// true.
+  /// true. There is no such fallback if the timeout exceeds `timeoutMax`, the nation has just answered, or
+  /// `watchesAbsence` is off.
   func unlessAway<Value>(
     _ nation: Nation, _ question: (EncryptedKeyspace<Store>) async throws(QuartetError) -> Value
   ) async throws(QuartetError) -> (value: Value, isAway: Bool) {

@@ -35,7 +35,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let notReopened = Code("not-reopened")
     /// A cluster with TLS is bound to the public development keys.
     public static let developmentKeys = Code("development-index-keys")
-    /// An encounter was entered in error, but one of its prescriptions or bookings was not cancelled.
+    /// An encounter was entered in error, but a prescription or booking may not have been cancelled, or the pharmacy
+    /// was not told.
     public static let notWithdrawn = Code("not-withdrawn")
     /// The request ended an active claim on the task without giving its claim number.
     public static let claimEnded = Code("claim-ended")
@@ -45,16 +46,18 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let deceased = Code("deceased")
     /// The patient's record is restricted.
     public static let restricted = Code("restricted")
-    /// The patient's record was not checked for a death, a restriction or all allergies. The message says why.
+    /// A check was skipped, was incomplete or used stale data, for example of alerts, allergies, prescriptions or a
+    /// task's call. The message says which.
     public static let unchecked = Code("unchecked")
-    /// Two Patient records have conflicting details, or could not be merged.
+    /// A Patient record conflicts with another record or with submitted details, or two records could not be merged.
     public static let contradiction = Code("contradiction")
     /// Another Patient record has the same NHS, CHI or H&C number.
     public static let sharedNumber = Code("shared-number")
-    /// A Patient record's alert (deceased or restricted) was added, kept or removed because of another record, for
-    /// example when a call was linked to the patient.
+    /// A patient's alert (deceased or restricted) was added, kept, removed or not carried over, or a call's allergies
+    /// were marked as entered in error.
     public static let alertChanged = Code("alert-changed")
-    /// The patient already has a record, and some of the submitted details were not stored.
+    /// The patient already has a record, and some of the submitted details were not stored. Also used if an imported
+    /// item stays open because EPS has not confirmed its cancellation.
     public static let factsLeftOut = Code("facts-left-out")
     /// An imported version or a fact on a paper form was skipped, because the stored one is newer.
     public static let olderVersion = Code("older-version")
@@ -62,7 +65,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let givenOutBefore = Code("given-out-before")
     /// The operation skipped a related resource because it is corrupt.
     public static let damaged = Code("damaged")
-    /// A field of the submitted resource was not stored as given. The message names the field.
+    /// A submitted value was not stored as given, or a dispense changed the item's pharmacy.
     public static let replaced = Code("replaced")
     /// Some earlier calls could not be checked, so a repeat caller may have gone undetected.
     public static let unheard = Code("unheard")
@@ -71,7 +74,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     /// The patient has an active allergy whose code or name matches a prescribed item. The match is only a hint, and
     /// ``allergy`` is just as serious.
     public static let allergyToItem = Code("allergy-to-item")
-    /// A waiting task is less urgent than the new triage, and its priority could not be upgraded.
+    /// A waiting task may be less urgent than the new triage, and was not upgraded.
     public static let notRaised = Code("not-raised")
     /// A repeat caller's encounter has ended, and no clinician is known to have dealt with it.
     public static let noClinician = Code("no-clinician")
@@ -81,9 +84,11 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let notConfirmed = Code("not-confirmed")
     /// The request went to a task that another service has taken over.
     public static let handedOver = Code("handed-over")
-    /// A task that another nation's service has taken over may lack the new priority or address.
+    /// A task that another nation's service took over may lack the new priority or address, or has ended, so that no
+    /// ambulance is coming.
     public static let notPassedOn = Code("not-passed-on")
-    /// A request is less urgent than the triage, or a duplicate call was more urgent than the one that is kept.
+    /// A request is less urgent than the triage, or a kept call may lack its duplicate's priority, ambulance or
+    /// callback.
     public static let belowTriage = Code("below-triage")
     /// A call was linked to a patient, but the Patient record created with the call was not merged into theirs.
     public static let notMerged = Code("not-merged")
@@ -91,7 +96,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let notMarked = Code("not-marked")
     /// A code or an identifier breaks the rules of its system. It is stored as it was given.
     public static let doubtfulCode = Code("doubtful-code")
-    /// An open encounter names its service without an ODS code, so it is in no service's list.
+    /// A resource was stored but is missing from a queue, list or index, such as an open encounter whose service has no
+    /// ODS code.
     public static let notListed = Code("not-listed")
     /// A record that may be the patient's has an active allergy.
     public static let possibleAllergy = Code("possible-allergy")
@@ -106,7 +112,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let sameMedicine = Code("same-medicine")
     /// A prescription has expired, or is not valid yet.
     public static let notValid = Code("not-valid")
-    /// Details are missing: a prescription has no quantity or prescriber, or an ambulance request has no address.
+    /// Details are missing: a prescription has no quantity or prescriber, or an address is absent or partial.
     public static let incomplete = Code("incomplete")
     /// A prescription or booking was made before its call was linked to the current patient.
     public static let relinked = Code("relinked")
@@ -116,8 +122,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let notUpdated = Code("not-updated")
     /// The change was also applied to other tasks of the call.
     public static let alsoChanged = Code("also-changed")
-    /// A call was cancelled, entered in error or made more urgent, but one of its prescriptions or bookings is still
-    /// open.
+    /// A prescription or booking may still be open, although its call was cancelled, entered in error, made more urgent
+    /// or given another booking.
     public static let orderStands = Code("order-stands")
     /// The reopened call had been cancelled as a duplicate.
     public static let wasDuplicate = Code("was-duplicate")

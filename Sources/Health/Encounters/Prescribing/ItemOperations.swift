@@ -152,7 +152,7 @@ public struct RecordDispense: EncounterOperation {
   }
 
   /// Refuses to dispense an item whose encounter was entered in error. Such an item can still be open if an older
-  /// release marked the encounter, or if cancelling the item failed.
+  /// release marked the encounter, or if cancelling the item failed. An encounter in another nation is not checked.
   private func requireNotInError(_ view: inout DecisionView, _ loaded: Loaded<R4.MedicationRequest>)
     throws(DecisionStop)
   {

@@ -2,7 +2,7 @@
 package enum TextLimit {
   /// The limit for a code, status, date or postcode.
   package static let code: Int = 64
-  /// The limit for the name of a claim's holder, a resource or a row.
+  /// The limit for names and other short texts, such as a reason or an allergy's substance.
   package static let name: Int = 255
   /// The limit for the description of a location.
   package static let place: Int = 300

@@ -63,8 +63,8 @@ extension RetentionClient {
     }
   }
 
-  /// Checks a file's calls against the cluster, and reports problems. Returns how many of them have a stub that names
-  /// this file.
+  /// Checks a file's calls against the cluster, and reports problems. Returns the number of calls whose stub, the
+  /// placeholder that archiving leaves in the cluster, names this file.
   private func check(_ contents: ArchiveContents, _ file: ArchiveFile, _ report: inout ArchiveVerificationReport)
     async throws
     -> Int

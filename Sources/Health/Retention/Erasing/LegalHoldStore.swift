@@ -77,7 +77,8 @@ package struct LegalHoldStore: Sendable {
     try await system.delete(hold.key, options: WriteOptions(timeout: timeout))
   }
 
-  /// Throws unless the caller is an administrator. Nodes cannot protect archive files, so an erasure checks this first.
+  /// Throws unless the caller is an administrator. An erasure checks this first, because it rewrites archive files
+  /// directly, outside the nodes' permission checks.
   ///
   /// The probe is a transaction that would delete the holds in a branch that never runs. Nodes check permissions for
   /// both branches.

@@ -34,8 +34,8 @@ struct AuditEventEndpoint {
     return search
   }
 
-  /// Refuses callers that may not read all keys of every nation. Permission for the log's own rows is not enough: every
-  /// service has that, because it writes them, but not every service should see who accessed a record.
+  /// Returns a refusal unless the caller may read all keys of every nation. Permission for the access log's own rows is
+  /// not enough: every service needs that to write its entries, but not every service should see who accessed a record.
   private var refusal: Problem? {
     Nation.allCases.lazy.compactMap {
       reader.ledger.pass?.refusal(of: .read(.range(RangeQuery(range: .all))), in: "\($0)")

@@ -186,6 +186,6 @@ struct Contradiction: Sendable {
   var commit: LogIndex
   var by: ReplicaID
   var term: Term
-  /// The free disk space required before another snapshot is accepted, which must fit alongside the existing state.
+  /// The free disk space required before another snapshot is accepted. The snapshot must fit beside the existing state.
   var bytesNeeded: UInt64 = 0
 }
