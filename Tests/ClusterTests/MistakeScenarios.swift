@@ -18,6 +18,7 @@ extension ClusterScenarios {
           #expect(try await run("\(list) wales/ZZ9", lab).errors.contains("'quartet dispatch queues'"))
         }
         try await giveWrongIDs(lab)
+        try await undoMerge(lab)
         try await loseQuorum(lab)
       }
     }
@@ -94,6 +95,19 @@ extension ClusterScenarios {
       let dispense = "prescription dispense 24F5DA-A83008-7EFE6Z --pharmacy FH123"
       #expect(try await run(dispense, lab, exit: 2).errors.contains("'quartet prescription status NUMBER'"))
       #expect(try await run("allergy list 9991234004", lab, exit: 2).errors.contains("'quartet patient find NUMBER'"))
+    }
+
+    private func undoMerge(_ lab: LabCluster) async throws {
+      var ids: [Substring] = []
+      for number in ["9991234004", "9990000018"] {
+        ids.append(try await run("patient register --nation wales --number \(number)", lab).text.prefix { $0 != "\n" })
+      }
+      let before = try await run("kv range r/Patient/ --prefix --keyspace wales", lab).text
+      let errors = try await run("patient merge \(ids[0]) \(ids[1])", lab).errors
+      let revert = try #require(errors.firstMatch(of: /quartet (kv revert .*)/), "\(errors)").1
+      try await run("\(revert) --yes", lab)
+      #expect(try await run("kv range r/Patient/ --prefix --keyspace wales", lab).text == before)
+      try await run("encounters check", lab)
     }
 
     private func loseQuorum(_ lab: LabCluster) async throws {

@@ -9,7 +9,7 @@ public struct ExitCode: Hashable, Sendable {
     self.meaning = meaning
   }
 
-  public static let ok = ExitCode(0, "Complete the callback, using claim number 1.")
+  public static let ok = ExitCode(0, "Done.")
   public static let no = ExitCode(
     1,
     "Negative result: the key does not exist, a transaction's compares failed, verify found a difference, or a "

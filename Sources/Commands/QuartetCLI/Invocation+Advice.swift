@@ -19,6 +19,11 @@ extension Invocation {
     return names.compactMap { name in text(name).map { " \(name) \(DevTour.quoted($0))" } }.joined()
   }
 
+  /// The command that undoes the write of one revision.
+  func revertCommand(for revision: Revision, in keyspace: String) -> String {
+    "quartet kv revert --keyspace \(keyspace) --after \(revision.rawValue - 1) --through \(revision)\(connectionOptions)"
+  }
+
   static func retryAdvice(for request: Identifier) -> String {
     "Repeat the command with --request-id \(request) to retry safely"
   }

@@ -75,8 +75,9 @@ extension NodeConfiguration {
     doc: """
       Raft timers. The defaults suit round trips of up to about 15 ms, as within the United Kingdom, and let writes \
       resume within a second of a leader's loss. All nodes should use the same values. If reads use leader leases, set \
-      reads-confirmed-by = "majority" on all nodes before you lower election-min on any. Otherwise a node that restarts \
-      with the shorter timeout could help to elect a new leader while the old leader's lease is still valid.
+      reads-confirmed-by = "majority" on all nodes before you lower the election timeouts on any. Otherwise a \
+      restarted node, which withholds its vote only for its own election-max, \
+      could help to elect a new leader while the old leader's lease is still valid.
       """,
     [
       Knob(

@@ -42,7 +42,9 @@ import Testing
       ("kv get a --keyspce wales", "did you mean --keyspace?"), ("kv gte a", "did you mean 'get'?"),
       ("clutser status", "did you mean 'cluster'?"), ("kv get a --jsn", "did you mean --json?"),
       ("dev --encounter 5", "did you mean --encounters?"), ("--endpoints=x kv get a", "did you mean --cluster?"),
-      ("kv delete a --dry-run", "did you mean --plan?"), ("kv put a b --dry-run", ""),
+      ("kv delete a --dry-run", "did you mean --plan?"),
+      ("cluster status --dry-run", "this command takes --watch, --verbose, --cluster"),
+      ("cluster status --keyspace x", "that option belongs to 'quartet cluster verify'; this command takes --watch, --verbose, --cluster"),
     ])
   func suggestions(line: String, hint: String) {
     #expect {

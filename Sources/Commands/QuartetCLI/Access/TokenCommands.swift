@@ -77,7 +77,7 @@ enum TokenCommands {
       + options,
     examples: [
       .init("quartet token renew booking-web", "Issue a new secret, valid for 90 days."),
-      .init("quartet token renew booking-web --overlap 0s", "Replace a lost secret, and disable it at once."),
+      .init("quartet token renew booking-web --overlap 0s", "Replace a lost secret, and disable the old one at once."),
     ],
     action: .asynchronous { try await runRenewal($0) })
 

@@ -155,12 +155,15 @@ public struct ArgumentParser: Sendable {
     let shown = ([root.name] + line.path).joined(separator: " ")
     let candidates = line.path.isEmpty ? root.optionsOfTree : line.spec.optionsOfTree
     let nearest = CommandSearch.option(meantBy: name, among: candidates.map(\.name))
-    if nearest == name {
-      let owners = line.spec.children.filter { child in child.optionsOfTree.contains { $0.name == name } }
-      let commands = owners.map { "'\(shown) \($0.name)'" }.joined(separator: ", ")
-      return line.error("'\(shown)' has no option \(name)", hint: "that option belongs to \(commands)")
-    }
-    return line.error("'\(shown)' has no option \(name)", hint: nearest.map { "did you mean \($0)?" } ?? "")
+    if let nearest, nearest != name { return line.error("'\(shown)' has no option \(name)", hint: "did you mean \(nearest)?") }
+    // Name the commands of the same group that have the option.
+    let group = line.spec.children.isEmpty ? Array(line.path.dropLast()) : line.path
+    let owners = (root.descendant(at: group)?.children ?? []).filter { child in child.optionsOfTree.contains { $0.name == name } }
+    let commands = owners.map { "'\(([root.name] + group + [$0.name]).joined(separator: " "))'" }.joined(separator: ", ")
+    let common = (CommandSpec.common + OptionSpec.tls).map(\.name)
+    let own = line.spec.options.filter { !$0.isHidden && !common.contains($0.name) }.map(\.name).joined(separator: ", ")
+    let hints = [owners.isEmpty ? nil : "that option belongs to \(commands)", own.isEmpty ? nil : "this command takes \(own)"]
+    return line.error("'\(shown)' has no option \(name)", hint: hints.compactMap(\.self).joined(separator: "; "))
   }
 
   /// Whether a command that takes no words was taken for a group, as in `quartet node replace`.

@@ -76,6 +76,9 @@ enum RenewCommand {
       : ["Renewed \(renewed.count). Copy these files to their holders:"]
         + renewed.map { "  \($0.folder.files.certificate)" }
     _ = invocation.report(json, conclusion)
+    if dueCount == 0, failures.isEmpty, !invocation.isJSON {
+      console.say("To renew one before it is due, issue it again, as in 'quartet cert service NAME --authority DIR'")
+    }
     return failures.isEmpty ? .ok : .partly
   }
 

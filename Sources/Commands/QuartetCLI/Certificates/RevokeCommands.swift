@@ -14,7 +14,7 @@ enum RevokeCommands {
     discussion: """
       Nodes close the connections that use the revoked certificate, and accept no new ones. Every certificate with the \
       same key is refused too, so the holder needs a new one, issued with --new-key. To run this command, you must \
-      authenticate with a person's certificate.
+      authenticate with an administrator's certificate.
 
       If you do not have the certificate's file, give the name that 'quartet audit' and the log print. Every \
       certificate of that name is then refused, until --accept names one with a new key.

@@ -54,6 +54,9 @@ struct ClusterDiscovery {
     do {
       bytes = try LocalFiles.contents(of: path, limit: 4 << 20)
     } catch {
+      if path.contains("://") {
+        throw CommandFailure(.unreachable, "noCluster", "\(source) takes no URL: give a node's client address, such as 127.0.0.1:7400, or a file")
+      }
       let hint = error.isMissing ? ". Start a cluster with 'quartet dev', or give another file, or a node's HOST:PORT" : ""
       throw CommandFailure(.unreachable, "noCluster", "\(error) (from \(source))\(hint)")
     }

@@ -68,6 +68,9 @@ extension EncounterDesk {
     if failure.code == EncounterError.Code.conflict.name, group == "dispatch", name == "reject" {
       return "'quartet dispatch units NATION/ODS' shows which unit is on which task"
     }
+    if failure.code == EncounterError.Code.invariant.name, name == "allocate" {
+      return "'quartet dispatch units NATION/ODS' lists the busy units. To divert one, use 'quartet dispatch reject'"
+    }
     guard failure.code == EncounterError.Code.invalidTransition.name else { return nil }
     switch (group, name) {
     case ("encounter", "reopen"), ("encounter", "close"), ("encounter", "cancel"), ("encounter", "entered-in-error"):
@@ -90,6 +93,9 @@ extension EncounterDesk {
     case ("appointment", "seen"): return "If the arrival is not recorded yet, run 'quartet appointment arrived' first"
     case ("appointment", _): return "If the patient needs a new booking, use 'quartet encounter book'"
     case ("prescription", "void"): return listingHint(for: R4.MedicationDispense.type)
+    case ("prescription", "cancel"), ("prescription", "cancel-item"):
+      return "An item that has ended cannot be cancelled. If it was dispensed, contact the pharmacy and the patient. "
+        + "'quartet encounter prescribe' issues a new one"
     case ("prescription", _):
       return "'quartet prescription status NUMBER' lists items and dispenses. If a dispense was recorded by mistake, "
         + "use 'quartet prescription void'; for a new item, 'quartet encounter prescribe'"

@@ -140,7 +140,8 @@ struct EncounterDesk: Sendable {
   /// The resource that a word names, as ``ResourceWord`` has it, with its home.
   func resource(_ type: String, _ word: String, called name: String) async throws(CommandFailure) -> ResourceID {
     guard let called = ResourceWord(word, type: type) else {
-      throw .usage("\(name) must be a valid \(type) id: 1 to 64 characters from A-Z, a-z, 0-9, '-' and '.', or SOURCE/ID")
+      let text = "\(name) must be a valid \(type) id: 1 to 64 characters from A-Z, a-z, 0-9, '-' and '.', or SOURCE/ID"
+      throw adding(Self.hint(forNumber: word) ?? listingHint(for: type), to: .usage(text))
     }
     let timeout = try invocation.timeout()
     do {

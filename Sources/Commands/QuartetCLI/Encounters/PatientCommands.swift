@@ -92,7 +92,8 @@ enum PatientCommands {
       changed. If one command merges A into B and another merges B into A, one of them is refused.
 
       Check both records first, because no command unmerges them. While neither has changed again, an administrator can \
-      undo the merge's transactions with 'quartet kv revert --operations'.
+      undo the merge with the command that it prints. Otherwise, 'quartet kv revert --since TIME --by WHO --plan' lists \
+      its transactions, one or more in each record's nation, and --operations reverts those that you name.
       """,
     arguments: [ArgumentSpec("DUPLICATE", "The record to deactivate."), ArgumentSpec("SURVIVOR", "The record to keep.")],
     options: DeskWords.writing,
@@ -210,6 +211,14 @@ extension EncounterDesk {
       try await store.merge(MergePatients(duplicate, into: survivor), as: request)
     }
     report(done, DeskAnswer("patient", done.result, "replaced by \(survivor)"))
+    guard !invocation.isJSON else { return .ok }
+    // A merge across nations takes several transactions, and the result names only the last.
+    if let revision = done.revision, duplicate.home == survivor.home {
+      let revert = invocation.revertCommand(for: revision, in: "\(done.nation)")
+      console.say("Until either record changes, an administrator can undo this: \(revert) --operations all")
+    } else {
+      console.say("If this was a mistake, tell an administrator at once, and see 'quartet patient merge --help'")
+    }
     return .ok
   }
 

@@ -101,7 +101,7 @@ struct KVWrites {
       try await store.delete(range, wantsPrevious: invocation.has("--prev"), options: options)
     }
     let isRange = range != KeyRange(only: start) && reply.value.count > 0
-    let revert = isRange ? revertCommand(for: reply.origin) : nil
+    let revert = isRange && reply.origin.keyspace != "system" ? invocation.revertCommand(for: reply.revision, in: reply.origin.keyspace) : nil
     if invocation.isJSON {
       let output = RowOutput(form: .automatic)
       console.json(
@@ -120,13 +120,6 @@ struct KVWrites {
       if let revert { console.say("To undo it before the history is compacted: \(revert)") }
     }
     return .ok
-  }
-
-  /// The command that undoes the write of one revision. Nil in `system`, which cannot be reverted.
-  private func revertCommand(for write: Origin) -> String? {
-    guard write.keyspace != "system" else { return nil }
-    return "quartet kv revert --keyspace \(write.keyspace) --after \(write.revision.rawValue - 1) --through \(write.revision)"
-      + invocation.connectionOptions
   }
 
   func transaction() async throws -> ExitCode {

@@ -21,7 +21,8 @@ enum ServeCommand {
 
       If the cluster has TLS, this process needs a service's certificate with the role 'serve'. Callers then present a \
       certificate or a token, and their own roles apply. To listen on an address other than loopback, it also needs \
-      --http-certificate and a key file (--index-keys), because the default keys are public.
+      --http-certificate and a key file (--index-keys), because the default keys are public. Here --cluster must be \
+      a file, so that the server can start while any one node is down.
       """,
     options: [
       OptionSpec("--listen", "HOST:PORT", "The listen address. Default 127.0.0.1:7403."),
@@ -68,8 +69,8 @@ enum ServeCommand {
     // An unknown supplier is only a warning, because a supplier may run a FHIR server without running a node.
     for label in Set(settings.otherServers.compactMap(\.supplier)).subtracting(suppliers).sorted() {
       invocation.console.say(
-        "warning: --other-server names the supplier '\(label)', which runs no node of the cluster file. If that is a "
-          + "mistake, boards will send tokens to this server after its supplier is isolated")
+        "warning: --other-server names the supplier '\(label)', but no node has that supplier. Check the spelling: "
+          + "boards use it to avoid sending tokens to an isolated supplier's server")
     }
     let parent = try invocation.integer("--with-parent", in: 1...Int32.max)
     // Block the signals before any thread starts, so that every thread inherits the signal mask.

@@ -105,7 +105,10 @@ struct RevertReport {
     ]
     _ = invocation.report(summary, lines)
     if keyCount == 0, !invocation.isJSON {
-      invocation.console.say("to see who changed what, and at which revisions, run 'quartet audit --since TIME'")
+      invocation.console.say(
+        reverts.contains { !$0.plan.operations.isEmpty }
+          ? "listed operations are reverted only if you name them with --operations, or add --operations all"
+          : "to see who changed what, and at which revisions, run 'quartet audit --since TIME'")
     }
     return needsMending ? .no : .ok
   }

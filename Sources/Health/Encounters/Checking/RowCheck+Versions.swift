@@ -31,7 +31,7 @@ extension RowCheck {
   mutating func checkOldHead(_ name: ResourceName, _ version: UInt64, _ bytes: [UInt8]) {
     let head = ResourceHead(bytes)
     if head?.version != version {
-      report(5, "the metadata of version \(version) has the wrong number, or cannot be read", name)
+      report(5, "the metadata of version \(version) names another version, or cannot be read", name)
     }
     guard rows.isThere(Keys.oldBody(name.type, name.id, version), of: nation) else {
       found.versions += 1

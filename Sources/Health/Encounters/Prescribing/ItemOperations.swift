@@ -127,7 +127,7 @@ public struct RecordDispense: EncounterOperation {
         EncounterWarning(
           .replaced,
           "'dispenseRequest.performer' is now \(pharmacy), so pharmacy \(first) no longer has the item on its list. "
-            + "If that is a mistake, void the dispense",
+            + "If the code was mistyped, tell \(first). Voiding the dispense does not reopen a completed item",
           about: [loaded.reference]))
     }
     if changed.pharmacy != pharmacy { changed.setPharmacy(pharmacy) }

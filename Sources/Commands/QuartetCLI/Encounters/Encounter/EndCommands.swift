@@ -16,7 +16,7 @@ extension EncounterCommands {
       """,
     arguments: [DeskWords.encounter],
     options: [
-      OptionSpec("--outcome", "CODE", "How it ended."),
+      OptionSpec("--outcome", "CODE", "How it ended, such as 182992009 (treatment completed) in SNOMED CT."),
       OptionSpec("--outcome-system", "URI", "Its code system. Default SNOMED CT."),
       OptionSpec(
         "--tell", "ODS[,ODS…]",
@@ -28,7 +28,8 @@ extension EncounterCommands {
       OptionSpec("--entered-in-error", nil, "It should never have been recorded; with --reason."), DeskWords.reason,
     ] + DeskWords.writing,
     examples: [
-      .init("quartet encounter close ID --outcome 19712007 --tell W97003", "Close it and notify the practice."),
+      .init(
+        "quartet encounter close ID --outcome 182992009 --tell W97003", "Close it as treated, and notify the practice."),
       .init(
         "quartet encounter close ID --cancel --reason 'caller hung up'", "Cancel a call that the caller abandoned."),
     ],
@@ -93,10 +94,12 @@ extension EncounterDesk {
 
   /// Parses `--outcome` as a SNOMED CT code. With `--outcome-system`, the code is accepted without validation.
   private func outcome() throws(CommandFailure) -> Coding {
-    let code = try need("--outcome", "the code for how the encounter ended").trimmed
+    let code = try need("--outcome", "a SNOMED CT code, such as 182992009 (treatment completed)").trimmed
     if let system = invocation.text("--outcome-system") { return Coding(system: system, code: code) }
     guard code.utf8.allSatisfy({ (0x30...0x39).contains($0) }) else {
-      throw .usage("--outcome takes a SNOMED CT code, such as 19712007; for another code system, add --outcome-system")
+      throw .usage(
+        "--outcome takes a SNOMED CT code, such as 182992009 (treatment completed); "
+          + "for another code system, add --outcome-system")
     }
     return Coding(system: "http://snomed.info/sct", code: code)
   }
