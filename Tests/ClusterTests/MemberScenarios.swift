@@ -108,7 +108,8 @@ extension ClusterScenarios {
         try await lab.refuses("cluster", "apply", file(nodes + labels), saying: "at most 16")
         let moved = nodes.replacing(lab.nodes[0].peer, with: "127.0.0.1:9")
         try await lab.refuses("cluster", "apply", file(moved), saying: "does not listen at the file's addresses")
-        try await lab.refuses("cluster", "apply", file("survives = \"supplier+node\"\n" + nodes), saying: "breaks")
+        try await lab.refuses(
+          "cluster", "apply", file("survives = \"supplier+node\"\n" + nodes), saying: "would not be met")
         #expect(try await lab.quartet("cluster", "apply", file("survives = \"suplier\"\n" + nodes)).code == 65)
         try await lab.does("cluster", "apply", file("survives = \"Supplier, nation\"\n" + nodes))
         let leader = try await lab.someLeader(of: "system").node

@@ -115,7 +115,7 @@ extension ClusterScenarios {
       let deed = "(accepted C1 RX7 → cancelled C1 RX7); unit RX7/Z1 freed"
 
       let listed = try await lab.quartet(words: words).text
-      #expect(listed.contains("those operations: 1 standDown") && listed.contains(deed), "\(listed)")
+      #expect(listed.contains("operations by type: 1 standDown") && listed.contains(deed), "\(listed)")
       let chosen = try await lab.quartet(words: words + ["--operations", "all"]).text
       #expect(chosen.contains("Revert: england@") && chosen.contains(deed), "\(chosen)")
       _ = try await sendUnit()
