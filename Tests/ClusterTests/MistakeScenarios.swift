@@ -86,6 +86,8 @@ extension ClusterScenarios {
         #expect(try await run(next, lab).text.contains(wanted))
       }
       let hints: [(line: String, exit: Int32, hint: String)] = [
+        ("encounter close \(call) --outcome 182992009 --tell W97003", 2, "--status clear"),
+        ("backup create snap.db", 64, "no file name"), ("kv get a --keyspace wales", 1, "--keyspace"),
         ("prescription list FH132 --nation england", 0, "omit --nation"),
         ("dispatch release \(task) --lease 1", 2, "'quartet dispatch claim'"),
         ("cluster transfer england-2 england", 2, "KEYSPACE NODE"),

@@ -16,8 +16,8 @@ public struct CommandFailure: Error, Hashable, Sendable {
   public var outcome: Outcome
   /// What went wrong and what to do.
   public var message: String
-  /// The `Type/id` that a `not-found` error is about.
-  var missingResource: String?
+  /// The resources that the error is about, as `Type/id`.
+  var resources: [String] = []
 
   public init(_ exit: ExitCode, _ code: String, _ message: String, outcome: Outcome = .notApplied) {
     self.exit = exit
@@ -72,7 +72,7 @@ public struct CommandFailure: Error, Hashable, Sendable {
     let path = error.path.map { "\($0): " } ?? ""
     let about = error.about.isEmpty ? "" : " (\(error.about.joined(separator: ", ")))"
     self.init(exit, error.code.name, path + error.message + about, outcome: error.outcome)
-    if error.code == .notFound { missingResource = error.about.first }
+    resources = error.about
   }
 
   init(_ error: OperatingError) {
@@ -136,6 +136,8 @@ public struct CommandFailure: Error, Hashable, Sendable {
     return switch exit {
     case .unknown:
       "quartet: \(message)\nThe outcome is unknown (\(code)): the change may have been applied, or may still be.\n"
+    case .notApplied where code == QuartetError.Code.unauthorised.name:
+      "quartet: \(message) [\(code)]\nIf you lack a role, ask an administrator to run 'quartet grant NAME ROLE'.\n"
     case .usage, .badData: "quartet: \(message)\n"
     default: "quartet: \(message) [\(code)]\n"
     }

@@ -48,11 +48,11 @@ public enum CommandLineTool {
   }
 
   private static func perform(_ invocation: Invocation) throws -> ExitCode {
+    invocation.adviseIfInterrupted()
     switch invocation.command.spec.action {
     case nil: preconditionFailure("the parser let through a command without an action")
     case .blocking(let action): return try action(invocation)
     case .asynchronous(let action):
-      invocation.adviseIfInterrupted()
       let queue = BlockingQueue<Result<ExitCode, any Error>>()
       Task.detached {
         do {

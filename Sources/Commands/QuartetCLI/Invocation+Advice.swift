@@ -40,7 +40,9 @@ extension Invocation {
 
   /// Sets the message for Ctrl-C in commands that have no request id. Those that run until Ctrl-C get none.
   func adviseIfInterrupted() {
-    let isEndless: Bool = has("--watch") || has("--follow") || command.path == ["kv", "watch"]
+    let isEndless: Bool =
+      has("--watch") || has("--follow")
+      || [["kv", "watch"], ["node"], ["serve"], ["dev"], ["simulate"]].contains(command.path)
     guard !isEndless, !takesRequestID else { return }
     let message: String =
       switch command.path {

@@ -47,7 +47,8 @@ enum GrantCommand {
       let grantee = Invocation.principalText(words[place])
       guard ControlKey.isGrantee(grantee) else {
         throw CommandFailure.usage(
-          "'\(words[place])' is not a valid principal: write SUPPLIER/service/NAME, SUPPLIER/person/NAME, or a prefix "
+          "'\(words[place])' is not a valid principal, which comes before its role: "
+            + "write SUPPLIER/service/NAME, SUPPLIER/person/NAME, or a prefix "
             + "such as b/service/. Nodes need no grant, and a token has the roles that it was made with")
       }
       return (grantee: grantee, role: invocation.role(words[place + 1]))

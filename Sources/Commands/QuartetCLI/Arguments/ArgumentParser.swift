@@ -103,6 +103,10 @@ public struct ArgumentParser: Sendable {
     options.first { $0.name == name } ?? options.first { name == "--nation" && $0.name == "--keyspace" }
   }
 
+  private static func firstSentence(of spec: CommandSpec) -> String {
+    spec.discussion.prefix { $0 != "\n" }.split(separator: ". ").first.map { "its help says: \($0)" } ?? ""
+  }
+
   private func finish(_ line: Line) throws(UsageError) -> Outcome {
     if line.wantsHelp { return .help(path: line.path, line.spec) }
     var options: [String: String] = [:]
@@ -132,7 +136,7 @@ public struct ArgumentParser: Sendable {
       let most = line.spec.arguments.count
       throw line.error(
         "too many arguments: got \(line.arguments.count), but this command takes \(most == 0 ? "only options" : "at most \(most)")",
-        hint: most == 0 && line.options.isEmpty ? "" : "put quotes around a value that has spaces")
+        hint: most == 0 && line.options.isEmpty ? Self.firstSentence(of: line.spec) : "put quotes around a value that has spaces")
     }
     var arguments: [String] = []
     for (place, word) in line.arguments.enumerated() {
@@ -162,7 +166,7 @@ public struct ArgumentParser: Sendable {
     let commands = owners.map { "'\(([root.name] + group + [$0.name]).joined(separator: " "))'" }.joined(separator: ", ")
     let common = (CommandSpec.common + OptionSpec.tls).map(\.name)
     let own = line.spec.options.filter { !$0.isHidden && !common.contains($0.name) }.map(\.name).joined(separator: ", ")
-    let hints = [owners.isEmpty ? nil : "that option belongs to \(commands)", own.isEmpty ? nil : "this command takes \(own)"]
+    let hints = [owners.isEmpty || (owners.count > 4 && !own.isEmpty) ? nil : "that option belongs to \(commands)", own.isEmpty ? nil : "this command takes \(own)"]
     return line.error("'\(shown)' has no option \(name)", hint: hints.compactMap(\.self).joined(separator: "; "))
   }
 

@@ -54,6 +54,7 @@ struct CommandSearch {
     "defrag": ["kv compact"],
     "del": ["kv delete"],
     "dispatch cancel": ["dispatch stand-down"],
+    "dispatch complete": ["dispatch unit --status=clear"],
     "dispatch request": ["encounter dispatch"],
     "dispatch send": ["encounter allocate", "encounter dispatch"],
     "dispatch unclaim": ["dispatch release"],

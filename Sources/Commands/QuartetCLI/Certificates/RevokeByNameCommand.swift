@@ -68,7 +68,8 @@ enum RevokeByNameCommand {
     if isMember || editor.rows.grants[name.description] != nil { return }
     if await ClusterView.ask(editor.client, cluster).hasSeen(name) { return }
     invocation.console.say(
-      "warning: no node has seen \(name), and no grant names it: check its spelling in 'quartet cluster credentials'")
+      "warning: no node has seen \(name), and no grant names it: check its spelling in 'quartet cluster credentials'. "
+        + "If it is mistyped, revoke the right name, and repeat this command with --undo")
   }
 
   /// Reports the access that the revoked principal may still have, through similar names or tokens that it issued. The

@@ -15,7 +15,7 @@ extension EncounterDesk {
   /// Extends a not-found failure with a hint such as "That id belongs to Encounter/ID", if a resource of another type
   /// has the missing id, or else with the command that lists such ids. Lookups that fail are ignored.
   func namingActualType(in failure: CommandFailure) async -> CommandFailure {
-    guard let parts = failure.missingResource?.split(separator: "/"), parts.count == 2,
+    guard let parts = failure.resources.first?.split(separator: "/"), parts.count == 2,
       let id = ResourceID(String(parts[1]))
     else { return failure }
     let listing: String? = listingHint(for: String(parts[0]))
@@ -70,6 +70,12 @@ extension EncounterDesk {
     }
     if failure.code == EncounterError.Code.invariant.name, name == "allocate" {
       return "'quartet dispatch units NATION/ODS' lists the busy units. To divert one, use 'quartet dispatch reject'"
+    }
+    if failure.resources.contains(where: { $0.hasPrefix("\(R4.Task.type)/") }), group == "encounter",
+      ["close", "cancel", "entered-in-error"].contains(name)
+    {
+      return "End an ambulance task with 'quartet dispatch unit TASK --unit CALLSIGN --status clear' or "
+        + "'quartet dispatch stand-down TASK --reason TEXT', and a callback with 'quartet callback complete' or 'cancel'"
     }
     guard failure.code == EncounterError.Code.invalidTransition.name else { return nil }
     switch (group, name) {

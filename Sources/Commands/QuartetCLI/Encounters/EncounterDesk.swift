@@ -151,7 +151,7 @@ struct EncounterDesk: Sendable {
       guard error.code == .notFound else { throw failure }
       if let hint = Self.hint(forNumber: word) { throw failure.adding(hint) }
       // A failure that names the missing resource gets its hint from `namingActualType`.
-      throw failure.missingResource == nil ? adding(listingHint(for: type), to: failure) : failure
+      throw failure.resources.isEmpty ? adding(listingHint(for: type), to: failure) : failure
     }
   }
 

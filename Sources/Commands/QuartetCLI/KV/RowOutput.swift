@@ -121,8 +121,8 @@ extension Invocation {
   func hintAtWhyNoKeyMatched() {
     if argument(0)?.contains("*") == true {
       console.say("'*' is not a wildcard: 'kv range' and 'kv delete' take a prefix without it, and --prefix")
-    } else if !has("--keyspace") {
-      console.say("for a key of another nation, add --keyspace NAME")
+    } else {
+      console.say("each nation has its own keys: try another --keyspace, or list them with 'quartet kv range PREFIX --prefix'")
     }
   }
 

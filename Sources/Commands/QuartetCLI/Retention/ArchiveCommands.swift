@@ -20,10 +20,9 @@ enum ArchiveCommands {
   private static let run: DeskCommand = DeskCommand(
     "run", "Archive the calls that ended long ago",
     discussion: """
-      It writes calls to both directories, reads both files back, and then replaces each call with a short Encounter \
-      that names its file. Patients, allergies and alerts stay. A call is archived only after its \
-      history is compacted. \
-      You can interrupt it at any time, and the next run resumes. The first run asks for confirmation.
+      It writes the calls to a file in each of the two directories, and reads both back. Then it replaces each call \
+      with a stub that names the file. Patients, allergies and alerts stay. A call is archived only after its history \
+      is compacted. You can interrupt the command, and the next run resumes. The first run asks for confirmation.
       """,
     arguments: RetentionOptions.directories(.one),
     options: [

@@ -54,7 +54,9 @@ import Testing
     let registered = try await shift.json("patient", "register", "--nation", "wales", "--number", Made.number(1).digits)
     #expect(warnings(registered) == ["shared-number"])
     #expect(try await surgery.findings() == ["note 18"])
-    #expect(try await warnings(shift.json("patient", "merge", "gp/boy", "gp/girl")) == ["contradiction"])
+    // One warning is about the details, and the other about the two verified numbers.
+    #expect(
+      try await warnings(shift.json("patient", "merge", "gp/boy", "gp/girl")) == ["contradiction", "contradiction"])
   }
 
   @Test(
@@ -91,7 +93,8 @@ import Testing
     #expect(try await shift.text("patient", "find", Made.number(1).digits).contains("deceased"))
     let opened = try await shift.json("encounter", "open", "--service", "scotland/X26", "--patient", "gp/dead")
     #expect(warnings(opened) == ["deceased"])
-    #expect(try await warnings(shift.json("patient", "merge", "gp/dead", "gp/stays")) == ["alert-changed"])
+    #expect(
+      try await warnings(shift.json("patient", "merge", "gp/dead", "gp/stays")) == ["contradiction", "alert-changed"])
     for call in [
       try #require(opened["encounter"]).id(), try await shift.call(at: "england/X26", "--patient", "gp/stays"),
     ] {
