@@ -172,7 +172,7 @@ import Testing
       #expect(report.refused == 5)
       #expect(report.refusals.count == 1)
       let reason = report.refusals[0].issues[0].reason
-      #expect(reason.contains("this is \(name)") && reason.contains("none of the 5 entries"))
+      #expect(reason.contains("this is \(name)") && reason.contains("4 more in this file"))
       #expect(report.stored == 1)
     }
   }
