@@ -94,7 +94,9 @@ import Testing
     let opened = try await shift.json("encounter", "open", "--service", "scotland/X26", "--patient", "gp/dead")
     #expect(warnings(opened) == ["deceased"])
     #expect(
-      try await warnings(shift.json("patient", "merge", "gp/dead", "gp/stays")) == ["contradiction", "alert-changed"])
+      try await warnings(shift.json("patient", "merge", "gp/dead", "gp/stays")).sorted() == [
+        "alert-changed", "contradiction",
+      ])
     for call in [
       try #require(opened["encounter"]).id(), try await shift.call(at: "england/X26", "--patient", "gp/stays"),
     ] {
