@@ -72,7 +72,7 @@ struct StolenKey {
     }
   }
 
-  /// Returns how many of the attacker's quotas no node reports as exceeded. The scenario is valid only if this is 0.
+  /// Counts the quotas that the attacker failed to exceed, by the nodes' reports. A valid run exceeds every quota.
   static func sharesNotMet(_ cluster: QuartetCluster, _ client: QuartetClient) async throws -> Int {
     var met: Set<SharedResource> = []
     for address in cluster.addresses {

@@ -9,7 +9,8 @@ struct DialPlan: Sendable {
   /// The end of the period in which a read is looking for another node to ask. Until then, the client skips the usual
   /// pause between background dials.
   var searchEnds: Moment = .zero
-  /// The longest that a connection has taken since nodes were deferred. It shows how loaded the cluster is.
+  /// The longest that a connection has taken to open since `deferred` was last empty. It shows how loaded the cluster
+  /// is.
   var slowestConnection: Interval = .zero
   /// The shortest timeout of any call so far. The wait for each handshake is a fraction of it, so that such a call has
   /// time to try several unresponsive nodes.

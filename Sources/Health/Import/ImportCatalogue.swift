@@ -397,7 +397,8 @@ struct ImportCatalogue {
     }
   }
 
-  /// Resolves an absolute reference found in a stored resource. Returns nil if the import does not use that name.
+  /// Resolves an absolute reference found in a stored resource. Returns nil if this import knows no such type and id at
+  /// the server `base`.
   func knownTarget(_ type: String, _ id: String, at base: String, from input: Int) -> ResolvedReference? {
     guard let source = sourcePlaces[base], let name = knownName(type, id, of: source) else { return nil }
     return target(of: Reference(role: .other, name: name), from: input)

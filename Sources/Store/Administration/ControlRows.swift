@@ -38,8 +38,8 @@ public struct ControlRows: Hashable, Sendable {
   /// The revision at which each metadata row was last written.
   private var revisions: [ControlKey: Revision] = [:]
 
-  /// The error for a row that cannot be parsed. The whole snapshot is then rejected, because other rows may be part of
-  /// the same change.
+  /// The error for a row that cannot be parsed. All the rows are then rejected, because skipping only this one could
+  /// apply half of a change.
   public struct Unreadable: Error, Hashable, Sendable, CustomStringConvertible {
     public let key: ControlKey
     public let error: RowError

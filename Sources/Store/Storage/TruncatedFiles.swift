@@ -115,7 +115,7 @@ package struct TruncatedFiles {
   /// The note of the last export, if there was one.
   package func export(of name: FileName) throws(StorageError) -> String? { try notes.export(of: name.id) }
 
-  /// Deletes the commands, and keeps `text` as the record of who did it and why.
+  /// Deletes a file of truncated log entries, and keeps `text` as the record of who did it and why.
   package func discard(_ name: FileName, _ text: String) throws(StorageError) {
     try notes.write(Array(text.utf8), to: notes.path(name.id, AsideDirectory.Suffix.discarded))
     try files.delete(path(name))

@@ -14,7 +14,7 @@ struct Administrator {
   var stores: [Identifier]
   /// For each node, the ids of lost data directories that a Raft configuration may still list.
   var lost: [Int: [Identifier]] = [:]
-  /// The most recently lost disk, which the simulator may start again later.
+  /// The most recently lost disk. The simulator may later restart its node from it.
   var oldDisk: (node: Int, disk: any NodeDisk)?
   /// A cache of the cluster metadata that was last read, raw and decoded. It seldom changes.
   var seen: (items: [KeyValue], rows: ControlRows)?

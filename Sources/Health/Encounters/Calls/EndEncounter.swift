@@ -63,9 +63,9 @@ extension CloseEncounter: FollowedUp {
 
 /// Cancels an encounter, because the caller hung up or because it duplicates another call about the same incident.
 ///
-/// Its prescriptions and bookings stay open, and a warning lists them. For a duplicate, the kept call receives its
-/// priority, danger and details. Within one nation that happens in the same transaction. Across nations it takes a
-/// second transaction, which can be retried by cancelling the same duplicate again.
+/// Its prescriptions and bookings stay open, and a warning lists them. A duplicate's priority, details and any danger
+/// at the scene are copied to the call that is kept. Within one nation that happens in the same transaction. Across
+/// nations it takes a second transaction, which can be retried by cancelling the same duplicate again.
 public struct CancelEncounter: EncounterOperation {
   public static let name = "cancelEncounter"
   public var encounter: ResourceID

@@ -15,8 +15,8 @@ extension DecisionView {
   private static let reservationSeconds: Int64 = 30
   private static let reservationsMax: Int = 16
 
-  /// Reserves an active patient's national numbers, for a request that creates the patient because a search by number
-  /// found nobody. Refuses the request if another patient has reserved a number that was searched for.
+  /// Reserves a new, active patient's national numbers. The caller has searched by number and found nobody, so the
+  /// request is refused if another patient has meanwhile reserved a number that was searched for.
   /// - Parameter condition: the number that was searched for, or nil if all the patient's numbers were.
   mutating func reserveNumbers(of patient: R4.Patient, for id: ResourceID, condition: PatientNumber? = nil)
     throws(DecisionStop)

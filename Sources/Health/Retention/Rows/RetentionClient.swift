@@ -86,8 +86,8 @@ package struct RetentionClient<Store: ChangeSource>: Sendable {
     set.add(try await read(resources.flatMap(set.requestRows)))
   }
 
-  /// Returns the slots that these bookings hold. They are removed together, because a slot cannot stay busy without its
-  /// booking.
+  /// Returns the slots that these bookings hold. Callers remove each slot together with its booking, because a slot
+  /// cannot stay busy without one.
   func slots(heldBy resources: [CurrentResource]) async throws -> [ResourceAddress] {
     var slots: [ResourceAddress] = []
     for booking in resources {

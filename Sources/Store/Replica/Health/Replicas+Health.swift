@@ -22,7 +22,8 @@ extension Replicas {
   /// Whether the group's writes have stalled. The limit is doubled to give a stalled leader time to step down first.
   func areWritesStalled(_ slot: Int) -> Bool { groups[slot].writeStall.duration >= stallLimit * 2 }
 
-  /// Whether applying entries has stalled on this node, or it has just resigned because it could not replicate them.
+  /// True if, in any group, this node has stopped applying entries, or has just resigned as leader because replication
+  /// stalled.
   var isStalled: Bool {
     groups.indices.contains { groups[$0].applyStall.duration >= stallLimit || groups[$0].raft.hasJustResigned }
   }
