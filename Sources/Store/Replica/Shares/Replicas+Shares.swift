@@ -10,9 +10,9 @@ extension Replicas {
   /// The last 1 % of a keyspace's capacity for sessions and idempotency keys is reserved for administrators.
   private static let sessionsOfOthersMax: Int = Limits.sessionsMax / 100 * 99
   private static let rememberedOfOthersMax: UInt64 = UInt64(Limits.rememberedRequestsMax / 100 * 99)
-  /// Once a keyspace holds this many idempotency keys, each caller's quota for them shrinks to 1 %. The normal quotas
-  /// might not stop the keyspace from filling up, because a node does not know who owns the keys stored before it
-  /// started, and so undercounts each caller's usage.
+  /// Once a keyspace holds this many idempotency keys, each caller gets only 1 % of its usual quota for them. A node
+  /// does not know who owns the keys stored before it started, so it undercounts each caller's usage, and the usual
+  /// quotas might let the keyspace fill up.
   private static let crowdedMemory: UInt64 = UInt64(Limits.rememberedRequestsMax / 5 * 4)
 
   /// Checks a write against the caller's quota. If this returns false, the write must not be proposed, and a reply has
