@@ -119,7 +119,7 @@ extension EncounterWarning {
       .notConfirmed,
       "the task was handed over, but '\(nation)' has not confirmed receiving it. "
         + "Its dispatchers may have sent a unit, or may be unable to send one: ring them now. "
-        + "If you agree that your service sends the unit, open a new call and ask them to stand this task down",
+        + "If your service is to send the unit instead, ask them to stand this task down, and record a new call",
       about: ["\(R4.Task.type)/\(task)"])
   }
 }
