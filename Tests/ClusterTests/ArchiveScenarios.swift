@@ -111,6 +111,7 @@ private struct ArchivedCall {
     for line in [
       "kv delete r/Patient/\(patient)", "kv delete r/AllergyIntolerance/\(allergy)", "kv compact newest",
       "patient erase \(patient) \(bothCopies) --reason review --yes",
+      "archive acknowledge-loss \(bothCopies) --file 2027-01-01/\(Identifier.zero.hex) --reason lost --yes",
     ] {
       let result = try await attempt("\(line) \(asArchivist) --json")
       #expect(result.code != 0 && result.errors.contains("unauthorised"), "\(line): \(result.errors)")
@@ -156,10 +157,27 @@ private struct ArchivedCall {
     guard (try? LabFiles.run("sqlite3", "-version")) != nil else {
       return try Missing("the shell sqlite3", remedy: "apt-get install sqlite3").skip()
     }
-    let file = try #require(try await run("encounter show \(call)").firstMatch(of: /archive file:? +(\S+)/)).1
-    let text = try await shell("file=a/\(file).*.archive encounter=\(call)\n" + Self.manual("openssl cms"))
-    let names = try text.split(separator: "\n").map { try JSONValue(parsing: Array($0.utf8)).name }
-    #expect(names.contains("Encounter/\(call)") && text.contains("bandstand") && text.contains(Self.name))
+    let preamble = try "archive=a reader=desk since=2020-01-01\n" + Self.manual("openssl cms")
+    try await shell(preamble + Self.manual("archive.ndjson"))
+    let lines = LabFiles.text(of: "\(place)/archive.ndjson").split(separator: "\n")
+    let archived = export.split(separator: "\n").filter { !$0.contains(#""resourceType":"AllergyIntolerance""#) }
+    #expect(Set(lines).isSuperset(of: archived) && Set(lines).count == lines.count)
+
+    try await shell(preamble + Self.manual("archived.ndjson", page: "PRIVACY"))
+    let found = LabFiles.text(of: "\(place)/recent.json") + LabFiles.text(of: "\(place)/archived.ndjson")
+    for access in accesses {
+      let request = try #require(Identifier(access["request"]?.string ?? ""))
+      let isFound = found.contains(request.hex) || found.contains("\(request)")
+      #expect(isFound == (access["certificate"] == "a/service/desk"), "\(access.text(.compact))")
+    }
+  }
+
+  func answerSubjectAccessRequest() async throws {
+    try await shell("archive=a patient=\(patient) case=request-4\n" + Self.manual("archive recall", page: "PRIVACY"))
+    #expect(LabFiles.text(of: "\(place)/\(patient).ndjson") == export)
+    let log = try JSONValue(parsing: Array(LabFiles.text(of: "\(place)/\(patient).accesses.json").utf8))
+    #expect(log.elements("accesses").filter(accesses.contains) == accesses)
+    #expect(log.text(.compact).contains("archive recall of Encounter/\(call)"))
   }
 
   func recall() async throws {
@@ -179,7 +197,7 @@ private struct ArchivedCall {
     try await run("patient hold \(patient) --reason inquest --release")
     let beforeHold = try await lab.client.keyspace("system").get("none").revision
     try await run("patient hold \(other) --reason inquest")
-    #expect(try await json("patient erase \(patient) \(bothCopies) --reason review --yes")["files"]?.int64 == 2)
+    #expect(try await json("patient erase \(patient) \(bothCopies) --reason review --yes")["files"]?.int64 == 3)
     let report = try await restore("--at england:\(beforeArchiving.rawValue),system:\(beforeHold.rawValue)")
     #expect(report.contains("a legal hold on Patient/\(other) is undone"))
     #expect(report.contains("the erasure of Patient/\(patient) is undone"))
@@ -246,9 +264,9 @@ private struct ArchivedCall {
     String(try #require((json?["reference"] ?? json)?.string?.split(separator: "/").last))
   }
 
-  /// Returns the shell block of ARCHIVE.md that contains `text`.
-  private static func manual(_ text: String) throws -> String {
-    let blocks = LabFiles.text(of: Lab.package + "/cluster/ARCHIVE.md").split(separator: "```")
+  /// Returns the shell block of a page that contains `text`.
+  private static func manual(_ text: String, page: String = "ARCHIVE") throws -> String {
+    let blocks = LabFiles.text(of: Lab.package + "/cluster/\(page).md").split(separator: "```")
     return String(try #require(blocks.first { $0.hasPrefix("sh\n") && $0.contains(text) }).dropFirst(3))
   }
 
@@ -291,8 +309,10 @@ extension ClusterScenarios {
         try await call.archive()
         try await call.expectLimitsOfRole()
         try await call.expectWarnings(true)
-        try await call.readWithoutQuartet()
         try await call.recall()
+        try await call.archive()
+        try await call.readWithoutQuartet()
+        try await call.answerSubjectAccessRequest()
         try await call.archive()
         try await call.erase()
         if Lab.isLong { try await call.expectNoTrace() }

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from lab import ENDPOINT, NODES, REGION, WORK, blocks, eventually, is_refused, s3_client_of, shell
 
-HOST = "fhir-1.example.org"
+HOST = "archive-1.example.org"
 JOB = f"ssh {HOST} systemctl run quartet-archive"
 BUCKET = "quartet-archive-a"
 

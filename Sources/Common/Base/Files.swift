@@ -17,6 +17,8 @@ public protocol Files: AnyObject, Sendable {
   func rename(_ path: String, to newPath: String) throws(StorageError)
   /// Whether a file or directory of that name is there.
   func exists(_ path: String) throws(StorageError) -> Bool
+  /// Returns a file's size in bytes. On mounted object storage this should not open the file, which costs a request.
+  func size(of path: String) throws(StorageError) -> Int64
   /// Names (without the directory) of the files and directories in `directory`, in byte order.
   func list(_ directory: String) throws(StorageError) -> [String]
   /// Makes a directory and those above it that are missing; durable on return. One that is there already is left alone.
@@ -35,6 +37,12 @@ public protocol Files: AnyObject, Sendable {
 
 extension Files {
   public func share(_ path: String, below root: String) {}
+
+  public func size(of path: String) throws(StorageError) -> Int64 {
+    let file = try open(path, .readOnly)
+    defer { file.close() }
+    return try file.size()
+  }
 
   /// Opens a file that is not SQLite's.
   public func open(_ path: String, _ mode: FileMode) throws(StorageError) -> any File {

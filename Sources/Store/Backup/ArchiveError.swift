@@ -20,7 +20,7 @@ package struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible 
   /// A message that says what is wrong and what to do. It never contains a row's key or value.
   package let description: String
   /// True if the storage lists the file but failed to read it. The file itself may be intact.
-  var isReadFailure: Bool = false
+  package var isReadFailure: Bool = false
 
   package init(_ code: Code, _ description: String) {
     self.code = code

@@ -38,6 +38,8 @@ package struct LabelledFile {
   /// The minimum size of ``Summary/description``: the format version (2 bytes), an empty label, and the body's checksum
   /// (8).
   private static let descriptionBytesMin = 10
+  /// How many bytes a file has besides its body and its label.
+  package static let overheadBytes = descriptionBytesMin + tailBytes
   static let bytesMax = 256 << 20
 
   package let path: String

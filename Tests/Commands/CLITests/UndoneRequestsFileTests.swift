@@ -65,6 +65,25 @@ struct UndoneRequestsFileTests {
     lines.filter { $0["left"] != "" }.map { line in names.map { line[$0] ?? "no such column" } }
   }
 
+  @Test("An erasure that was reverted is not listed as one to repeat")
+  func revertedErasure() throws {
+    let tally = UndoneRequestCounter(list: nil)
+    let agent = Agent(user: "", role: "", organisation: "", software: "")
+    let rows = try ["Patient/right", "Patient/wrong"].map { patient in
+      let record = RequestRecord(
+        request: .random(), operation: RetentionOperation.erase, arguments: .zero,
+        result: ["patient": .string(patient)],
+        writes: [], agent: agent, correlation: .zero, at: try #require(Instant(milliseconds: 0)), patient: nil,
+        encounter: nil)
+      return StateRow(
+        revision: .zero, ordinal: 0, key: Keys.request(record.request), value: Value(record.bytes),
+        createRevision: .zero, version: 1)
+    }
+    let revert = StateRow(revision: .zero, ordinal: 0, key: rows[1].key, value: nil, createRevision: .zero, version: 0)
+    for row in rows + [revert] { _ = try tally.add("england", [row]) }
+    #expect(Array(tally.erased.values) == ["Patient/right"])
+  }
+
   @Test("Calls come most urgent first, with service, place and unit, also where these are from before the point")
   func ambulances() async throws {
     let waiting = try await shift.ambulance(for: try await shift.call(), "england/RX6", "C3")

@@ -56,7 +56,8 @@ enum RoleCommands {
       quota of a principal with a built-in role, grant it a second role with a quota and no permissions.
       """,
     arguments: [name, ArgumentSpec("RIGHT", "A permission, as ACCESS:KEYSPACE:PREFIX.", .any)],
-    options: QuotaOptions.options + options,
+    options: [OptionSpec("--archive-job", nil, "Give the permissions that 'quartet archive run' needs.")]
+      + QuotaOptions.options + options,
     examples: [
       .init(
         "quartet role set rota delete:wales:rota/ 'read:*:config/'",
@@ -68,7 +69,8 @@ enum RoleCommands {
       let typed = try invocation.command.arguments.dropFirst().map(PermissionArgument.init)
       for warning in typed.compactMap(\.warning) { invocation.console.say("warning: \(warning)") }
       let amounts = try QuotaOptions.read(from: invocation)
-      guard !typed.isEmpty || !amounts.isEmpty else {
+      let rights: [Right] = (invocation.has("--archive-job") ? Right.archiveJob : []) + typed.map(\.right)
+      guard !rights.isEmpty || !amounts.isEmpty else {
         throw CommandFailure.usage("give at least one permission, such as write:wales:rota/, or a quota option")
       }
       // Quotas need feature level 3: a leader of an older release would store the role but ignore its quota.
@@ -81,7 +83,7 @@ enum RoleCommands {
         let before = access.roles.first { $0.name == name }
         var share = before?.share ?? ResourceAmounts()
         for (resource, amount) in amounts { share[resource] = amount }
-        return try access.set(Role(name, typed.isEmpty ? before?.rights ?? [] : typed.map(\.right), share: share))
+        return try access.set(Role(name, rights.isEmpty ? before?.rights ?? [] : rights, share: share))
       }
       return invocation.report(["role": .string(name), "changed": .bool(isChanged)], ["the role \(name) is set"])
     })

@@ -72,7 +72,9 @@ struct RestoreReport {
       lines.append(
         "\(report.keyspace) is not restored and starts empty. Its earlier requests would run again if retried")
     }
-    lines += undone.erased.sorted().map { "the erasure of \($0) is undone: run 'quartet patient erase' again" }
+    lines += Set(undone.erased.values).sorted().map {
+      "the erasure of \($0) is undone: run 'quartet patient erase' again"
+    }
     lines += undone.holds.values.map { "a legal hold on \($0) is undone: run 'quartet patient hold' again" }.sorted()
     if undone.unreadable > 0 {
       lines.append(

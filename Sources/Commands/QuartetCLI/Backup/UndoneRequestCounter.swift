@@ -13,8 +13,9 @@ final class UndoneRequestCounter {
 
   /// The number of undone requests whose record cannot be decrypted. Their lines in the list lack most details.
   private(set) var unreadable: Int = 0
-  /// The patients who were erased after the recovery point. The restore brings their data back.
-  private(set) var erased: Set<String> = []
+  /// The patients who were erased after the recovery point, by the key of the erasure's request record. The restore
+  /// brings their data back. An erasure that was reverted is not among them.
+  private(set) var erased: [Key: String] = [:]
   /// The legal holds that were placed after the recovery point, and not released.
   private(set) var holds: [Key: ResourceAddress] = [:]
   private let keys: IndexKeys
@@ -40,6 +41,8 @@ final class UndoneRequestCounter {
       for row in stored { holds[row.key] = row.value == nil ? nil : LegalHoldStore.patient(heldBy: row.key) }
       return nil
     }
+    // Reverting an erasure deletes its request record.
+    for row in stored where row.value == nil { erased[row.key] = nil }
     var rows = stored
     for (place, row) in stored.enumerated() {
       rows[place].value = row.value.map { opened($0, at: row.key, of: nation) }
@@ -57,7 +60,7 @@ final class UndoneRequestCounter {
       unreadable += 1
     }
     requests += 1
-    if let patient = operation.erased { erased.insert(patient) }
+    erased[Keys.request(operation.request)] = operation.erased
     for effect in operation.effects { effects[effect, default: 0] += 1 }
     try list?.add(operation, in: nation, firstRow: rows[0])
     guard let (key, marker) = operation.marker else { return nil }

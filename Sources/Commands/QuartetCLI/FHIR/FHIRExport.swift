@@ -25,7 +25,7 @@ struct FHIRExport {
 
   /// Records which data the export may be missing, and what to write to the access log.
   private struct ExportCoverage {
-    var archived: [EncounterWarning] = []
+    var omissions: [EncounterWarning] = []
     var doubtful: [String] = []
     var silent: [Nation] = []
     /// The patient or encounter to record in the access log. Empty if the export covers all patients.
@@ -171,9 +171,10 @@ struct FHIRExport {
     guard let patient = try await id(R4.Patient.type, "--patient", in: store) else {
       var gaps = ExportCoverage(subjects: subjects)
       if let encounter {
-        gaps.archived = try await store.archiveWarnings(about: [encounter], timeout: timeout)
+        gaps.omissions = try await store.archiveWarnings(about: [encounter], timeout: timeout)
+        gaps.omissions += await store.erasureWarnings(aboutCall: encounter, timeout: timeout)
       } else if types == nil || !ArchivableResources.types.union([R4.Encounter.type]).isDisjoint(with: types ?? []) {
-        gaps.archived = try await store.archiveWarnings(in: nation.map { [$0] } ?? Nation.allCases, timeout: timeout)
+        gaps.omissions = try await store.archiveWarnings(in: nation.map { [$0] } ?? Nation.allCases, timeout: timeout)
       }
       return (selection, gaps)
     }
@@ -185,9 +186,10 @@ struct FHIRExport {
       Set($0.map { "\($0.type)/\($0.id)" })
     }
     let all = subjects + [.patient(patient, near: .england)]
-    let allergies = found.value.warnings.filter { $0.code != .archived }.compactMap(\.about.first)
+    let omissions: Set<EncounterWarning.Code> = [.archived, .beingErased]
+    let allergies = found.value.warnings.filter { !omissions.contains($0.code) }.compactMap(\.about.first)
     var gaps = ExportCoverage(doubtful: found.value.doubtful + allergies, silent: found.silent, subjects: all)
-    gaps.archived = found.value.warnings.filter { $0.code == .archived }
+    gaps.omissions = found.value.warnings.filter { omissions.contains($0.code) }
     return (selection, gaps)
   }
 
@@ -220,7 +222,7 @@ struct FHIRExport {
           "warning: \(one) was not exported. It may be this patient's, "
             + "but is not linked to their record or a merged one")
       }
-      for warning in gaps.archived { invocation.console.say("warning: \(warning)") }
+      for warning in gaps.omissions { invocation.console.say("warning: \(warning)") }
       for one in unchecked {
         invocation.console.say("warning: \(one) may name the wrong patient, because its call could not be read")
       }
@@ -235,7 +237,7 @@ struct FHIRExport {
       "exported": .integer(count), "keyspaces": .array(parts.map(Self.json)),
       "doubtful": gaps.doubtful.isEmpty ? nil : .array(gaps.doubtful.map { .string($0) }),
       "unchecked": unchecked.isEmpty ? nil : .array(unchecked.map { .string($0) }),
-      "warnings": gaps.archived.isEmpty ? nil : .array(gaps.archived.map(\.json)),
+      "warnings": gaps.omissions.isEmpty ? nil : .array(gaps.omissions.map(\.json)),
       "silent": gaps.silent.isEmpty ? nil : gaps.silent.json, "recorded": .bool(gaps.isRecorded),
     ])
     if invocation.text("--out") == nil { invocation.console.say(json: json) } else { invocation.console.json(json) }

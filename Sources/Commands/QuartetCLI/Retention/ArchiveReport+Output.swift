@@ -18,8 +18,12 @@ extension ArchiveReport {
     kept.sorted { $0.key.name < $1.key.name }
   }
 
-  private var warnings: [String] {
-    restoredCopies.map { "'\($0)' was missing, and was copied from the other directory" }
+  private func warnings(isPlan: Bool) -> [String] {
+    comparison.repairs.map { "\($0). \(isPlan ? "A run would copy it" : "It was copied") from the other directory" }
+      + comparison.superseded.map {
+        "the file '\($0)' was rewritten by an erasure that the inventory does not know. "
+          + "If that was interrupted or undone, 'quartet archive verify' names the calls that the file lacks"
+      }
       + Nation.allCases.compactMap { nation in
         longHistories[nation].map {
           "\(nation) has uncompacted history since \($0.shown). "
@@ -34,7 +38,9 @@ extension ArchiveReport {
     }
     return [
       "plan": .bool(isPlan), "calls": .integer(calls), "slots": .integer(slots), "list_reads": .integer(listReads),
-      "files": .integer(files), "kept": .array(kept), "warnings": warnings.jsonTexts, "problems": problems.jsonTexts,
+      "files": .integer(files), "kept": .array(kept), "warnings": warnings(isPlan: isPlan).jsonTexts,
+      "problems": problems.jsonTexts,
+      "inventory": comparison.json,
     ]
   }
 
@@ -44,6 +50,29 @@ extension ArchiveReport {
     let summary: String =
       isPlan
       ? "A run would archive \(counts). Nothing was changed." : "Archived \(counts) in \(counted(files, "file"))."
-    return [summary] + (kept.isEmpty ? [] : table.lines) + warnings + problems
+    let blocked: String =
+      "Nothing is archived until these problems are solved, because calls in the cluster may be incomplete."
+    return [comparison.blocksArchiving ? blocked : summary] + (kept.isEmpty ? [] : table.lines) + [
+      comparison.line(isPlan: isPlan)
+    ]
+      + warnings(isPlan: isPlan)
+  }
+}
+
+extension ComparisonReport {
+  fileprivate var json: JSONValue {
+    [
+      "files": .integer(files), "read": .integer(read), "adopted": .integer(adopted),
+      "repaired": .integer(repairs.count),
+      "acknowledged": .integer(acknowledged), "blocks_archiving": .bool(blocksArchiving),
+    ]
+  }
+
+  fileprivate func line(isPlan: Bool) -> String {
+    var facts: [String] = ["\(read) read back"]
+    if adopted > 0 { facts.append("\(adopted) \(isPlan ? "to be adopted" : "adopted")") }
+    if acknowledged > 0 { facts.append("\(acknowledged) acknowledged as lost") }
+    if !problems.isEmpty { facts.append(counted(problems.count, "problem")) }
+    return "Compared \(counted(files, "file")) with the inventory: \(facts.joined(separator: ", "))."
   }
 }

@@ -9,9 +9,9 @@ extension PatientCommands {
     "erase", "Permanently erase one person from the cluster and the archive",
     discussion: """
       It erases the record and those merged into it, with their calls, allergies and access log. Other records that \
-      might be the same person's are listed, but not erased. It needs an administrator, and refuses under a legal \
-      hold, while work is open, or while a nation is unreachable. If the cluster has an archive, give both \
-      directories, with credentials that may delete files.
+      might be the same person's are listed, but not erased. It needs an administrator, and refuses while any of \
+      these records is under a legal hold, work is open, or a nation is unreachable. If the cluster has an archive, \
+      give both directories, with credentials that may delete files.
 
       The access log keeps the id, the reason and who erased it. If it is interrupted, run it again. Exit code 75: \
       something may remain. cluster/ERASURE.md says what history and backups still hold.
@@ -22,13 +22,14 @@ extension PatientCommands {
       OptionSpec(
         "--reason", "TEXT",
         "The reference of the decision to erase. It stays in the access log, so do not name the patient."),
+      OptionSpec("--abandon", nil, "End an unfinished erasure, and keep what is left of the record."),
       RetentionOptions.plan, RetentionOptions.yes, RetentionOptions.user,
     ] + DeskWords.reading,
     examples: [
       .init(
         "quartet patient erase ID /mnt/a /mnt/b --key archive.key --reason 'review 2035/17' --plan",
         "Show what would be deleted, and change nothing.")
-    ], work: { try await $0.erasePatient() })
+    ], work: { try await $0.invocation.has("--abandon") ? $0.abandonErasure() : $0.erasePatient() })
 }
 
 extension EncounterDesk {
@@ -39,7 +40,11 @@ extension EncounterDesk {
     let cluster: RetentionClient<AnyKeyspace> = try retention()
     let holds: LegalHoldStore = try legalHolds()
     try await cluster.requireErasable(with: storage, holds: holds)
-    let plan: ErasurePlan = try await cluster.planErasure(of: patientToErase(in: cluster), holds: holds)
+    let show: (@autoclosure () -> String) -> Void = progressLine()
+    let patient: ResourceAddress = try await patientToErase(in: cluster)
+    let plan: ErasurePlan = try await resumable {
+      try await cluster.planErasure(of: patient, in: storage, holds: holds) { show($0) }
+    }
     let remains: ErasedDataExpiry = ErasedDataExpiry(
       historySeconds: plan.historySeconds, now: try await clusterTime(.england))
     if plan.details != nil {
@@ -55,7 +60,6 @@ extension EncounterDesk {
     guard !isPlan else { return .ok }
 
     try confirm("This permanently erases \(plan.patient).")
-    let show: (@autoclosure () -> String) -> Void = progressLine()
     let report: ErasureReport = try await resumable {
       try await cluster.erase(plan, reason: reason, from: storage, holds: holds) { show($0) }
     }
@@ -71,6 +75,18 @@ extension EncounterDesk {
       ]
         + report.problems)
     return report.problems.isEmpty ? .ok : .partly
+  }
+
+  fileprivate func abandonErasure() async throws -> ExitCode {
+    guard !invocation.has("--plan") else { throw CommandFailure.usage("give --abandon or --plan, not both") }
+    let reason: String = try reference("the reference of the decision to abandon the erasure")
+    let patient: ResourceAddress = try await patientAddress()
+    try confirm(
+      "This ends the warnings about \(patient), but brings nothing back. ERASURE.md says how to do that first.")
+    try await resumable { try await retention().abandonErasure(of: patient, reason: reason, holds: legalHolds()) }
+    return invocation.report(
+      ["patient": .string("\(patient)"), "abandoned": true],
+      ["The erasure of \(patient) is abandoned. Have a clinician check the record's allergies and alerts."])
   }
 
   /// Resolves the PATIENT argument. An imported id is no longer found once its patient is erased, so this also looks
@@ -130,7 +146,7 @@ private struct ErasedDataExpiry {
 }
 
 extension ErasurePlan {
-  private var counts: [(type: String, count: Int)] {
+  private func counts(_ resources: [ResourceAddress]) -> [(type: String, count: Int)] {
     Dictionary(grouping: resources, by: \.type).map { ($0.key, $0.value.count) }.sorted { $0.type < $1.type }
   }
 
@@ -143,7 +159,11 @@ extension ErasurePlan {
     }
     return [
       JSONMember("patient", .string("\(patient)")), JSONMember("records", records.jsonTexts),
-      JSONMember("resources", .object(counts.map { JSONMember($0.type, .integer($0.count)) })),
+      JSONMember("resources", .object(counts(resources).map { JSONMember($0.type, .integer($0.count)) })),
+      JSONMember(
+        "archived_resources", .object(counts(archivedResources).map { JSONMember($0.type, .integer($0.count)) })),
+      JSONMember("unreadable_files", unreadableFiles.jsonTexts), JSONMember("referrers", referrers.jsonTexts),
+      JSONMember("resumed", .bool(details?.isBeingErased == true)),
       JSONMember("archived_calls", .integer(archivedCalls)),
       JSONMember("last_call", lastCall.map { .string("\($0)") } ?? .null),
       JSONMember("similar", similar.jsonTexts), JSONMember("shared", shared.jsonTexts),
@@ -163,11 +183,16 @@ extension ErasurePlan {
         ["\(patient) in \(patient.nation)", name.isEmpty ? "no name" : name, "born \(person.birthDate ?? "unknown")"]
       ),
       ("With the merged records", records.dropFirst().map(\.description)),
-      ("In the cluster", counts.map { "\($0.count) \($0.type)" }), ("Archived calls", ["\(archivedCalls)"]),
+      ("In the cluster", counts(resources).map { "\($0.count) \($0.type)" }), ("Archived calls", ["\(archivedCalls)"]),
+      ("In the archive", counts(archivedResources).map { "\($0.count) \($0.type)" }),
+      ("Not counted, because these archive files cannot be read", unreadableFiles),
       ("Last call", [lastCall?.shown ?? "none"]), ("Not erased, but may be the same person's", similar),
       ("Not erased, because other patients may use them", shared.map(\.description)),
-      ("Legal holds", holds.map(\.reason)),
+      ("Not erased, but refer to erased resources", referrers.map(\.description)),
+      ("Legal holds", holds.map { "\($0.reason) (on \($0.patient))" }),
     ]
-    return facts.filter { !$0.texts.isEmpty }.map { "\($0.label): \($0.texts.joined(separator: ", "))" }
+    let resumed: [String] =
+      details?.isBeingErased == true ? ["An earlier erasure has not ended. This erases the rest."] : []
+    return resumed + facts.filter { !$0.texts.isEmpty }.map { "\($0.label): \($0.texts.joined(separator: ", "))" }
   }
 }

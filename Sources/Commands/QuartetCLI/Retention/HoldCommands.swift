@@ -8,9 +8,9 @@ extension PatientCommands {
   static let hold: DeskCommand = DeskCommand(
     "hold", "Place or release a legal hold, which forbids erasing a patient",
     discussion: """
-      It needs an administrator. A hold covers all records that are merged with the patient's. A patient can have \
-      several holds, one for each legal case, and each is released separately. The reason is stored unencrypted, so \
-      give the case's reference and not a person's name.
+      It needs an administrator. A hold covers the records that are merged with the patient's, and those that are or \
+      may be the same person's. A patient can have several holds, one for each legal case, and each is released \
+      separately. The reason is stored unencrypted, so give the case's reference and not a person's name.
       """,
     arguments: [patient],
     options: [
@@ -60,21 +60,28 @@ extension EncounterDesk {
     let same: [LegalHold] = try await holds.list(of: records).filter { $0.reason.lowercased() == reason.lowercased() }
     if invocation.has("--release") {
       guard !same.isEmpty else {
-        throw EncounterError(.notFound, "the patient has no hold with this reason: see 'quartet patient holds'")
+        throw EncounterError(
+          .notFound,
+          "this record has no hold with this reason: give the id and reason that 'quartet patient holds' lists")
       }
       for hold in same { try await holds.release(hold) }
       if !invocation.isJSON { console.line("The hold is released.") }
-    } else if !same.contains(where: { $0.patient == patient }) {
+      return print(try await retention().holds(covering: records, in: holds))
+    }
+    if !same.contains(where: { $0.patient == patient }) {
       try await holds.place(
         LegalHold(patient, reason: reason, user: retentionAgent().user, time: clusterTime(patient.nation)))
     }
-    return print(try await holds.list(of: records))
+    let related: [ResourceAddress] = try await retention().relatedRecords(of: patient).sorted()
+    let others: [String] = related.filter { $0 != patient }.map(\.description)
+    if !invocation.isJSON, !others.isEmpty { console.line("The hold also covers \(others.joined(separator: ", ")).") }
+    return print(try await holds.list(of: related))
   }
 
   fileprivate func listHolds() async throws -> ExitCode {
-    let records: [ResourceAddress]? =
-      invocation.command.arguments.isEmpty ? nil : try await retention().records(of: patientAddress())
-    return print(try await legalHolds().list(of: records))
+    guard !invocation.command.arguments.isEmpty else { return print(try await legalHolds().list(of: nil)) }
+    let cluster: RetentionClient<AnyKeyspace> = try retention()
+    return print(try await cluster.holds(covering: cluster.records(of: patientAddress()), in: legalHolds()))
   }
 
   private func print(_ holds: [LegalHold]) -> ExitCode {

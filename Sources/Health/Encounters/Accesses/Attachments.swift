@@ -29,7 +29,7 @@ extension IndexEntries {
 extension JSONValue {
   /// The ids of the Binaries in this value's references and attachment URLs. An absolute URL counts if Quartet
   /// generated its id, whichever server it names.
-  fileprivate var binaries: Set<ResourceID> {
+  var binaries: Set<ResourceID> {
     var found: Set<ResourceID> = []
     for part in array ?? members?.map(\.value) ?? [] where part.string == nil { found.formUnion(part.binaries) }
     guard let text = (self["url"] ?? self["reference"])?.string, let start = text.utf8.firstRange(of: "Binary/".utf8),

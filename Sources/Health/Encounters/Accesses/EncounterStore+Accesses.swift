@@ -78,6 +78,7 @@ extension EncounterStore {
     /// The patients that this person's calls referred to before they were relinked. Log entries from that time are
     /// indexed under these ids.
     var formerPatients: Set<ResourceID> = []
+    var warnings: [EncounterWarning] = []
 
     func has(_ access: RecordedAccess) -> Bool {
       records.contains(access.patient) || access.encounter.map(calls.contains) == true
@@ -95,6 +96,7 @@ extension EncounterStore {
       let calls = try await search.encounters(limit: .max).map(\.encounter)
       person.records.formUnion(search.ids + (try await RecordReader(self) { timeout }.callers(of: calls)))
       person.calls.formUnion(calls)
+      person.warnings += search.warnings
       for call in try await current(calls.map { (R4.Encounter.type, $0) }, timeout: timeout) {
         person.archived[call.name.id] = RecordedAccess(archivingOf: call, patient: id)
         let earlier = try await versions(Array(1..<max(call.name.version, 1)), upTo: call, timeout: timeout)
@@ -113,7 +115,8 @@ extension EncounterStore {
     let person = try await loggedPerson(patient, timeout)
     let clock = Deadline(timeout / 2)
     var page = AccessPage(
-      next: cursor, possible: person.possible, warnings: EncounterWarning.archived(Array(person.archived.keys)),
+      next: cursor, possible: person.possible,
+      warnings: person.warnings + EncounterWarning.archived(Array(person.archived.keys)),
       archivings: Array(person.archived.values))
     repeat {
       let lines = try await auditLines(of: person.records.union(person.formerPatients), before: page.next, timeout)

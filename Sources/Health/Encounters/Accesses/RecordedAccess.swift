@@ -66,7 +66,9 @@ public struct RecordedAccess: Hashable, Sendable {
     liftsRestriction = record.liftsRestriction
     certificate = told["certificate"]?.string
     isRecalled.value = record.isRecalled
-    if record.operation == RetentionOperation.erase {
+    if [RetentionOperation.beginErasure, RetentionOperation.abandonErasure, RetentionOperation.erase].contains(
+      record.operation)
+    {
       subjects = [record.result["patient"]?.string].compactMap(\.self)
       purpose = record.result["reason"]?.string
     }

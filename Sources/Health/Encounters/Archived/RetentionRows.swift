@@ -5,6 +5,10 @@ package import QuartetJSON
 package enum RetentionOperation {
   /// The operation that replaces an archived call with its stub.
   package static let archive: String = "archive"
+  /// The operation that marks a patient as being erased. Its result holds `patient` and `reason`.
+  package static let beginErasure: String = "beginErasure"
+  /// The operation that removes that mark. Its result has the same fields.
+  package static let abandonErasure: String = "abandonErasure"
   /// The operation that erases a patient. Its result holds `patient`, `reason` and counts of what was erased.
   package static let erase: String = "erasePatient"
   /// The operation name in a tombstone: a placeholder that replaces an archived or erased request record where a retry
@@ -48,5 +52,12 @@ extension EncounterStore {
     guard let record = named.record, let patient = call.patient else { return false }
     var reader: RecordReader<Store> = RecordReader(self) { timeout }
     return try await reader.person(record, near: nation) == reader.person(patient, near: home)
+  }
+}
+
+extension JSONValue {
+  /// The stored resources that this value's references and attachment URLs point to.
+  package var linkTargets: [(type: String, id: ResourceID)] {
+    references.compactMap { LocalReference($0) }.map { ($0.type, $0.id) } + binaries.map { ("Binary", $0) }
   }
 }

@@ -35,7 +35,13 @@ extension RowCheck {
       checkWorkElsewhere(name, body.facts)
       checkCopiedFacts(name, body.facts)
       checkRequestedChanges(name, body.facts)
-    case R4.Patient.type: checkMerged(name, body.facts)
+    case R4.Patient.type:
+      checkMerged(name, body.facts)
+      if body.facts.alerts.contains(.beingErased) {
+        report(
+          5, "the patient's erasure has begun and not ended: run 'quartet patient erase' again, or see ERASURE.md", name
+        )
+      }
     case R4.Slot.type: if head?.isImported == false { checkSlot(name, body.facts) }
     default: break
     }

@@ -254,8 +254,9 @@ public struct DecisionView: Sendable {
   mutating func stage(_ staged: Staged) {
     if let place = self.staged.firstIndex(where: { $0.type == staged.type && $0.id == staged.id }) {
       self.staged[place].body = staged.body
+      self.staged[place] = self.staged[place].keepingErasureMark
     } else {
-      self.staged.append(staged)
+      self.staged.append(staged.keepingErasureMark)
     }
   }
 

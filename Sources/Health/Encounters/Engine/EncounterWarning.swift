@@ -144,6 +144,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let unresolved = Code("unresolved")
     /// The result may be incomplete, because some data has been archived.
     public static let archived = Code("archived")
+    /// The result may be incomplete, because an erasure of the patient's record has begun.
+    public static let beingErased = Code("being-erased")
     /// The steps after the request's transaction were not run. Callers see this only when an earlier release retries a
     /// request that this release began.
     public static let unfinished = Code("unfinished")

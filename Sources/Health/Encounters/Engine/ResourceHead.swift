@@ -7,7 +7,7 @@ package struct ResourceHead: Hashable, Sendable {
   package var version: UInt64
   /// SHA-256 over the chain digest of the version before (zero before the first), the version, and the body's digest: so
   /// that no version can be changed or left out without its successors showing it.
-  var chain: Digest
+  package var chain: Digest
   /// Whether the resource is marked deleted or entered in error.
   package var isHidden: Bool
   /// Whether it came by import, where references may point outside the store and a status need not have a past.
@@ -75,7 +75,7 @@ extension JSONValue {
 
 extension Digest {
   /// Reads the 64 digits that ``description`` writes.
-  init?(hex: String) {
+  package init?(hex: String) {
     let digits = hex.utf8
     guard digits.count == 64, let first = Identifier(String(hex.prefix(32))), let last = Identifier(String(hex.suffix(32)))
     else { return nil }

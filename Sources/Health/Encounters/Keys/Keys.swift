@@ -59,6 +59,8 @@ package enum Keys {
   }
   /// The name of the latest file. It is in England's keyspace from the first run on, and not encrypted.
   package static let lastArchiveFile = Key("quartet-retention/last-file")
+  /// The archive's inventory, with one unencrypted row for each file.
+  package static let archiveInventory = KeyRange(prefix: Key("quartet-retention/files/"))
   /// When archiving last ran to its end, in seconds since 1970. It is in England's keyspace, and not encrypted.
   package static let lastArchiveRun = Key("quartet-retention/last-run")
 

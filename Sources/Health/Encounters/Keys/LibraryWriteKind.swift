@@ -32,7 +32,7 @@ package enum LibraryWriteKind: Hashable {
     }
     let ranges: [KeyRange] =
       ["un/pid/", "un/rx/", "un/fence/", "quartet/"].map { KeyRange(prefix: Key($0)) }
-      + [Keys.indexKeys, Keys.lastArchiveFile, Keys.lastArchiveRun].map { KeyRange(only: $0) }
+      + [Keys.indexKeys, Keys.lastArchiveFile, Keys.lastArchiveRun].map { KeyRange(only: $0) } + [Keys.archiveInventory]
     guard rows.allSatisfy({ row in row.version == 1 && ranges.contains { $0.contains(row.key) } }) else { return nil }
     self = .beside
   }

@@ -12,6 +12,8 @@ public struct PatientAlert: Hashable, Sendable, CustomStringConvertible {
   public static let inactive = PatientAlert(name: "inactive")
   /// The record was merged into another.
   public static let merged = PatientAlert(name: "merged")
+  /// An erasure of the record has begun and not ended, so any part of the record may be missing.
+  public static let beingErased = PatientAlert(name: "being-erased")
 
   public var description: String { name }
 }
@@ -20,7 +22,7 @@ extension R4.Patient {
   public var alerts: [PatientAlert] {
     let all: [(PatientAlert, Bool)] = [
       (.deceased, isDeceased), (.restricted, !restrictions.isEmpty), (.inactive, !isActive && replacedBy == nil),
-      (.merged, replacedBy != nil),
+      (.merged, replacedBy != nil), (.beingErased, isBeingErased),
     ]
     return all.filter(\.1).map(\.0)
   }
@@ -129,6 +131,7 @@ extension DecisionView {
       warnings.append(
         EncounterWarning(.restricted, "the record is restricted: do not read out any details", about: about))
     }
+    warnings += patient.erasureWarnings(id)
     if isStale(R4.Patient.type, id), !warnings.contains(.staleRecord(id)) { warnings.append(.staleRecord(id)) }
   }
 

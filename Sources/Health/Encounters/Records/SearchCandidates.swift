@@ -61,7 +61,7 @@ extension EncounterStore {
     var candidates: SearchCandidates = try await search.listing { _ in true }
     let unmerged = try await unmergedRecords(of: patient, scanning: scanning, timeout: timeout)
     candidates.doubtful += unmerged.names
-    candidates.warnings += unmerged.warnings
+    candidates.warnings += unmerged.warnings.filter { !candidates.warnings.contains($0) }
     return candidates
   }
 

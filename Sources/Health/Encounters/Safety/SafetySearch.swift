@@ -200,7 +200,12 @@ struct SafetySearch<Store: KeyValueStore> {
     summary.patient = patient
     summary.take(records: records.own, related: records.related)
     summary.take(allergies: allergies.entries)
-    if !allergies.warnings.isEmpty { noteGap("you lack permission to search for other records of the patient") }
+    if allergies.warnings.contains(where: { $0.code == .unchecked }) {
+      noteGap("you lack permission to search for other records of the patient")
+    }
+    if let erasure = records.warnings.first(where: { $0.code == .beingErased }) {
+      noteGap("a record is being erased", about: erasure.about)
+    }
     if !allergies.doubtful.isEmpty {
       noteGap(
         "some records could not be confirmed as this patient's",

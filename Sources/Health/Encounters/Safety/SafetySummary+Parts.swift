@@ -7,7 +7,7 @@ extension SafetySummary {
     records own: RecordReader<Store>.Record?, related others: [RecordReader<Store>.RelatedPatient]
   ) {
     let certain: [R4.Patient] = ([own].compactMap(\.self) + others.filter(\.isCertain).map(\.record)).map(\.resource)
-    alerts = [.deceased, .restricted].filter { alert in certain.contains { $0.alerts.contains(alert) } }
+    alerts = [.deceased, .restricted, .beingErased].filter { alert in certain.contains { $0.alerts.contains(alert) } }
     if own?.resource.alerts.contains(.inactive) == true { alerts.append(.inactive) }
     related = others.map { RelatedRecord(id: $0.record.id, patient: $0.record.resource) }
     possibleRecords = others.filter { !$0.isCertain }.map(\.record.id)

@@ -21,8 +21,7 @@ package struct ArchiveReport: Sendable {
   /// call can be archived only after its last change has been compacted. A nation is listed if its oldest uncompacted
   /// change is more than a day older than the archiving age.
   package var longHistories: [Nation: Instant] = [:]
-  /// The paths of files that were missing in one archive directory, and were copied from the other.
-  package var restoredCopies: [String] = []
+  package var comparison: ComparisonReport = ComparisonReport()
   package var problems: [String] = []
 
   mutating func keep(_ call: ResourceAddress, _ reason: ArchiveSkipReason) {
@@ -48,11 +47,6 @@ extension RetentionClient {
   /// Returns true if an archive run has ever written a file for this cluster.
   package func hasArchive() async throws -> Bool { try await text(RetentionJobKeys.lastFile) != nil }
 
-  func requireMatchingArchive(_ storage: ArchiveStorage) async throws {
-    try await store.requireOwnKeys(timeout: timeout)
-    if let name = try await text(RetentionJobKeys.lastFile) { try storage.requireCopyInEachDirectory(name) }
-  }
-
   /// Archives old calls, past slots, and the old access log entries that record who read a list.
   package func archive(
     into storage: ArchiveStorage, _ options: ArchiveOptions, progress: @escaping (ArchiveReport) -> Void = { _ in }
@@ -62,7 +56,8 @@ extension RetentionClient {
     guard options.age >= ArchiveOptions.ageMin else {
       throw EncounterError(.invalid, "calls must be at least seven days old to be archived")
     }
-    try await requireMatchingArchive(storage)
+    try await store.requireOwnKeys(timeout: timeout)
+    if let name = try await text(RetentionJobKeys.lastFile) { try storage.requireMounted(latest: name) }
     func run(_ job: RetentionJob<Store>?) async throws -> ArchiveReport {
       try await ArchiveRun(self, job, storage, options, progress: progress).run()
     }
@@ -115,18 +110,19 @@ final class ArchiveRun<Store: ChangeSource> {
   }
 
   fileprivate func run() async throws -> ArchiveReport {
+    var comparison: InventoryComparison<Store> = InventoryComparison(cluster, job, storage)
+    report.comparison = try await comparison.run(at: limit.now) { found in
+      report.comparison.files = found.files
+      report.problems += found.problems.dropFirst(report.problems.count)
+    }
     if let job, try await !cluster.hasArchive() {
       // On the first run, write an empty file. This tests the storage and arms the alert for missed runs, long before
       // the first call is old enough.
       _ = try await write(ArchiveContents(), job)
       try await noteRun()
     }
-    if let job {
-      let copied: (paths: [String], problems: [String]) = try await storage.restoreMissingCopies(
-        after: job.requireFence)
-      report.restoredCopies = copied.paths
-      report.problems = try await copied.problems + job.finishMoves(from: storage)
-    }
+    guard !report.comparison.blocksArchiving else { return report }
+    report.problems += try await job?.finishMoves(from: storage) ?? []
     for nation in Nation.allCases { try await CallArchiver(self, nation).run() }
     for nation in Nation.allCases { try await SlotAndListReadArchiver(self, nation).run() }
     for (nation, compacted) in limit.compacted {
@@ -135,6 +131,9 @@ final class ArchiveRun<Store: ChangeSource> {
           steps.filter { $0.modRevision <= compacted }.map { [.set(RowAddress(nation, $0.key), nil)] })
       }
     }
+    var checkpoint: ComparisonCheckpoint = try await cluster.checkpoint()
+    checkpoint.hasEnded = true
+    try await job?.save(checkpoint)
     // Only compacted changes can be archived, so a cluster that has old data but has never been compacted archives
     // nothing. Do not record such a run as successful, so that the alert for missed archive runs fires.
     let isBlocked: Bool = !report.longHistories.isEmpty && limit.compacted.values.allSatisfy { $0 == .zero }
@@ -151,9 +150,9 @@ final class ArchiveRun<Store: ChangeSource> {
     let name: String = ArchiveFile.newName(at: limit.now)
     // Stop if another job has taken over. An erasure that is already running would miss this new file.
     try await job.requireFence()
-    try storage.write(contents, as: name)
+    try await job.record(storage.write(contents, as: name), of: name, alsoIn: contents.nations)
     try await job.set(RetentionJobKeys.lastFile, to: name)
-    for nation in Set((contents.calls.values + [contents.others]).flatMap { $0.rows.keys.map(\.nation) }) {
+    for nation in contents.nations {
       let horizon: RowAddress = RowAddress(nation, Keys.archiveHorizon)
       let earlier: Instant? = try await cluster.text(horizon).flatMap { Instant($0) }
       try await job.set(horizon, to: "\(min(max(earlier ?? limit.cutoff, limit.cutoff), limit.now))")

@@ -11,11 +11,18 @@ package struct RecallReport: Sendable {
 }
 
 extension RetentionClient {
-  /// Restores all of a patient's archived calls to the cluster, including those of merged records.
+  /// Restores all of a patient's archived calls to the cluster, including those of merged and related records.
   package func recall(patient: ResourceID, from storage: ArchiveStorage) async throws -> RecallReport {
     _ = try await store.read(R4.Patient.self, patient, includingHidden: true, timeout: timeout)
-    let record: PatientRecord = try await store.record(of: patient, timeout: timeout)
-    return try await recall(record.resources.filter { $0.type == R4.Encounter.type }.map(\.address), from: storage)
+    return try await recall(store.searchScope(of: patient, timeout: timeout).calls.map(\.address), from: storage)
+  }
+
+  /// Restores the calls that are archived in one file, and the resources of its other calls that the cluster lacks.
+  package func recall(file: String, from storage: ArchiveStorage) async throws -> RecallReport {
+    let name: String = try ArchiveFile.name(in: file)
+    try await store.requireOwnKeys(timeout: timeout)
+    let check: ContentCheck = try await ContentCheck(storage.read(name), named: name, in: self)
+    return try await recall(check.archived + check.incomplete, file: name, from: storage)
   }
 
   /// Restores one archived call to the cluster.
@@ -26,7 +33,9 @@ extension RetentionClient {
   {
     let found: Found<R4.Encounter> = try await store.read(
       R4.Encounter.self, encounter, includingHidden: true, timeout: timeout)
-    return try await recall([ResourceAddress(R4.Encounter.type, found.id, in: found.nation)], file: file, from: storage)
+    return try await recall(
+      [ResourceAddress(R4.Encounter.type, found.id, in: found.nation)], file: file.map(ArchiveFile.name(in:)),
+      from: storage)
   }
 
   private func recall(_ calls: [ResourceAddress], file: String? = nil, from storage: ArchiveStorage) async throws
@@ -41,12 +50,16 @@ extension RetentionClient {
     try await store.requireOwnKeys(timeout: timeout)
     // Return early if nothing is archived, because starting a job would abort any running archive job.
     guard try await !callsByFile().isEmpty else { return report }
+    let today: String = ArchiveFile.day(of: "\(try await now())")
     try await RetentionJob.run(in: self) { job in
       for (name, group) in try await callsByFile().sorted(by: { $0.key < $1.key }) {
         let contents: Result<ArchiveContents, any Error> = Result { try storage.read(name) }
         for call in group.map(\.address) {
           do {
-            report.differing += try await job.recall(contents.get().move(of: call, in: name, secrets: secrets))
+            let move: CallArchiveEdits = try contents.get().move(of: call, in: name, secrets: secrets)
+            // Record the recall, so that the file is verified if a restore undoes the recall in only some nations.
+            try await job.set(RetentionJobKeys.recall(from: name, in: call.nation), to: today)
+            report.differing += try await job.recall(move)
             if !report.differing.contains(call) { report.calls.append(call) }
           } catch let error as ArchiveError {
             report.problems.append("\(call) was not recalled: \(error)")

@@ -18,11 +18,13 @@ extension RetentionClient {
   /// Checks the preconditions that do not depend on the patient: administrator permission, keys and archive
   /// directories.
   package func requireErasable(with storage: ArchiveStorage, holds: LegalHoldStore) async throws {
-    try await holds.requireAdministrator()
+    try await holds.requireAdministrator(to: "erase a patient")
     guard try await !hasArchive() || storage.directories.count > 1 else {
       throw EncounterError(.invalid, "the cluster has an archive: give both archive directories and --key")
     }
-    try await requireMatchingArchive(storage)
+    try await store.requireOwnKeys(timeout: timeout)
+    // Refuse an old copy of a directory, because erasing from it would leave the person in the real one.
+    if let name = try await text(RetentionJobKeys.lastFile) { try storage.requireCopyInEachDirectory(name) }
   }
 
   /// Erases the plan's patient from the cluster and the archive. After an interruption, running it again erases the
@@ -47,7 +49,8 @@ extension RetentionClient {
 /// Erases one person from the cluster and the archive.
 ///
 /// Each row is deleted before the rows through which it is found, so that an interrupted erasure can find what is left.
-/// The order is: locations, other resources, archive files, calls, and finally the patient.
+/// The job first marks the patient. It then erases locations, other resources, archive files, calls, the access log,
+/// allergies and flags, and finally the patient.
 private struct ErasureJob<Store: ChangeSource> {
   let job: RetentionJob<Store>
   let storage: ArchiveStorage
@@ -56,34 +59,45 @@ private struct ErasureJob<Store: ChangeSource> {
   var plan: ErasurePlan
   var person: PersonToErase
   var report: ErasureReport = ErasureReport()
+  var inventory: [String: InventoryEntry] = [:]
 
   private var cluster: RetentionClient<Store> { job.cluster }
 
   mutating func run(reason: String) async throws -> ErasureReport {
     report.problems = try await job.finishMoves(from: storage)
+    inventory = try await cluster.inventory()
     let (files, archived): ([[ArchiveFile]], RowSet) = try await findFiles()
     for record in person.resources where record.type == R4.Patient.type {
       person.recordNames.formUnion(
         try await cluster.nations(meaning: record).map { ResourceAddress(record.type, record.id, in: $0) })
     }
-    // Also erase the Locations of the person's archived calls. Such a Location can still be in the cluster, because
-    // archiving leaves it there if a later Encounter continues the call at the same address.
-    let places: [ResourceAddress] = archived.places(exceptOf: plan.sharedCalls)
+    if !person.resources.union(plan.archivedResources).isSuperset(of: archived.addresses) {
+      // The plan lacks these rows, because no stub names their file any more, or the file was missing. They may lead to
+      // more places and attachments.
+      plan.archived.add(archived)
+      try await cluster.findReferrers(for: &plan, in: storage, progress: progress)
+      person.resources.formUnion(plan.resources.filter { $0.isShareable && !plan.usedByOthers.contains($0) })
+    }
     // Leave out archived slots. A slot is only erased if one of the person's bookings currently holds it.
-    person.resources.formUnion(archived.addresses.filter { $0.type != R4.Slot.type } + places)
+    person.resources.formUnion(archived.addresses.filter { $0.type != R4.Slot.type && !plan.shared.contains($0) })
     let claims: [RowEdit] = try await findClaims()
 
     // The scans above are slow, so check again for legal holds and new data before deleting anything.
     try await replan()
-    try await cluster.add(places, to: &plan.rows)
+    try await job.setErasureMark(true, on: plan.patient, reason: reason)
     try await job.apply((claims + archivedCallCleanupEdits(archived) + prescriptionEdits(plan.rows)).map { [$0] })
     let linked: Set<String> = [R4.Location.type, R4.Slot.type, "Binary"]
     let last: Set<String> = [R4.Encounter.type, R4.Patient.type]
-    try await job.apply(removals { linked.contains($0.type) } + removals { !linked.union(last).contains($0.type) })
+    let safety: Set<ResourceAddress> = safetyResources
+    let safetyRemovals: [[RowEdit]] = removals(where: safety.contains)
+    try await job.apply(
+      removals { linked.contains($0.type) } + removals { !linked.union(last).contains($0.type) && !safety.contains($0) }
+    )
     for copies in files { try await rewrite(copies) }
     try await job.apply(removals { $0.type == R4.Encounter.type })
     try await eraseAccessLog()
     try await replan()
+    try await job.apply(safetyRemovals + removals { $0.type != R4.Patient.type })
     try await eraseRecords(reason: reason)
     // Check once more for new data, because another nation may have opened a call for this patient during the deletion.
     // A transaction covers only one nation, so that one could not atomically check that the Patient still existed.
@@ -94,11 +108,27 @@ private struct ErasureJob<Store: ChangeSource> {
   /// Refreshes the plan. Throws if the erasure is no longer allowed, or if there are new resources, because only those
   /// that the administrator saw in the plan may be erased.
   private mutating func replan() async throws {
-    plan = try await cluster.planErasure(of: plan.patient, holds: holds)
+    try await cluster.refresh(&plan, holds: holds)
     if let refusal = plan.refusal { throw refusal }
     guard person.resources.isSuperset(of: plan.resources.filter { $0.type != R4.Slot.type }) else {
       throw ConcurrentChangeError()
     }
+  }
+
+  /// The allergies and flags that are erased last, so that they protect the patient if the erasure is interrupted.
+  ///
+  /// This leaves out those that are the person's only through their call, such as a relinked one. Once the call is
+  /// gone, they would count as another record's, or as nobody's.
+  private var safetyResources: Set<ResourceAddress> {
+    let records: [ResourceID?] = plan.records.map(\.id)
+    let patients: [R4.Patient] = plan.rows.resources.compactMap { R4.Patient(json: $0.json) }
+    let found: [CurrentResource] = plan.rows.resources.filter { resource in
+      guard [R4.AllergyIntolerance.type, "Flag"].contains(resource.address.type),
+        let named = PatientReference(in: resource.json)
+      else { return false }
+      return records.contains(named.record) || patients.contains(where: named.hasNumber)
+    }
+    return Set(found.map(\.address))
   }
 
   // MARK: Files
@@ -118,18 +148,13 @@ private struct ErasureJob<Store: ChangeSource> {
     let earlier: [UInt64] = try await cluster.read([tombstone]).json(tombstone)?.array?.compactMap(\.uint64) ?? []
     let wanted: Set<UInt64> = Set(person.resources.map(hash) + earlier)
     var found: (files: [[ArchiveFile]], rows: RowSet) = ([], RowSet())
-    var missing: Set<String> = Set(plan.calls.compactMap(\.archiveFile).filter(ArchiveFile.isName))
-    var problems: [String] = []
-    try await storage.forEachName { copies in
-      progress("searching the archive: \(copies[0].name.prefix(10))")
-      let isNamed: Bool = missing.remove(copies[0].name) != nil
+    let named: Set<String> = Set(plan.calls.compactMap(\.archiveFile).filter(ArchiveFile.isName))
+    try await storage.forEachName(including: named.union(inventory.keys)) { name, copies in
+      progress("searching the archive: \(ArchiveFile.day(of: name))")
       let labels: [ArchiveFileMetadata] = copies.compactMap { try? storage.label(of: $0) }
-      if labels.isEmpty, !isNamed {
-        problems.append(
-          "'\(copies[0].path)' cannot be read, and may contain the patient's data: run 'quartet archive verify'")
-      }
-      guard isNamed || labels.contains(where: { !wanted.isDisjoint(with: $0.subjects) }) else { return }
-      let contents: ArchiveContents = try storage.read(copies[0].name, from: copies)
+      guard named.contains(name) || labels.isEmpty || labels.contains(where: { !wanted.isDisjoint(with: $0.subjects) }),
+        let contents = try readCurrent(name, copies)?.contents
+      else { return }
       for record in contents.calls.values.flatMap(\.patients) where earlier.contains(hash(record)) {
         if try await cluster.isErased(record) { person.resources.insert(record) }
       }
@@ -137,12 +162,26 @@ private struct ErasureJob<Store: ChangeSource> {
       for copy in copies { try storage.requireDeletion(beside: copy) }
       found.files.append(copies)
     }
-    report.problems +=
-      problems
-      + missing.sorted().map {
-        "the file '\($0)' is in neither archive directory: if it is found later, erase the patient again"
-      }
     return found
+  }
+
+  /// Reads a file's current generation, or reports that it has no intact copy. An earlier generation must not be used,
+  /// because rewriting it would bring back the people who were erased from it.
+  private mutating func readCurrent(_ name: String, _ copies: [ArchiveFile]) throws -> (
+    contents: ArchiveContents, intact: [ArchiveFile]
+  )? {
+    let found: FileInspection = FileInspection(copies, listed: inventory[name], in: storage)
+    if let copy = found.intact.first { return (try storage.decrypt(copy), found.intact.map(\.file)) }
+    if let failure = found.readFailure { throw failure }
+    if let copy = copies.first {
+      report.problems.append(
+        "'\(copy.path)' is corrupt or outdated, and may contain the patient's data: "
+          + "recover or delete it as 'A file is lost' in ARCHIVE.md says, and erase the patient again")
+    } else if inventory[name]?.acknowledgement == nil {
+      report.problems.append(
+        "the file '\(name)' is in neither archive directory: if it is found later, erase the patient again")
+    }
+    return nil
   }
 
   /// Returns the calls to erase from one archive file. These are the calls known to be the person's, plus calls that
@@ -157,12 +196,18 @@ private struct ErasureJob<Store: ChangeSource> {
   private mutating func rewrite(_ copies: [ArchiveFile]) async throws {
     let name: String = copies[0].name
     progress("rewriting \(name)")
-    let contents: ArchiveContents = try storage.read(name, from: copies)
+    guard let (contents, intact) = try readCurrent(name, copies) else { return }
     let rest: ArchiveContents = person.removing(try await ownCalls(in: contents), from: contents)
+    guard rest != contents || intact != copies else { return }
+    // Count from the authentic generation, because anybody with access to the storage can add a name with any number.
+    var generation: Int = intact[0].generation + 1
+    while copies.contains(where: { $0.generation == generation }) { generation += 1 }
     try await job.requireFence()
-    try storage.write(rest, as: name, generation: copies[0].generation + 1)
+    var entry: InventoryEntry = try storage.write(rest, as: name, generation: generation)
+    entry.needsCheck = true
     try await job.requireFence()
     for copy in copies { try storage.delete(copy) }
+    try await job.record(entry, of: name, alsoIn: contents.nations)
     report.files += 1
   }
 
@@ -246,7 +291,7 @@ private struct ErasureJob<Store: ChangeSource> {
   /// so each is deleted before its replacement.
   private mutating func eraseRecords(reason: String) async throws {
     var order: [ResourceAddress] = []
-    var rest: [CurrentResource] = plan.rows.resources.filter { $0.address != plan.patient }
+    var rest: [CurrentResource] = plan.records.dropFirst().compactMap(plan.rows.resource)
     while !rest.isEmpty {
       let successors: [ResourceID?] = rest.map { R4.Patient(json: $0.json)?.replacedBy }
       order.append(rest.remove(at: rest.firstIndex { !successors.contains($0.address.id) } ?? 0).address)
@@ -257,14 +302,10 @@ private struct ErasureJob<Store: ChangeSource> {
     try await job.apply(recentCalls + order.flatMap { record in removals { $0 == record } })
 
     report.resources = person.resources.count
-    var proof: RequestRecord = RequestRecord(
-      RetentionOperation.erase, id: report.request, by: cluster.agent, at: try await cluster.now())
-    proof.patient = ResourceID(Access.everybody)
-    proof.result = [
-      "patient": .string("\(plan.patient)"), "reason": .string(reason), "resources": .integer(report.resources),
-      "files": .integer(report.files),
-    ]
-    let creation: [RowEdit] = StoredRequest(nation: plan.patient.nation, record: proof).creation
-    try await job.apply([creation + removals { $0 == plan.patient }.joined()])
+    var proof: StoredRequest = try await cluster.logEntry(
+      RetentionOperation.erase, id: report.request, about: plan.patient, reason: reason)
+    proof.record.result.setMember("resources", to: .integer(report.resources))
+    proof.record.result.setMember("files", to: .integer(report.files))
+    try await job.apply([proof.creation + removals { $0 == plan.patient }.joined()])
   }
 }

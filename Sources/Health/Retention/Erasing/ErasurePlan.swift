@@ -1,13 +1,24 @@
+import QuartetBackup
 import QuartetBase
 package import QuartetEncounters
+import QuartetJSON
 
-/// Lists what erasing one person would delete from the cluster, what it would leave, and what prevents it.
+/// Lists what erasing one person would delete from the cluster and the archive, what it would leave, and what
+/// prevents it.
 package struct ErasurePlan: Sendable {
   package let patient: ResourceAddress
   /// Records and resources that may be the person's too. They are not erased.
   package var similar: [String] = []
   /// Locations and other resources that other patients use or may use. They are not erased.
   package var shared: [ResourceAddress] = []
+  /// Other patients' resources, and resources about nobody, that refer to something that is erased. They are not changed.
+  package var referrers: [ResourceAddress] = []
+  /// The files that should hold archived calls of the person, but have no intact copy. The plan lacks their rows.
+  package var unreadableFiles: [String] = []
+  /// The Locations and attachments that would be erased, if other resources did not use them.
+  var usedByOthers: Set<ResourceAddress> = []
+  /// The rows of the person's archived calls.
+  var archived: RowSet = RowSet()
   /// The person's calls that have a follow-up call for a different patient, which uses the same Location.
   var sharedCalls: Set<ResourceID> = []
   package var openWork: [(resource: ResourceAddress, work: UnfinishedCareWork)] = []
@@ -20,6 +31,7 @@ package struct ErasurePlan: Sendable {
   /// The resources to delete. Empty if the person was already erased, although old copies of archive files may still
   /// contain them.
   package var resources: [ResourceAddress] { rows.addresses }
+  package var archivedResources: [ResourceAddress] { archived.addresses }
   package var records: [ResourceAddress] { [patient] + rows.patients.filter { $0 != patient } }
   package var details: R4.Patient? { rows.json(patient.body).flatMap { R4.Patient(json: $0) } }
   package var calls: [R4.Encounter] { rows.resources.compactMap { R4.Encounter(json: $0.json) } }
@@ -28,7 +40,8 @@ package struct ErasurePlan: Sendable {
   package var refusal: EncounterError? {
     guard holds.isEmpty else {
       return EncounterError(
-        .legalHold, "the patient is under a legal hold: see 'quartet patient holds'",
+        .legalHold,
+        "this record, or one that may be the same person's, is under a legal hold: see 'quartet patient holds'",
         about: holds.map(\.patient.description))
     }
     guard !openWork.isEmpty else { return nil }
@@ -62,15 +75,11 @@ extension RetentionClient {
     try await Array(read([tombstone(of: patient), patient.head]).rows.keys) == [tombstone(of: patient)]
   }
 
-  /// Returns this patient record and all the records merged with it.
-  package func records(of patient: ResourceAddress) async throws -> [ResourceAddress] {
-    _ = try await store.read(R4.Patient.self, patient.id, includingHidden: true, timeout: timeout)
-    return try await store.record(of: patient.id, timeout: timeout).resources.map(\.address).filter {
-      $0.type == R4.Patient.type
-    }
-  }
-
-  package func planErasure(of patient: ResourceAddress, holds: LegalHoldStore) async throws -> ErasurePlan {
+  /// Plans the erasure of a patient. This reads every resource in the cluster, to find those that use the patient's.
+  package func planErasure(
+    of patient: ResourceAddress, in storage: ArchiveStorage, holds: LegalHoldStore,
+    progress: (String) -> Void = { _ in }
+  ) async throws -> ErasurePlan {
     try await store.requireOwnKeys(timeout: timeout)
     var plan: ErasurePlan = ErasurePlan(patient: patient)
     let now: Instant = try await now()
@@ -82,15 +91,40 @@ extension RetentionClient {
     if try await !isErased(patient) {
       _ = try await store.read(R4.Patient.self, patient.id, includingHidden: true, timeout: timeout)
     }
+    // The record is collected three times. Its stubs name the archive files, the archived rows lead to more places and
+    // attachments, and the search for referrers shows which of those must stay.
+    try await collectRecord(into: &plan)
+    try addArchivedRows(from: storage, to: &plan)
+    try await findReferrers(for: &plan, in: storage, progress: progress)
+    try await refresh(&plan, holds: holds)
+    return plan
+  }
+
+  /// Rereads the person's rows in the cluster, their open work and the legal holds.
+  func refresh(_ plan: inout ErasurePlan, holds: LegalHoldStore) async throws {
+    let now: Instant = try await now()
     try await collectRecord(into: &plan)
     plan.openWork = plan.rows.resources.compactMap { resource in
       UnfinishedCareWork(in: resource.json, changed: resource.changed, now: now).map { (resource.address, $0) }
     }
-    plan.holds = try await holds.list(of: plan.records)
-    return plan
+    plan.holds = try await self.holds(covering: plan.records, in: holds)
   }
 
-  private func collectRecord(into plan: inout ErasurePlan) async throws {
+  private func addArchivedRows(from storage: ArchiveStorage, to plan: inout ErasurePlan) throws {
+    for case (let name?, let stubs) in Dictionary(grouping: plan.rows.resources, by: \.archiveFile)
+    where ArchiveFile.isName(name) {
+      do {
+        let contents: ArchiveContents = try storage.read(name)
+        for stub in stubs { plan.archived.add(contents.calls[stub.address] ?? RowSet()) }
+      } catch let error as ArchiveError where error.code != .wrongKey && !error.isReadFailure {
+        plan.unreadableFiles.append(name)
+      }
+    }
+    plan.unreadableFiles.sort()
+  }
+
+  func collectRecord(into plan: inout ErasurePlan) async throws {
+    plan.rows = RowSet()
     let damage: CorruptRowLog = CorruptRowLog()
     let record: PatientRecord = try await store.reportingDamage { damage.note($0) }.record(
       of: plan.patient.id, timeout: timeout)
@@ -107,20 +141,29 @@ extension RetentionClient {
     let records: [ResourceID] = found.filter { $0.type == R4.Patient.type }.map(\.id)
     let joint: [ResourceAddress] = try await read(resources: found).resources.filter { $0.isShared(beyond: records) }
       .map(\.address)
-    try await add(found.filter { $0.type != R4.Location.type && !joint.contains($0) }, to: &plan.rows)
+    let staying: Set<ResourceAddress> = plan.usedByOthers.union(joint)
+    try await add(found.filter { $0.type != R4.Location.type && !staying.contains($0) }, to: &plan.rows)
     let own: [CurrentResource] = plan.rows.resources
-    plan.sharedCalls = try await callsContinuedForOthers(in: plan.rows)
+    plan.sharedCalls.formUnion(try await callsContinuedForOthers(in: plan.rows))
     // A Location has no patient reference, so find the person's Locations through the requests that wrote the person's
     // resources. Leave out the requests for the Patient resource itself. The request that created it may also have
     // created a call and its Location, and that call may since have been linked to somebody else.
     let requests: RowSet = plan.rows.only(
       own.filter { $0.address.type != R4.Patient.type }.flatMap(plan.rows.requestRows))
-    let attachments: [CurrentResource] = try await read(resources: own.flatMap { $0.mentions("Binary") }).resources
+    // Take only the attachments of current versions. An earlier version may have had another patient's by mistake.
+    let current: [CurrentResource] = own + plan.archived.resources
+    let attachments: [CurrentResource] = try await read(resources: current.flatMap { $0.mentions("Binary") }).resources
     let unowned: [ResourceAddress] = attachments.filter { PatientReference(in: $0.json) == nil }.map(\.address)
-    try await add(requests.places(exceptOf: plan.sharedCalls) + slots(heldBy: own) + unowned, to: &plan.rows)
+    // An archived call's Location can still be in the cluster, because archiving leaves it there if a later Encounter
+    // continues the call at the same address.
+    let ownPlaces: [ResourceAddress] = [requests, plan.archived].flatMap { $0.places(exceptOf: plan.sharedCalls) }
+    let linked: [ResourceAddress] = try await ownPlaces + slots(heldBy: own) + unowned
+    try await add(linked.filter { !staying.contains($0) }, to: &plan.rows)
 
-    let places: RowSet = try await read(own.flatMap { $0.mentions(R4.Location.type) }.map(\.head))
-    plan.shared = joint + places.addresses.filter { plan.rows[$0.head] == nil }
+    let links: [ResourceAddress] = (plan.rows.linksOfAllVersions + plan.archived.linksOfAllVersions).filter(
+      \.isShareable)
+    let mentioned: [ResourceAddress] = try await read(links.map(\.head)).addresses
+    plan.shared = staying.union(mentioned.filter { plan.rows[$0.head] == nil }).sorted()
     let duplicates: [String] =
       plan.calls.flatMap(\.duplicatePatients).map { "\(R4.Patient.type)/\($0)" }
       + plan.calls.compactMap(\.duplicateOf).map { "\(R4.Encounter.type)/\($0)" }
@@ -142,7 +185,7 @@ extension RetentionClient {
     return calls
   }
 
-  func add(_ addresses: [ResourceAddress], to rows: inout RowSet) async throws {
+  private func add(_ addresses: [ResourceAddress], to rows: inout RowSet) async throws {
     let current: RowSet = try await read(resources: addresses)
     let resources: [CurrentResource] = current.resources
     guard resources.count * 2 == current.rows.count else {

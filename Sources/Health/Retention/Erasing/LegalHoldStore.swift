@@ -4,7 +4,7 @@ package import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 
-/// Forbids erasing a record, and any record that it is merged with.
+/// Forbids erasing a record, and any record that is merged with it or related to it.
 package struct LegalHold: Sendable {
   package let patient: ResourceAddress
   /// The legal case that requires the hold. A record may have holds for several cases.
@@ -82,12 +82,42 @@ package struct LegalHoldStore: Sendable {
   ///
   /// The probe is a transaction that would delete the holds in a branch that never runs. Nodes check permissions for
   /// both branches.
-  func requireAdministrator() async throws {
+  func requireAdministrator(to action: String) async throws {
     let probe: Transaction = Transaction(
       success: [], failure: [.delete(KeyRange(prefix: Key(Self.prefix)), wantsPrevious: false)])
     do { _ = try await system.transaction(probe, options: WriteOptions(timeout: timeout)) } catch {
       guard error.code == .unauthorised else { throw error }
-      throw EncounterError(.unauthorised, "only an administrator may erase a patient")
+      throw EncounterError(.unauthorised, "only an administrator may \(action)")
     }
+  }
+}
+
+extension RetentionClient {
+  /// Returns this patient record and all the records merged with it.
+  package func records(of patient: ResourceAddress) async throws -> [ResourceAddress] {
+    _ = try await store.read(R4.Patient.self, patient.id, includingHidden: true, timeout: timeout)
+    return try await store.record(of: patient.id, timeout: timeout).resources.map(\.address).filter {
+      $0.type == R4.Patient.type
+    }
+  }
+
+  /// Returns the records that searches for this patient cover, including the patient's own.
+  package func relatedRecords(of patient: ResourceAddress) async throws -> Set<ResourceAddress> {
+    let ids: [ResourceID] = try await store.searchScope(of: patient.id, timeout: timeout).records
+    return Set([patient] + ids.map { ResourceAddress(R4.Patient.type, $0, in: $0.home ?? patient.nation) })
+  }
+
+  /// Returns the holds that forbid erasing `records`, which are merged with each other.
+  ///
+  /// The relation between records is not symmetric. For example, a patient's searches cover the nameless record that
+  /// was created with one of their calls, but not the other way round. So this also searches from each held record.
+  package func holds(covering records: [ResourceAddress], in holds: LegalHoldStore) async throws -> [LegalHold] {
+    let all: [LegalHold] = try await holds.list(of: nil)
+    guard !all.isEmpty, let first = records.first else { return [] }
+    var related: Set<ResourceAddress> = try await relatedRecords(of: first).union(records)
+    for held in Set(all.map(\.patient)).subtracting(related) {
+      if try await !relatedRecords(of: held).isDisjoint(with: records) { related.insert(held) }
+    }
+    return all.filter { related.contains($0.patient) }
   }
 }

@@ -18,11 +18,16 @@ struct ArchiveContents: Equatable, Sendable {
 
   var isEmpty: Bool { calls.isEmpty && others.rows.isEmpty }
 
-  /// The calls and patients that the file contains or mentions, as `Type/id`.
+  var nations: Set<Nation> { Set((calls.values + [others]).flatMap { $0.rows.keys.map(\.nation) }) }
+
+  /// The calls and patients that the file contains or mentions, and the places and attachments that its calls use
+  /// without containing them, as `Type/id`.
   var subjects: Set<String> {
     var subjects: Set<String> = Set(calls.keys.map(\.description))
     for rows in calls.values + [others] {
       subjects.formUnion(rows.patients.map(\.description))
+      let links: [ResourceAddress] = rows.resources.flatMap(\.links).filter(\.isShareable)
+      subjects.formUnion(links.filter { rows[$0.head] == nil }.map(\.description))
       for request in rows.requests {
         subjects.formUnion(request.written.filter { $0.type == R4.Patient.type }.map(\.description))
         if let patient = request.record.patient { subjects.insert("\(R4.Patient.type)/\(patient)") }

@@ -18,11 +18,32 @@ struct ArchiveFile: Hashable, Sendable {
 
   /// Returns a new file name. It is random, because a counter would repeat after a restore.
   static func newName(at time: Instant) -> String {
-    "\("\(time)".prefix(10))/\(Identifier(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)).hex)"
+    "\(day(of: "\(time)"))/\(Identifier(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max)).hex)"
   }
 
+  /// Returns the date with which a file's name or a timestamp begins.
+  static func day(of text: String) -> String { String(text.prefix(10)) }
+
+  /// Extracts `DAY/RANDOM` from what a user has typed, which may be the whole path of a copy.
+  static func name(in text: String) throws(EncounterError) -> String {
+    let name: String = String(
+      text.lowercased().split(separator: "/").suffix(2).joined(separator: "/").prefix { $0 != "." })
+    guard isName(name) else {
+      throw EncounterError(.invalid, "give the archive file as DAY/NAME, as 'quartet archive run' prints it")
+    }
+    return name
+  }
+
+  /// Returns the file name with which a row's key ends.
+  static func name(endOf key: Key) -> String? { try? name(in: String(decoding: key.bytes, as: UTF8.self)) }
+
   /// Validates a file name, to prevent path traversal. Names come from stubs, into which a service can write any text.
-  static func isName(_ text: String) -> Bool { text.wholeMatch(of: /[0-9-]{10}\/[0-9a-f]{32}/) != nil }
+  static func isName(_ text: String) -> Bool {
+    let bytes: [UInt8] = Array(text.utf8)
+    return bytes.count == 43 && bytes[10] == UInt8(ascii: "/")
+      && bytes[..<10].allSatisfy("0123456789-".utf8.contains)
+      && bytes[11...].allSatisfy("0123456789abcdef".utf8.contains)
+  }
 }
 
 extension ArchiveFile {

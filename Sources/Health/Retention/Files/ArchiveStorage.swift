@@ -3,8 +3,20 @@ package import QuartetBase
 package import QuartetEncounters
 package import QuartetNetwork
 
-/// Reads and writes archive files in the directories that each hold a full copy. Only an erasure deletes files.
+/// Reads and writes archive files in the directories that each hold a full copy.
 package struct ArchiveStorage: Sendable {
+  /// A copy that was read whole and found authentic, but has not been decrypted.
+  struct AuthenticCopy {
+    let file: ArchiveFile
+    let label: ArchiveFileMetadata
+    let body: [UInt8]
+    let fileBytes: Int64
+
+    var entry: InventoryEntry {
+      InventoryEntry(generation: file.generation, bytes: fileBytes, digest: label.bodyDigest)
+    }
+  }
+
   let directories: [String]
   private let files: any Files
   private let keys: [PrivateKey]
@@ -22,18 +34,34 @@ package struct ArchiveStorage: Sendable {
 
   // MARK: Listing
 
-  /// Calls `visit` once for each archive file name, with all copies of that file, the newest generation first.
-  func forEachName(_ visit: ([ArchiveFile]) async throws -> Void) async throws {
-    let folders: [String] = try directories.flatMap { path in try naming(path) { try files.folders(in: path) } }
-    for day in Set(folders.compactMap { $0.split(separator: "/").last }).sorted() {
-      let copies: [String: [ArchiveFile]] = Dictionary(grouping: try list(day: String(day)), by: \.name)
-      for (_, group) in copies.sorted(by: { $0.key < $1.key }) { try await visit(group) }
+  /// Calls `visit` once for each archive file, in the order of their names. It passes all copies of that file, the
+  /// newest generation first.
+  /// - Parameter expected: names to visit even if no directory has such a file.
+  func forEachName(
+    including expected: some Sequence<String>, _ visit: (String, [ArchiveFile]) async throws -> Void
+  ) async throws {
+    let expectedByDay: [String: [String]] = Dictionary(grouping: expected, by: ArchiveFile.day)
+    for day in Set(try directories.flatMap(days) + expectedByDay.keys).sorted() {
+      let copies: [String: [ArchiveFile]] = Dictionary(grouping: try list(day: day), by: \.name)
+      for name in Set(copies.keys).union(expectedByDay[day] ?? []).sorted() {
+        try await visit(name, copies[name] ?? [])
+      }
     }
+  }
+
+  private func days(in directory: String) throws -> [String] {
+    try naming(directory) { try files.folders(in: directory) }.map { String($0.dropFirst(directory.count + 1)) }
+  }
+
+  /// Returns true if each directory has exactly the listed generation of a file, with the listed size. Opens no file.
+  func matches(_ copies: [ArchiveFile], _ entry: InventoryEntry) -> Bool {
+    copies.count == directories.count
+      && copies.allSatisfy { $0.generation == entry.generation && (try? files.size(of: $0.path)) == entry.bytes }
   }
 
   func copies(of name: String) throws -> [ArchiveFile] {
     guard ArchiveFile.isName(name) else { throw ArchiveError(.notThere, "the archive file name is not valid") }
-    return try list(day: String(name.prefix(10))).filter { $0.name == name }
+    return try list(day: ArchiveFile.day(of: name)).filter { $0.name == name }
   }
 
   private func list(day: String) throws -> [ArchiveFile] {
@@ -51,30 +79,36 @@ package struct ArchiveStorage: Sendable {
     try LabelledFile(file.path, files).label { try ArchiveFileMetadata(from: &$0, as: file, secrets) }.label
   }
 
-  private func labelAndBody(of file: ArchiveFile) throws(ArchiveError) -> (ArchiveFileMetadata, [UInt8]) {
+  func authenticate(_ file: ArchiveFile) throws(ArchiveError) -> AuthenticCopy {
     let stored: LabelledFile = LabelledFile(file.path, files)
     let (label, body): (ArchiveFileMetadata, [UInt8]) = try stored.labelAndBody {
       try ArchiveFileMetadata(from: &$0, as: file, secrets)
     }
     guard Digest(of: body) == label.bodyDigest else { throw stored.damaged }
-    return (label, body)
+    let bytes: Int = body.count + label.bytes(as: file, secrets).count + LabelledFile.overheadBytes
+    return AuthenticCopy(file: file, label: label, body: body, fileBytes: Int64(bytes))
   }
 
-  func read(_ file: ArchiveFile) throws(ArchiveError) -> ArchiveContents {
-    let (label, body): (ArchiveFileMetadata, [UInt8]) = try labelAndBody(of: file)
+  private func key(for label: ArchiveFileMetadata, of file: ArchiveFile) throws(ArchiveError) -> PrivateKey {
     guard let key = keys.first(where: { $0.keyHash == label.keyHash }) else {
       throw ArchiveError(
         .wrongKey, "'\(file.path)' is encrypted to another key (\(label.keyHash.short)): add that key to --key")
     }
-    guard let packed = key.decrypt(body),
-      let image = Gzip.expand(packed, bytes: Int(label.imageBytes)),
+    return key
+  }
+
+  func decrypt(_ copy: AuthenticCopy) throws(ArchiveError) -> ArchiveContents {
+    guard let packed = try key(for: copy.label, of: copy.file).decrypt(copy.body),
+      let image = Gzip.expand(packed, bytes: Int(copy.label.imageBytes)),
       let contents = try? ArchiveContents(image: image, using: files)
-    else { throw LabelledFile(file.path, files).damaged }
+    else { throw LabelledFile(copy.file.path, files).damaged }
     return contents
   }
 
+  func read(_ file: ArchiveFile) throws(ArchiveError) -> ArchiveContents { try decrypt(authenticate(file)) }
+
   /// Reads the first copy that is intact.
-  func read(_ name: String, from copies: [ArchiveFile]) throws(ArchiveError) -> ArchiveContents {
+  private func read(_ name: String, from copies: [ArchiveFile]) throws(ArchiveError) -> ArchiveContents {
     var failure: ArchiveError?
     for copy in copies {
       do { return try read(copy) } catch { failure = failure ?? error }
@@ -85,16 +119,39 @@ package struct ArchiveStorage: Sendable {
 
   func read(_ name: String) throws -> ArchiveContents { try read(name, from: copies(of: name)) }
 
-  /// Throws unless every directory has a readable copy of the file. This detects unmounted storage or a wrong key.
-  /// Without the check, a run would write its new files to another place, or under another key, than the rest of the
-  /// archive.
+  /// Throws unless every directory holds an authentic file, and the key of its newest one was given. This detects
+  /// unmounted storage or a wrong key. Without the check, a run would write its new files to another place, or under
+  /// another key, than the rest of the archive.
+  func requireMounted(latest: String) throws {
+    for directory in directories {
+      guard let (file, label) = try newestLabel(in: directory, latest: latest) else {
+        throw ArchiveError(
+          .notThere,
+          "'\(directory)' has no intact file of this archive, not even the latest, '\(latest)': "
+            + "mount its storage, or copy the archive there")
+      }
+      _ = try key(for: label, of: file)
+    }
+  }
+
+  private func newestLabel(in directory: String, latest: String) throws -> (ArchiveFile, ArchiveFileMetadata)? {
+    for day in try days(in: directory).reversed() {
+      let own: [ArchiveFile] = try list(day: day).filter { $0.directory == directory }
+      for file in own.filter({ $0.name == latest }) + own {
+        if let label = try? label(of: file) { return (file, label) }
+      }
+    }
+    return nil
+  }
+
+  /// Throws unless every directory has a readable copy of the file.
   func requireCopyInEachDirectory(_ name: String) throws {
     for directory in directories {
       let copies: [ArchiveFile] = try copies(of: name).filter { $0.directory == directory }
       guard !copies.isEmpty else {
         throw ArchiveError(
           .notThere,
-          "'\(directory)' lacks the archive's latest file, '\(name)': mount its storage, or copy the archive there")
+          "'\(directory)' lacks the file '\(name)': mount its storage, or repair it with 'quartet archive run'")
       }
       _ = try read(name, from: copies)
     }
@@ -103,7 +160,7 @@ package struct ArchiveStorage: Sendable {
   // MARK: Writing
 
   /// Writes the file to every directory, then decrypts each copy and checks that it equals `contents`.
-  func write(_ contents: ArchiveContents, as name: String, generation: Int = 1) throws {
+  func write(_ contents: ArchiveContents, as name: String, generation: Int = 1) throws -> InventoryEntry {
     guard let key = keys.first, directories.count > 1 else {
       throw ArchiveError(.refused, "writing to the archive requires the archive key and both directories")
     }
@@ -119,32 +176,15 @@ package struct ArchiveStorage: Sendable {
       }
       try write(body, label, to: copy)
     }
-    for copy in copies where try read(copy) != contents { throw LabelledFile(copy.path, files).damaged }
+    let written: [AuthenticCopy] = try copies.map(authenticate)
+    for copy in written where try decrypt(copy) != contents { throw LabelledFile(copy.file.path, files).damaged }
+    return written[0].entry
   }
 
-  /// Copies the files that only one directory has. Returns the new paths, and why others could not be copied.
-  func restoreMissingCopies(after check: () async throws -> Void) async throws -> (paths: [String], problems: [String])
-  {
-    var paths: [String] = []
-    var problems: [String] = []
-    try await forEachName { copies in
-      let source: ArchiveFile = copies[0]
-      for directory in directories where !copies.contains(where: { $0.directory == directory }) {
-        let intact: (label: ArchiveFileMetadata, body: [UInt8])
-        do throws(ArchiveError) { intact = try labelAndBody(of: source) } catch {
-          // Ignore an incomplete file. It comes from an interrupted run, which had not deleted any of its rows from the
-          // cluster.
-          if error.code == .unfinished { continue }
-          problems.append("\(error), and '\(directory)' has no copy: run 'quartet archive verify'")
-          continue
-        }
-        try await check()
-        let copy: ArchiveFile = ArchiveFile(directory: directory, name: source.name, generation: source.generation)
-        try write(intact.body, intact.label, to: copy)
-        paths.append(copy.path)
-      }
-    }
-    return (paths, problems)
+  /// Copies `source` to another directory, and reads it back. A damaged file in its place is deleted first.
+  func repair(_ file: ArchiveFile, from source: AuthenticCopy) throws {
+    if try naming(file.path, { try files.exists(file.path) }) { try delete(file) }
+    try write(source.body, source.label, to: file)
   }
 
   private func write(_ body: [UInt8], _ label: ArchiveFileMetadata, to file: ArchiveFile) throws {

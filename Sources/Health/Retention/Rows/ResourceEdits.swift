@@ -54,6 +54,22 @@ struct ResourceEdits {
     return edits + resource.sideRows.map { .replaceIfUnchanged($0, old: nil, new: rows[$0]) }
   }
 
+  /// The edits that store `json` as the resource's next version. It may differ only in its tags, which no index lists.
+  func retagging(_ resource: CurrentResource, as json: JSONValue, by request: RequestRecord) -> [RowEdit] {
+    let address: ResourceAddress = resource.address
+    let old: ResourceHead = resource.head
+    let body: [UInt8] = json.serialized()
+    let head: ResourceHead = ResourceHead(
+      version: old.version + 1, chain: ResourceHead.chain(after: old.chain, version: old.version + 1, body: body),
+      isHidden: old.isHidden, isImported: old.isImported, request: request.request, at: max(old.at, request.at))
+    return [
+      .set(RowAddress(address.nation, Keys.oldHead(address.type, address.id, old.version)), rows[address.head]),
+      .set(RowAddress(address.nation, Keys.oldBody(address.type, address.id, old.version)), rows[address.body]),
+      .replace(address.head, old: rows[address.head], new: head.bytes),
+      .replace(address.body, old: rows[address.body], new: body),
+    ]
+  }
+
   /// The rows that reserve a prescription's number, if this resource is its first item. They may be in another nation.
   func claims(of resource: CurrentResource) -> [RowAddress] {
     guard let item = R4.MedicationRequest(json: resource.json), item.item == 1 else { return [] }

@@ -13,6 +13,16 @@ enum RetentionJobKeys {
   static func kept(_ call: ResourceAddress) -> RowAddress {
     RowAddress(call.nation, Key(kept.start.bytes + call.description.utf8))
   }
+  static func inventory(_ file: String, in nation: Nation) -> RowAddress {
+    RowAddress(nation, Key(Keys.archiveInventory.start.bytes + file.utf8))
+  }
+  /// See ``ComparisonCheckpoint``.
+  static func checkpoint(of nation: Nation) -> RowAddress { RowAddress(nation, Key("quartet-retention/checkpoint")) }
+  /// The files from which a nation's calls were recalled, each with the day of the latest recall.
+  static let recalls: KeyRange = KeyRange(prefix: Key("quartet-retention/recalls/"))
+  static func recall(from file: String, in nation: Nation) -> RowAddress {
+    RowAddress(nation, Key(recalls.start.bytes + file.utf8))
+  }
   static let lastFile: RowAddress = RowAddress(.england, Keys.lastArchiveFile)
   static let lastRun: RowAddress = RowAddress(.england, Keys.lastArchiveRun)
 }

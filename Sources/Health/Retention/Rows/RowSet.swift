@@ -24,6 +24,8 @@ package struct ResourceAddress: Hashable, Comparable, Sendable, CustomStringConv
 
   var head: RowAddress { RowAddress(nation, Keys.head(type, id)) }
   var body: RowAddress { RowAddress(nation, Keys.body(type, id)) }
+  /// True for a place or an attachment, which several patients' records can use.
+  var isShareable: Bool { type == R4.Location.type || type == "Binary" }
   package var description: String { "\(type)/\(id)" }
 
   package static func < (left: Self, right: Self) -> Bool {
@@ -49,15 +51,12 @@ struct CurrentResource: Sendable {
     return keys[address.type].map { [RowAddress(address.nation, $0(address.id))] } ?? []
   }
 
-  /// Returns the resources of the given type that this resource's references and attachment URLs point to.
-  func mentions(_ type: String) -> [ResourceAddress] {
-    func links(in value: JSONValue) -> [String] {
-      [value["reference"], value["url"]].compactMap { $0?.string }
-        + (value.array ?? value.members?.map(\.value) ?? []).flatMap(links)
-    }
-    return links(in: json).compactMap { JSONValue.object([JSONMember("reference", .string($0))]).referenced(type) }
-      .map { ResourceAddress(type, $0, in: $0.home ?? address.nation) }
+  /// The resources that this resource's references and attachment URLs point to.
+  var links: [ResourceAddress] {
+    json.linkTargets.map { ResourceAddress($0.type, $0.id, in: $0.id.home ?? address.nation) }
   }
+
+  func mentions(_ type: String) -> [ResourceAddress] { links.filter { $0.type == type } }
 
   private func history(_ key: (String, ResourceID, UInt64) -> Key) -> [RowAddress] {
     (1..<head.version).map { RowAddress(address.nation, key(address.type, address.id, $0)) }
@@ -125,6 +124,15 @@ struct RowSet: Equatable, Sendable {
   var addresses: [ResourceAddress] { addresses(under: "v/") }
   var resources: [CurrentResource] { addresses.compactMap(resource) }
   var patients: [ResourceAddress] { addresses(under: "r/\(R4.Patient.type)/") }
+
+  /// The resources that any version of this set's resources points to.
+  var linksOfAllVersions: [ResourceAddress] {
+    resources.flatMap { resource in
+      (resource.oldBodies.compactMap(json) + [resource.json]).flatMap {
+        CurrentResource(address: resource.address, head: resource.head, json: $0).links
+      }
+    }
+  }
 
   func request(_ address: RowAddress) -> StoredRequest? {
     guard let bytes = self[address], let id = Identifier(address.key.parts[1]),

@@ -170,7 +170,9 @@ struct FHIRReader: Sendable {
   func outcomeEntries(with others: [JSONValue] = []) -> [JSONValue] {
     var issues = others + ledger.damage.rows.map { JSONValue.warning("incomplete", code: "damaged", $0.warning) }
     issues += ledger.facts.withLock { $0.warnings }.map {
-      JSONValue.warning($0.code == .archived ? "incomplete" : "business-rule", code: $0.code.name, "\($0)").naming(
+      JSONValue.warning(
+        [.archived, .beingErased].contains($0.code) ? "incomplete" : "business-rule", code: $0.code.name, "\($0)"
+      ).naming(
         substanceOf: $0)
     }
     for nation in silent {
@@ -204,6 +206,10 @@ struct FHIRReader: Sendable {
       R4.Encounter.type: .encounter(located, near: located.home ?? .england),
     ]
     ledger.facts.withLock { $0.disclosure.asked = subjects[type] }
+    if type == R4.Encounter.type {
+      let warnings: [EncounterWarning] = await unpinned.erasureWarnings(aboutCall: located, timeout: timeout / 4)
+      ledger.facts.withLock { facts in facts.warnings += warnings.filter { !facts.warnings.contains($0) } }
+    }
     return located
   }
 

@@ -68,6 +68,12 @@ public final class PosixFiles: Files {
     return false
   }
 
+  public func size(of path: String) throws(StorageError) -> Int64 {
+    var status = stat()
+    guard stat(path, &status) == 0 else { throw Posix.failure("read a file's size") }
+    return Int64(status.st_size)
+  }
+
   public func list(_ directory: String) throws(StorageError) -> [String] {
     guard let stream = opendir(directory) else { throw Posix.failure("list a directory") }
     defer { closedir(stream) }

@@ -13,7 +13,7 @@ import Testing
 
 @Suite("Nothing that goes wrong during archiving loses a call")
 struct ArchiveFaultTests {
-  private let archive: TestArchive
+  private var archive: TestArchive
   private let patient: ResourceID
   private let call: ResourceID
   private let before: Set<String>
@@ -89,8 +89,16 @@ struct ArchiveFaultTests {
     var interruptions = 0
     for read in 1...20 {
       let fresh = try await Self()
+      let files = fresh.archive.files
       try await fresh.archive.run(compacting: false)
-      fresh.archive.files.fail(.read, read, of: nil, with: .io(code: 5, what: "read"))
+      // Count the reads from the point at which the run has compared the inventory, and collects the call.
+      let scotland = fresh.ward.keyspace(.scotland)
+      scotland.intercept { [call = fresh.call] request in
+        guard case .read(.range(let query)) = request, query.range == Keys.ofEncounter(call) else { return .normal }
+        scotland.intercept(nil)
+        files.fail(.read, read, of: nil, with: .io(code: 5, what: "read"))
+        return .normal
+      }
       do {
         try await fresh.archive.run()
         break
@@ -163,7 +171,7 @@ struct ArchiveFaultTests {
     try await archive.run()
     let path = try await archive.copies(of: call)[0].path
     try archive.files.delete(path)
-    #expect(try await archive.run().restoredCopies == [path])
+    #expect(try await archive.run().comparison.repairs == ["'\(path)' is missing"])
     #expect(try await archive.cluster.verify(archive.storage(["/a"])).problems == [])
   }
 
@@ -202,13 +210,11 @@ struct ArchiveFaultTests {
   }
 
   @Test("If only the call's own nation goes back to before the move, verification says how to get the rest")
-  func nationsApart() async throws {
-    let england = ward.keyspace(.england)
-    let earlier = england.rows
+  mutating func nationsApart() async throws {
+    let earlier = archive.backup(of: [.england])
     try await archive.run()
     let file = try await archive.copies(of: call)[0].name
-    england.damage([.delete(.all, wantsPrevious: false)])
-    for row in earlier { england.damage([.put(key: row.key, value: try #require(row.value), wantsPrevious: false)]) }
+    archive.restore(earlier)
     #expect(
       try await archive.cluster.verify(archive.storage(["/a"])).problems.map { $0.hasSuffix("--file \(file)") } == [
         true

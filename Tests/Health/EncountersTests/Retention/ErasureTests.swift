@@ -37,10 +37,89 @@ struct ErasureTests {
   private func expectOnlyProof(_ report: ErasureReport) async throws {
     #expect(
       try await archive.traces(of: "Quillfeather", "9434765919", "bandstand", merged.text, archivedCall.text) == [])
-    #expect(try await archive.traces(of: patient.text) == ["rq/\(report.request.hex)"])
+    let log = try await ward.store.accesses(to: #require(ResourceID(Access.everybody)))
+    #expect(log.map(\.operation).sorted() == [RetentionOperation.beginErasure, RetentionOperation.erase])
+    #expect(log.map(\.request).contains(report.request))
+    #expect(try await archive.traces(of: patient.text) == log.map { "rq/\($0.request.hex)" }.sorted())
     let faults = try await archive.faults(withNotes: true)
     #expect(faults == [])
     #expect(try await archive.cluster.verify(archive.storage()).problems == [])
+  }
+
+  private func expectUnfinishedErasure() async throws {
+    let allergies = try await ward.store.record(of: patient, only: "AllergyIntolerance")
+    #expect(allergies.warnings.map(\.code) == [.beingErased])
+    #expect(try await archive.faults().contains { $0.contains("erasure has begun") })
+    let rest = try await ward.store.record(of: patient).resources.map(\.type)
+    #expect(allergies.resources.count == 2 || Set(rest).isSubset(of: ["AllergyIntolerance", "Patient"]), "\(rest)")
+  }
+
+  @Test("A patient who calls during an unfinished erasure is served with warnings, which no amendment removes")
+  func callDuringErasure() async throws {
+    let unmarked = try await ward.store.read(R4.Patient.self, patient).resource
+    _ = try await archive.killed(after: 5) { try await archive.erase(patient) }
+    #expect(try await archive.faults().count == 1)
+    try await ward.run(AmendPatient(patient, to: unmarked.with(["gender": "other"])))
+    #expect(await ward.store.erasureWarnings(aboutCall: archivedCall, timeout: TestArchive.patience).count == 1)
+    #expect(await ward.store.erasureWarnings(aboutCall: neighboursCall, timeout: TestArchive.patience) == [])
+    let opened = try await ward.perform(
+      OpenEncounter(at: Ward.service111, for: .patient(patient), R4.Encounter(.virtual)))
+    #expect(opened.codes.contains(.beingErased))
+    let summary = try await ward.store.safetySummary(of: opened.result.encounter.id, timeout: TestArchive.patience)
+    #expect(summary.alerts == [.beingErased] && summary.gaps.contains { $0.part == .allergies })
+
+    try await archive.cluster.abandonErasure(
+      of: ResourceAddress("Patient", patient, in: .england), reason: "r", holds: archive.holds)
+    #expect(try await ward.alerts(patient) == [])
+    #expect(try await archive.faults() == [])
+  }
+
+  @Test("A hold and a recall cover the same person's unmerged record, which an erasure leaves alone")
+  func unmergedRecord() async throws {
+    let second = try await ward.run(RegisterPatient(at: .scotland, R4.Patient(number("9434765919"), isVerified: false)))
+      .id
+    let call = try await ward.endedCall(of: second)
+    try await archive.run()
+    for (held, erased) in [(patient, second), (second, patient), (merged, second)] {
+      let hold = try await hold(held)
+      #expect(try await archive.plan(erasing: erased).refusal?.code == .legalHold)
+      #expect(try await archive.plan(erasing: neighbour).refusal == nil)
+      try await archive.holds.release(hold)
+    }
+    let recalled = try await archive.cluster.recall(patient: patient, from: archive.storage()).calls.map(\.id)
+    #expect(recalled.contains(call) && !recalled.contains(neighboursCall))
+    try await archive.erase(patient)
+    #expect(try await ward.encounter(call).patient == second)
+  }
+
+  @Test("A hold covers a record that the held patient's searches show, even if that record's searches do not lead back")
+  func oneWayRelation() async throws {
+    let duplicate = try await ward.openCall()
+    try await ward.run(CancelEncounter(duplicate.encounter.id, reason: "twice", duplicateOf: ward.call(of: patient)))
+    _ = try await hold(patient)
+    #expect(try await archive.plan(erasing: duplicate.patient).refusal?.code == .legalHold)
+  }
+
+  private func hold(_ id: ResourceID) async throws -> LegalHold {
+    let hold = LegalHold(
+      ResourceAddress("Patient", id, in: try #require(id.home)), reason: "inquest", user: "", time: Ward.now)
+    try await archive.holds.place(hold)
+    return hold
+  }
+
+  @Test("Neither a run nor the next erasure copies from a generation that holds an erased person")
+  func outdatedSource() async throws {
+    let old = try await archive.copies(of: archivedCall)[1].path
+    let bytes = archive.files.contents(old)
+    _ = try await ward.endedCall(of: ward.register())
+    try await archive.run()
+    try await archive.erase(patient)
+    for copy in try await archive.copies(of: neighboursCall) { try archive.files.delete(copy.path) }
+    try archive.overwrite(old, with: bytes)
+    let paths = archive.files.paths
+    #expect(try await archive.run().problems.count == 2)
+    #expect(try await archive.erase(neighbour).problems.count == 1)
+    #expect(archive.files.paths == paths)
   }
 
   @Test("Only the proof is left, also of files that no stub names, and other people keep everything")
@@ -54,6 +133,9 @@ struct ErasureTests {
     _ = try await ward.fullCall(of: patient, serial: "77")
     let source = SourceID(source: "hospital", type: "Patient", id: "55")
     try await ward.run(StoreResources(at: .england, [], links: [SourceLink(source, to: patient)]))
+
+    let name = try await archive.copies(of: neighboursCall)[0].name
+    try archive.overwrite(ArchiveFile(directory: "/a", name: name, generation: Int(UInt32.max)).path, with: [])
 
     let report = try await archive.erase(patient)
     #expect(report.files == 2 && report.problems == [])
@@ -76,6 +158,7 @@ struct ErasureTests {
     // progress.
     var rounds = 0
     while try await !archive.cluster.isErased(ResourceAddress("Patient", patient, in: .england)), rounds < 60 {
+      if rounds > 0 { try await expectUnfinishedErasure() }
       _ = try await archive.killed(after: 5) { try await archive.erase(patient) }
       rounds += 1
     }
@@ -100,8 +183,7 @@ struct ErasureTests {
       await #expect(throws: (any Error).self) { try await archive.erase(patient) }
       keyspace.intercept(nil)
     }
-    let hold = LegalHold(ResourceAddress("Patient", merged, in: .wales), reason: "inquest", user: "", time: Ward.now)
-    try await archive.holds.place(hold)
+    let hold = try await hold(merged)
     #expect(await refusal(patient) == .legalHold)
     await #expect(throws: JobInterruptedError.self) {
       try await archive.cluster.erase(plan, reason: "r", from: archive.storage(), holds: archive.holds)

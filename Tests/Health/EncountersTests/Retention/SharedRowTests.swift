@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetModel
+import QuartetRig
 import QuartetTesting
 import QuartetWire
 import Testing
@@ -100,6 +101,68 @@ struct SharedRowTests {
     #expect(try await archive.faults() == [])
   }
 
+  @Test(
+    "An erasure leaves the letter and the address that another patient's resources use, and names what refers to it",
+    arguments: [false, true])
+  func usedByOthers(isVisitArchived: Bool) async throws {
+    let call = try await ward.fullCall(of: patient)
+    try await ward.run(ward.finding(of: patient, in: call), at: Ward.morning.hours(240))
+    let place = try #require(try await ward.store.everything(of: call).first { $0.type == "Location" }).id
+    let letter: JSONValue = [["attachment": ["url": "Binary/1"]]]
+    let visit: JSONValue = [
+      "status": "finished", "subject": .patient(other), "location": [["location": .reference("Location", place)]],
+    ]
+    try await ward.run(
+      StoreResources(
+        at: .england,
+        [
+          imported("Binary", "1"),
+          imported("DocumentReference", "1", ["subject": .patient(patient), "content": letter]),
+        ]))
+    let others = [
+      imported("DocumentReference", "2", ["subject": .patient(other), "content": letter]),
+      imported("Encounter", "2", visit),
+      imported("Observation", "2", ["subject": .patient(other), "performer": [.patient(patient)]]),
+    ]
+    try await ward.run(StoreResources(at: .wales, others))
+    if isVisitArchived { #expect(try await archive.run().calls == 1) }
+    let plan = try await archive.plan(erasing: patient)
+    #expect(plan.shared.map(\.description) == ["Binary/1", "Location/\(place)"])
+    #expect(plan.referrers.map(\.description) == ["Observation/2"])
+    try await archive.erase(patient)
+    #expect(["r/Binary/1", "r/Location/\(place)", "r/DocumentReference/1"].map(ward.count) == [1, 1, 0])
+    #expect(try await archive.faults() == [])
+  }
+
+  @Test(
+    "The plan follows archived rows to an imported home, which stays, and to an attachment, which goes",
+    arguments: [false, true])
+  func archivedLinks(isFileFoundLate: Bool) async throws {
+    let visit: JSONValue = [
+      "status": "finished", "subject": .patient(patient), "location": [["location": ["reference": "Location/home"]]],
+    ]
+    let resources = [
+      imported("Location", "home"), imported("Encounter", "1", visit), imported("Binary", "photo"),
+      imported(
+        "Communication", "1", in: ResourceID("1"), ["payload": [["contentAttachment": ["url": "Binary/photo"]]]]),
+    ]
+    try await ward.run(StoreResources(at: .england, resources))
+    #expect(try await archive.run().calls == 1)
+    let plan = try await archive.plan(erasing: patient)
+    #expect(plan.archivedResources.map(\.description) == ["Communication/1", "Encounter/1"])
+    #expect(plan.shared.map(\.description) == ["Location/home"])
+    if isFileFoundLate {
+      _ = try await ward.endedCall(of: other)
+      try await archive.run()
+      let paths = try await archive.copies(of: #require(ResourceID("1", at: .england))).map(\.path)
+      for path in paths { try archive.files.rename(path, to: path + ".away") }
+      #expect(try await archive.erase(patient).problems.count == 1)
+      for path in paths { try archive.files.rename(path + ".away", to: path) }
+    }
+    try await archive.erase(patient)
+    #expect(["r/Location/home", "r/Binary/"].map(ward.count) == [1, 0])
+  }
+
   @Test("An archived request that resent the patient does not bring them back after an erasure")
   func repeatAfterErasure() async throws {
     let visit = imported("Encounter", "1", ["status": "finished", "subject": ["reference": "Patient/1"]])
@@ -128,10 +191,10 @@ struct SharedRowTests {
       where rows.contains(where: { RowCipher.covers($0.key) }) {
         let trace = try #require(LibraryWriteKind(rows))
         #expect((trace == .beside) == rows.contains { $0.key == Keys.archiveHorizon })
-        if let operation = UndoneOperation(rows, in: nation) { undone.append(operation.erased) }
+        if let operation = UndoneOperation(rows, in: nation) { undone.append(operation.erased ?? operation.name) }
       }
     }
-    #expect(undone == ["Patient/\(patient)"])
+    #expect(undone == [RetentionOperation.beginErasure, "Patient/\(patient)"])
     try await archive.run()
     #expect(ward.count("quartet-retention/steps/") == 0)
   }

@@ -21,6 +21,7 @@ struct TestArchive {
   let key: PrivateKey
   var secrets = IndexKeys.development
   var days: Int64 = 40
+  private var clusterID = Identifier.zero
 
   init(_ ward: Ward = Ward()) throws {
     self.ward = ward
@@ -33,7 +34,9 @@ struct TestArchive {
   /// The cluster as the jobs see it, with the clock advanced by `days`. Requests through `ward` keep their own time.
   var cluster: RetentionClient<LaterKeyspace> {
     let now = WallTime(milliseconds: Ward.morning.hours(24 * days).milliseconds)
-    let store = EncounterStore(secrets: secrets) { LaterKeyspace(keyspace: ward.keyspace($0), now: now) }
+    let store = EncounterStore(secrets: secrets) {
+      LaterKeyspace(keyspace: ward.keyspace($0), now: now, cluster: clusterID)
+    }
     return RetentionClient(store, as: Ward.agent, timeout: Self.patience)
   }
 
@@ -61,7 +64,8 @@ struct TestArchive {
   }
 
   func plan(erasing patient: ResourceID) async throws -> ErasurePlan {
-    try await cluster.planErasure(of: ResourceAddress("Patient", patient, in: patient.home ?? .england), holds: holds)
+    try await cluster.planErasure(
+      of: ResourceAddress("Patient", patient, in: patient.home ?? .england), in: storage(), holds: holds)
   }
 
   @discardableResult
@@ -71,6 +75,34 @@ struct TestArchive {
 
   func copies(of call: ResourceID) async throws -> [ArchiveFile] {
     try storage().copies(of: #require(try await ward.encounter(call).archiveFile))
+  }
+
+  func problems(in directory: String) async throws -> [String] {
+    try await cluster.verify(storage([directory])).problems
+  }
+
+  func backup(of nations: [Nation] = Nation.allCases) -> [Nation: [KeyValue]] {
+    Dictionary(uniqueKeysWithValues: nations.map { ($0, ward.keyspace($0).rows) })
+  }
+
+  /// Takes the backup's nations back to its rows. A restore also gives the cluster a new id, which a revert does not.
+  mutating func restore(_ backup: [Nation: [KeyValue]], isRevert: Bool = false) {
+    for (nation, rows) in backup {
+      ward.keyspace(nation).damage([.delete(.all, wantsPrevious: false)])
+      for row in rows {
+        ward.keyspace(nation).damage([.put(key: row.key, value: row.value ?? "", wantsPrevious: false)])
+      }
+    }
+    if !isRevert { clusterID = .random() }
+  }
+
+  /// Replaces a file's bytes, or with nil removes the file.
+  func overwrite(_ path: String, with bytes: [UInt8]?) throws {
+    if try files.exists(path) { try files.delete(path) }
+    guard let bytes else { return }
+    let file = try files.open(path, .create)
+    defer { file.close() }
+    try file.write(bytes, at: 0)
   }
 
   /// The rows that a recall must restore, as text.
@@ -95,7 +127,7 @@ struct TestArchive {
   /// The keys of the rows, in the cluster or in any file, that hold one of the texts.
   func traces(of texts: String...) async throws -> [String] {
     var rows = ward.keyspaces.flatMap(\.rows).map { ($0.key, $0.value?.bytes ?? []) }
-    try await storage().forEachName { copies in
+    try await storage().forEachName(including: []) { _, copies in
       for contents in try copies.map(storage().read) {
         rows += (contents.calls.values + [contents.others]).flatMap(\.rows).map { ($0.key.key, $0.value.value) }
       }
@@ -126,6 +158,7 @@ struct TestArchive {
 struct LaterKeyspace: ChangeSource {
   let keyspace: MemoryKeyspace
   let now: WallTime
+  let cluster: Identifier
 
   var name: String { keyspace.name }
 
@@ -146,7 +179,9 @@ struct LaterKeyspace: ChangeSource {
   }
 
   func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {
-    try await keyspace.changes(query, options: options)
+    var reply = try await keyspace.changes(query, options: options)
+    reply.origin.cluster = cluster
+    return reply
   }
 }
 

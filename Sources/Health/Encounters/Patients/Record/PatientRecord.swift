@@ -105,6 +105,22 @@ extension EncounterStore {
     )
   }
 
+  /// Returns the Patient records that searches for this patient cover, and their calls. Those are the merged records,
+  /// the related ones whether certain or possible, and the patients of calls that were cancelled as duplicates.
+  package func searchScope(of patient: ResourceID, timeout: Interval) async throws(EncounterError)
+    -> (records: [ResourceID], calls: [StoredJSON])
+  {
+    let scanning: [Nation] = try await nationsToRebuild(timeout: timeout)
+    var search = try await RecordSearch(self, patient, only: R4.Encounter.type, withRelated: true, scanning: scanning) {
+      timeout
+    }
+    let calls: [StoredJSON] = try await search.record().entries.map(\.resource)
+    let duplicates: [ResourceID] = calls.flatMap { call in
+      (R4.Encounter(json: call.json)?.duplicatePatients ?? []).map { ResourceID($0.text, at: call.nation) ?? $0 }
+    }
+    return (search.coveredRecords + duplicates, calls)
+  }
+
   /// The encounters of a person, latest first, wherever they took place. Those without a start come last.
   ///
   /// In the nations listed by ``nationsToRebuild(timeout:)``, the result misses encounters that refer to the patient by

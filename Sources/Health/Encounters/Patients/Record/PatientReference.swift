@@ -13,6 +13,8 @@ package struct PatientReference: Hashable, Sendable {
   /// The NHS, CHI or H&C number by which the person is looked up.
   package var number: PatientNumber? { identity?.numbers.first }
 
+  package func hasNumber(of patient: R4.Patient) -> Bool { patient.numbers.contains { $0.number == number } }
+
   /// The JSON fields that refer to the person whom a resource is about.
   package static let members = ["subject", "patient", "for", "beneficiary"]
 

@@ -23,7 +23,7 @@ struct RecordSearch<Store: KeyValueStore> {
   private(set) var related: [RecordReader<Store>.RelatedPatient] = []
   /// Candidates for ``related`` that were not examined, because there were too many.
   private var overlooked: [ResourceID] = []
-  private var warnings: [EncounterWarning] = []
+  private(set) var warnings: [EncounterWarning] = []
   /// The Locations that belong to the person. A Location has no patient reference, so it belongs to the patient whose
   /// request for help refers to it.
   private var places: Set<RowAddress> = []
@@ -32,6 +32,9 @@ struct RecordSearch<Store: KeyValueStore> {
 
   /// The person's surviving patient record, or nil if it is not stored.
   var own: RecordReader<Store>.Record? { records.first }
+
+  /// The ids of all records that the search covers or has overlooked, each with its home nation.
+  var coveredRecords: [ResourceID] { records.map(\.id) + overlooked }
 
   private var store: EncounterStore<Store> { reader.store }
   private var index: IndexEntries { IndexEntries(home: .england, secrets: store.secrets) }
@@ -60,6 +63,7 @@ struct RecordSearch<Store: KeyValueStore> {
     self.type = type
     person = try await reader.person(located, near: nil)
     try await findRecords(withRelated: withRelated)
+    warnings += records.flatMap { $0.resource.erasureWarnings($0.id) }
   }
 
   private mutating func findRecords(withRelated: Bool) async throws(EncounterError) {

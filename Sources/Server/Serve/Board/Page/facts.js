@@ -12,6 +12,7 @@ const MISSING = {
   withheld: "Your role may not read this.", unchecked: "This could not be checked just now.", restricted: "Hidden, because the record is restricted.",
 };
 const ALERTS = {
+  "being-erased": "The record is being erased, so allergies and alerts may be missing. Ask the patient.",
   deceased: "The record says that the patient has died. Such entries can be wrong: check who it is.",
   restricted: "The record is restricted. Read out no details.", inactive: "The record is marked as not in use.",
 };
