@@ -150,7 +150,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "EncountersTests",
       [
         "Encounters", "Import", "Simulator", "QuartetTesting", "QuartetClient", "Rights", "Gateway", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport", "System",
-        "Retention", "Backup", "Network", "Rig",
+        "Retention", "Backup", "Network", "Rig", "Serve", "HTTP",
       ], exclude: ["Engine/Golden"]),
     tests(
       "ImportTests",

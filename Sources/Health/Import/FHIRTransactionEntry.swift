@@ -21,4 +21,11 @@ package struct FHIRTransactionEntry: Sendable {
   package init(_ resource: JSONValue) { self.resource = resource }
 
   package var type: String { resource["resourceType"]?.string ?? "" }
+
+  /// True if ``match`` is the stub of an archived call, or a resource that has left with its call.
+  package var matchesArchived: Bool {
+    guard let match else { return false }
+    guard let json = match.json else { return ArchivableResources.types.contains(type) }
+    return R4.Encounter(json: json)?.archiveFile != nil
+  }
 }

@@ -67,6 +67,8 @@ struct ImportCatalogue {
     /// True if this resource does not create its record, because the record is stored already or another imported
     /// patient creates it.
     var isThere = false
+    /// True if an earlier import has mapped the resource's id to a record, which may since have been archived.
+    var isMapped: Bool = false
     /// True if the stored resource is the same except for references that an earlier import left unresolved. It is then
     /// replaced even without `--replace`.
     var isMended = false

@@ -47,6 +47,9 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     /// The batch indexes of items that were rejected although the cluster has another version of the same resource.
     /// Resources that refer to these items can still be imported, because their references resolve to that version.
     var kept: Set<Int> = []
+    /// The items other than encounters that were rejected because of the archive, by their index in the batch. The
+    /// value is true if the item's call is archived and an archived resource has the item's id.
+    var archived: [Int: Bool] = [:]
     var warnings: [EncounterWarning] = []
     /// An error that stops the whole import.
     var failure: EncounterError?
@@ -77,6 +80,10 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
         // The encounter cannot be replaced because it is archived, but a stub of it remains in the cluster. Count it as
         // existing (`kept`), so that resources that refer to it, such as a new allergy, can still be imported.
         if error.code == .archived, item.type == R4.Encounter.type { done.kept.insert(range.lowerBound) }
+        if error.code == .archived, ArchivableResources.types.contains(item.type), !error.about.isEmpty {
+          done.archived[range.lowerBound] =
+            error.about.contains(item.reference) && error.about.contains { $0 != item.reference }
+        }
         if item.isConditional, isKept { return }
         if isKept { done.kept.insert(range.lowerBound) }
         done.refusals[range.lowerBound] = ImportRefusal(

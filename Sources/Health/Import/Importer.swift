@@ -12,6 +12,7 @@ import QuartetModel
 /// 3. The inputs are read again and stored in concurrent transactions, with referenced resources first.
 ///
 /// If the cluster rejects a resource and has no other version of it, the resources that refer to it are rejected too.
+/// Parts of archived calls are the exception, so that an allergy or problem that refers to one is still stored.
 ///
 /// An id is unique only within its source system. The cluster keeps a map from sources' ids to records, so that the
 /// next import finds the same records. `SourceIDMappingRow` in Encounters explains the rows of this map.
@@ -41,6 +42,14 @@ public struct Importer<Store: KeyValueStore> {
   /// The catalogue indexes of imported patients who were not written, because the cluster kept its existing version.
   /// The import does not carry out the merges that these patients' links ask for.
   private var unchanged: Set<Int> = []
+  /// The rejected parts of archived calls, by their catalogue indexes.
+  private var archivedParts: [Int: ArchivedPart] = [:]
+
+  private struct ArchivedPart {
+    let refusal: ImportRefusal
+    /// What replaces references to the part. Empty if the archive has the part, because a recall makes them resolve.
+    var substitutes: [String: JSONValue] = [:]
+  }
 
   private struct BatchKey: Hashable {
     var nation: Nation
@@ -142,7 +151,7 @@ public struct Importer<Store: KeyValueStore> {
   /// occurrence.
   private mutating func reportDuplicate(of node: Int, _ place: ImportPlace, _ order: Int) {
     let catalogue = links.catalogue
-    guard var refusal = catalogue.refusal(of: node) else {
+    guard var refusal = catalogue.refusal(of: node) ?? archivedParts[node]?.refusal else {
       return report.store(catalogue.nodes[node].type, at: catalogue.nodes[node].record?.home)
     }
     (refusal.place, refusal.order) = (place, order)
@@ -252,7 +261,7 @@ public struct Importer<Store: KeyValueStore> {
     } else if node.isSettled {
       return report.store(node.type, at: nation)
     } else {
-      let json = links.stored(entry.resource, as: record, context)
+      let json: JSONValue = detachingArchivedParts(links.stored(entry.resource, as: record, context), of: item)
       let body = json.serialized()
       guard body.count <= Limits.valueBytesMax else {
         links.catalogue.refuse(
@@ -267,6 +276,18 @@ public struct Importer<Store: KeyValueStore> {
     }
     guard item.json != nil || item.link != nil || item.addition != nil else { return }
     try await enqueue(item, BatchKey(nation: nation, replaces: options.replaces || node.isMended), &group)
+  }
+
+  /// Returns the resource without references to parts of archived calls that were never stored.
+  private mutating func detachingArchivedParts(_ resource: JSONValue, of item: ImportItem) -> JSONValue {
+    guard !archivedParts.isEmpty else { return resource }
+    var detached: JSONValue = resource
+    for case (_, .node(let other)) in links.catalogue.targets(of: item.node) {
+      detached = detached.detached(from: archivedParts[other]?.substitutes ?? [:])
+    }
+    let warning: EncounterWarning = .detached(item.reference)
+    if detached != resource { warn(item.node, warning.code.name, warning.message) }
+    return detached
   }
 
   /// Returns why a Slot, or a Schedule's slots, will not appear in any list of slots, or nil if they will. This check
@@ -471,8 +492,16 @@ public struct Importer<Store: KeyValueStore> {
       }
       if item.type == R4.Patient.type, isSkipped || done.kept.contains(place) { unchanged.insert(item.node) }
       if let refusal = done.refusals[place] {
-        // If another version of the record exists, references to it still resolve, so do not reject its dependants.
-        if !done.kept.contains(place) { links.catalogue.refuse(item.node, refusal) }
+        if let isReserved = done.archived[place] {
+          let node: ImportCatalogue.ResourceNode = links.catalogue.nodes[item.node]
+          let wasStored: Bool = isReserved || node.isThere || node.isMapped || ResourceID(node.id)?.isMadeHere == true
+          var part: ArchivedPart = ArchivedPart(refusal: refusal)
+          if !wasStored { part.substitutes[item.reference] = item.json?.referenceWithoutID }
+          archivedParts[item.node] = part
+        } else if !done.kept.contains(place) {
+          // No version of the record exists, so references to it cannot resolve. Reject its dependants too.
+          links.catalogue.refuse(item.node, refusal)
+        }
         report.refuse(refusal)
         onRefusal(refusal)
         refused.append((item.position, item.reference))

@@ -255,6 +255,7 @@ struct RecordFinder<Store: KeyValueStore> {
       let people = try await people(of: part.filter { recordOfSamePerson($0, known[$0] ?? []) == nil })
       for (node, sighting) in zip(part, sightings) {
         let isMapped = sighting.linked.contains { $0 != nil }
+        catalogue.nodes[node].isMapped = isMapped
         if catalogue.nodes[node].person != nil {
           try await decidePatient(node, known[node] ?? [], isMapped: isMapped, people[node] ?? [])
         } else {

@@ -53,6 +53,11 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     links.catalogue = finder.end()
     links.keepsVersions = true
     try requireNoRefusal()
+    // The finder takes an archived resource for a new one. Keep its id, so that it is not stored a second time.
+    for (node, entry) in entries.enumerated() where entry.matchesArchived {
+      links.catalogue.nodes[node].record = entry.match?.record
+      links.catalogue.nodes[node].isThere = true
+    }
   }
 
   private func importEntry(_ place: Int) -> ImportEntry {
@@ -251,7 +256,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     let new: [Int] = entries.indices.filter { action(of: $0) == .create }
     var homes: Set<Nation> = Set(new.compactMap { HomeNationDetector.taggedHome(of: entries[$0].resource) })
     if homes.isEmpty { homes = Set(new.compactMap(home(ofNew:))) }
-    for node in entries.indices where action(of: node) == .replace {
+    for node in entries.indices where action(of: node) == .replace && !entries[node].matchesArchived {
       let match: ResourcesBySenderID.Match? = entries[node].match
       if match?.isOwn == true, match?.json?.withSortedMembers == body(of: node).withSortedMembers { continue }
       homes.insert(record(of: node).home ?? .england)

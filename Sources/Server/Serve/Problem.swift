@@ -118,7 +118,7 @@ struct Problem: Error, Sendable {
     return problem.response
   }
 
-  var response: HTTPResponse {
+  var operationOutcome: JSONValue {
     var codings = [JSONValue.coding("error", code), .coding("outcome", "\(outcome)")]
     if let rule { codings.append(.coding("rule", "\(rule)")) }
     let issue = JSONValue.object(present: [
@@ -127,7 +127,11 @@ struct Problem: Error, Sendable {
       "diagnostics": .text(diagnostics),
       "expression": path.map { [.string($0)] },
     ])
-    var response = HTTPResponse.fhir(status, ["resourceType": "OperationOutcome", "issue": [issue]])
+    return ["resourceType": "OperationOutcome", "issue": [issue]]
+  }
+
+  var response: HTTPResponse {
+    var response = HTTPResponse.fhir(status, operationOutcome)
     if status == .unauthorized { response.headers.set("www-authenticate", "Bearer") }
     for field in headers.fields { response.headers.set(field.name, field.value) }
     if status == .serviceUnavailable || status == .tooManyRequests { response.headers.set("retry-after", "1") }

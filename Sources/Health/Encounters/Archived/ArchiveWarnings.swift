@@ -121,12 +121,32 @@ extension EncounterStore {
 }
 
 extension StoreResources: CheckedFirst {
-  /// Rejects resources that belong to an archived call or reuse the id of an archived resource.
+  /// Rejects new resources that belong to an archived call or reuse the id of an archived resource. The error names
+  /// those calls and ids.
   ///
   /// The check runs before the import's transaction. A transaction has a limited number of compares, too few to guard
   /// every encounter that the batch refers to. So the check can race with archiving: a resource that arrives just as
   /// its encounter is being archived is accepted, and stays in the cluster.
   func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
+  {
+    do {
+      try await check(resources, in: store, clock)
+    } catch {
+      guard error.code == .archived else { throw error }
+      // A resource that stayed in the cluster can always be revised, for example to stop a medicine.
+      let names: [(type: String, id: ResourceID)] = resources.compactMap { json in
+        guard let type = keyPart(json.resourceType), let id = ResourceID(json["id"]?.string ?? "") else { return nil }
+        return (type, id)
+      }
+      guard names.count == resources.count else { throw error }
+      let isStored: [Bool] = try await store.stored(names, at: nation, timeout: clock.rest).map { $0 != nil }
+      guard isStored.contains(true) else { throw error }
+      try await check(zip(resources, isStored).filter { !$0.1 }.map(\.0), in: store, clock)
+    }
+  }
+
+  private func check<Store>(_ resources: [JSONValue], in store: EncounterStore<Store>, _ clock: Deadline)
+    async throws(EncounterError)
   {
     let ids: [Key] = resources.compactMap { json in
       guard let type = json.resourceType, ArchivableResources.types.contains(type),
@@ -140,19 +160,19 @@ extension StoreResources: CheckedFirst {
     let abroad: [ResourceID] = calls.filter { $0.home ?? nation != nation }
     // Ignore read failures for calls in other nations, so that an outage there does not stop the import. The resource
     // is then stored even if its call is archived.
-    if !abroad.isEmpty, let warning = try? await store.archiveWarnings(about: abroad, timeout: clock.rest / 4).first {
-      throw .archived(warning.about)
+    var warnings: [EncounterWarning] = []
+    if !abroad.isEmpty { warnings = (try? await store.archiveWarnings(about: abroad, timeout: clock.rest / 4)) ?? [] }
+    var reserved: [String] = []
+    if !ids.isEmpty || !calls.isEmpty, try await !store.archiveWarnings(in: [nation], timeout: clock.rest).isEmpty {
+      let rows: [KeyValue?] = try await RecordReader(store) { clock.rest }.rows(ids, of: nation)
+      reserved = rows.compactMap { $0?.key.resource(at: nation) }.map { "\($0)" }
+      warnings += EncounterWarning.archived(try await store.stubs(among: calls, in: nation, clock.rest))
     }
-    guard !ids.isEmpty || !calls.isEmpty, try await !store.archiveWarnings(in: [nation], timeout: clock.rest).isEmpty
-    else { return }
-
-    let reserved: [KeyValue?] = try await RecordReader(store) { clock.rest }.rows(ids, of: nation)
-    if let name = reserved.compactMap({ $0?.key.resource(at: nation) }).first {
+    if let warning = warnings.first { throw .archived(reserved + warning.about) }
+    if let name = reserved.first {
       throw EncounterError(
         .archived, "an archived resource has this id: leave it out, or use a new id if it is a different resource",
-        about: ["\(name)"])
+        about: [name])
     }
-    let stubs: [ResourceID] = try await store.stubs(among: calls, in: nation, clock.rest)
-    if let warning = EncounterWarning.archived(stubs).first { throw .archived(warning.about) }
   }
 }

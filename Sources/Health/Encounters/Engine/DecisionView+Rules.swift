@@ -130,8 +130,10 @@ extension DecisionView {
     let known = before?.json.localReferences ?? []
     var given = resource.json
     for member in ["subject", "patient", "encounter"] { given.setMember(member, to: nil) }
+    // Allergies and plain writes only record facts. Other operations may have to read what they refer to.
+    let acceptsArchived: Bool = resource is AnyResource || resource is R4.AllergyIntolerance
     for reference in given.localReferences where reference.mustExist && !known.contains(reference) {
-      try requireExists(reference.type, reference.id)
+      if acceptsArchived { try requireExistsOrArchived(reference) } else { try requireExists(reference.type, reference.id) }
     }
     if given.references.contains(where: { $0.hasPrefix("urn:") }) {
       let text = "a 'urn:' reference in the \(given.resourceType ?? "") matches no entry of this request, so it cannot be resolved"

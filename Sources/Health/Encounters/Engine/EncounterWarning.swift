@@ -142,7 +142,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let notReached = Code("not-reached")
     /// A reference leads to no stored resource, and was kept as it is.
     public static let unresolved = Code("unresolved")
-    /// The result may be incomplete, because some data has been archived.
+    /// The result may be incomplete, or entries of a transaction were not stored, because some data has been archived.
     public static let archived = Code("archived")
     /// The result may be incomplete, because an erasure of the patient's record has begun.
     public static let beingErased = Code("being-erased")

@@ -66,7 +66,7 @@ extension DecisionView {
         let advice = "write Encounter/ID for an encounter in Quartet, or an identifier or full URL for an external one"
         throw .refused(.invalid("\(type).encounter", "'\(type).encounter' cannot be resolved: \(advice)"))
       }
-      own = try self.subject(of: encounter, gaining: type) ?? [:]
+      own = try self.subject(of: encounter, gaining: body) ?? [:]
       try requireExists(R4.Patient.type, subject)
       note(encounter: encounter, patient: subject)
     } else {
@@ -83,15 +83,15 @@ extension DecisionView {
     return subject
   }
 
-  /// Returns the encounter's patient reference, after checking that a resource of this type may be added to the
-  /// encounter in this nation.
-  mutating func subject(of encounter: ResourceID, gaining type: String, isRevision: Bool = false) throws(DecisionStop)
-    -> JSONValue?
+  /// Returns the encounter's patient reference, after checking that the resource may be added to the encounter in this
+  /// nation.
+  mutating func subject(of encounter: ResourceID, gaining resource: JSONValue, isRevision: Bool = false)
+    throws(DecisionStop) -> JSONValue?
   {
+    let type: String = resource.resourceType ?? ""
     let found = try evidence(R4.Encounter.self, encounter)
-    // An archived encounter accepts no new resources. Those that were not archived with it, such as allergies, can
-    // still be revised.
-    if !isRevision { try found.requireNotArchived() }
+    // An archived encounter accepts a new resource only if archiving would leave it in the cluster, as with allergies.
+    if !isRevision, ArchivableResources.includes(resource, isImported: true) { try found.requireNotArchived() }
     try require(found.status != .enteredInError, "\(type).encounter", "the encounter was entered in error")
     if type == R4.AllergyIntolerance.type {
       let nation = try home(of: R4.Encounter.type, encounter)

@@ -45,6 +45,8 @@ package struct SaveResources: EncounterOperation {
     package var replacedMembers: [String] = []
     /// Warning texts for codes and identifiers that are invalid in their code systems.
     package var doubts: [String] = []
+    /// True if a conditional reference is stored by identifier, because its target may be archived.
+    package var hasUnmatchedReference: Bool = false
 
     private enum CodingKeys: CodingKey { case placeholder, json }
 
@@ -92,7 +94,8 @@ package struct SaveResources: EncounterOperation {
     }
   }
 
-  /// Creates the resources, and returns their ids in the order of the entries.
+  /// Creates the resources, and returns their ids in the order of the entries. See ``OmittedEntries`` for findings of
+  /// archived calls.
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     guard !isKnownRepeat else { throw .refused(.requestRecordGone) }
     let types = entries.map { $0.json.resourceType ?? "" }
@@ -107,14 +110,20 @@ package struct SaveResources: EncounterOperation {
       targets[Self.link(toEntry: place)] = names[place].reference
       if let placeholder = entry.placeholder { targets[placeholder] = names[place].reference }
     }
-    let new = entries.indices.filter { entries[$0].existing == nil }
-    let bodies = entries.map { $0.resolved.replacingReferences(targets) }
+    var bodies: [JSONValue] = entries.map { $0.resolved.replacingReferences(targets) }
+    let omitted: OmittedEntries = try omittedEntries(bodies, names, &view)
+    let new: [Int] = entries.indices.filter { entries[$0].existing == nil && !omitted.contains(names[$0].reference) }
+    for place in new { bodies[place] = omitted.detaching(bodies[place], named: names[place].reference, &view) }
     var patients = Set(names.filter { $0.type == R4.Patient.type }.map(\.id))
     // Create the resources in dependency order: the patient, then encounters, then findings.
     for type in Self.types {
       for place in new where types[place] == type {
         patients.insert(try create(bodies[place], names[place].id, mayOpen: place == opening, &view))
       }
+    }
+    for (body, name) in zip(bodies, names) where omitted.contains(name.reference) {
+      patients.insert(try view.namedPatient(in: body))
+      try view.requirePatient(ofOmitted: body)
     }
     guard patients.count == 1 else { throw .refused(Self.severalPatients) }
     for place in new {
@@ -125,10 +134,39 @@ package struct SaveResources: EncounterOperation {
       let name = names[place].reference
       view.warnings += entries[place].replacedMembers.map { .replaced($0, of: name) }
       view.warnings += entries[place].doubts.map { EncounterWarning(.doubtfulCode, $0, about: [name]) }
+      if entries[place].hasUnmatchedReference { view.warnings.append(.detached(name)) }
     }
     try view.linkIdentifiers()
     view.note(encounter: view.encounter, patient: patients.first)
     return Written(names)
+  }
+
+  private func omittedEntries(_ bodies: [JSONValue], _ names: [VersionedID], _ view: inout DecisionView)
+    throws(DecisionStop) -> OmittedEntries
+  {
+    let new: [Int] = entries.indices.filter { entries[$0].existing == nil }
+    var omitted: OmittedEntries = OmittedEntries()
+    for place in new where ArchivableResources.types.contains(names[place].type) {
+      guard try view.stub(ofCallOf: bodies[place], besides: new.map { names[$0].id }) != nil else { continue }
+      if !ArchivableResources.includes(bodies[place], isImported: false), try !matchesArchived(entries[place], &view) {
+        continue
+      }
+      omitted.add(new: names[place].reference, bodies[place])
+    }
+    try omitted.report(ofEntries: entries.count, calls: bodies.compactMap(\.encounterReferred), &view)
+    return omitted
+  }
+
+  /// Returns true if the entry is a conditional create whose identifier the caller gave to a resource that is archived.
+  private func matchesArchived(_ entry: Entry, _ view: inout DecisionView) throws(DecisionStop) -> Bool {
+    guard case .identifier(let system?, let value) = entry.condition, let type = entry.json.resourceType,
+      !view.request.isMinimal
+    else { return false }
+    let name: SourceID = ResourceSender(software: view.request.agent.software).name(type, system: system, value: value)
+    for target in try view.senderRow(of: name).targets {
+      if try view.hasLeft(type, target.record) { return true }
+    }
+    return false
   }
 
   /// Returns the id for the new resource at index `place`. The patient and the main encounter get the ids that

@@ -124,7 +124,7 @@ extension DecisionView {
       subject != nil || body.contextEncounters.isEmpty, "\(type).subject",
       "a resource that refers to an encounter must also name its patient")
     if let encounter = body.encounterReferred ?? body.contextEncounters.first, !body.isEnteredInError {
-      own = try self.subject(of: encounter, gaining: type, isRevision: staged.before != nil) ?? own
+      own = try self.subject(of: encounter, gaining: body, isRevision: staged.before != nil) ?? own
     }
     if let own, var stated = subject?.json {
       // Ignore an invalid national number in this comparison, because it identifies nobody and so contradicts no

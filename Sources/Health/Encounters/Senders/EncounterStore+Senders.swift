@@ -13,7 +13,7 @@ package struct ResourcesBySenderID: Sendable {
     package let isOwn: Bool
     /// True if the match is by Quartet's own id, which all callers share, rather than by an id of the sender's.
     package let isByStoreID: Bool
-    /// The resource, or nil if its row is corrupt.
+    /// The resource, or nil if it is archived or its row is corrupt.
     package var json: JSONValue?
 
     package init(_ record: ResourceID, isOwn: Bool = false, isByStoreID: Bool = false) {

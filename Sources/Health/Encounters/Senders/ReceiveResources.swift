@@ -53,10 +53,51 @@ package struct ReceiveResources: EncounterOperation, Reducible {
 
   func isReduced(after error: EncounterError) -> Bool { error.code == .tooMuch }
 
-  /// Stores the resources, and returns their ids and versions in the order of the entries.
+  /// Stores the resources, and returns their ids and versions in the order of the entries. See ``OmittedEntries`` for
+  /// entries of archived calls.
   package func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     guard !entries.isEmpty else { throw .refused(.requestRecordGone) }
     try needRows(&view)
+    let omitted: OmittedEntries = try omittedEntries(&view)
+    var rest: ReceiveResources = self
+    rest.entries = []
+    for var entry in entries where !omitted.contains(entry.reference) {
+      if entry.action != .keep { entry.json = omitted.detaching(entry.json, named: entry.reference, &view) }
+      rest.entries.append(entry)
+    }
+    var names: [VersionedID] = try rest.store(&view)
+    for (place, entry) in entries.enumerated() where omitted.contains(entry.reference) {
+      if entry.type == R4.Encounter.type { try view.requireSamePatient(entry, as: view.storedBody(of: entry)) }
+      try view.requirePatient(ofOmitted: entry.json)
+      names.insert(VersionedID(type: entry.type, id: entry.record, version: 1), at: place)
+    }
+    view.warnings += warnings.filter { !$0.about.contains(where: omitted.contains) }
+    view.note(encounter: nil, patient: patients.first)
+    return Written(names)
+  }
+
+  private func omittedEntries(_ view: inout DecisionView) throws(DecisionStop) -> OmittedEntries {
+    let new: [ResourceID] = entries.filter { $0.action == .create }.map(\.record)
+    var omitted: OmittedEntries = OmittedEntries()
+    for entry in entries {
+      if new.contains(entry.record) {
+        guard ArchivableResources.includes(entry.json, isImported: true),
+          try view.stub(ofCallOf: entry.json, besides: new) != nil
+        else { continue }
+        omitted.add(new: entry.reference, entry.json)
+      } else if try view.hasLeft(entry.type, entry.record) {
+        omitted.add(archived: entry.reference)
+      } else if entry.isPut, entry.type == R4.Encounter.type,
+        R4.Encounter(json: try view.storedBody(of: entry))?.archiveFile != nil
+      {
+        omitted.add(archived: entry.reference)
+      }
+    }
+    try omitted.report(ofEntries: entries.count, calls: entries.compactMap(\.json.encounterReferred), &view)
+    return omitted
+  }
+
+  private func store(_ view: inout DecisionView) throws(DecisionStop) -> [VersionedID] {
     try linkNames(&view)
     var storing: StoreResources = StoreResources(at: view.home, [], replaces: true)
     storing.sender = sender
@@ -76,9 +117,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     }
     for staged in view.staged { try view.check(received: staged) }
     try view.linkIdentifiers()
-    view.warnings += warnings
-    view.note(encounter: nil, patient: patients.first)
-    return Written(names.map { name in written.first { $0.reference == name.reference } ?? name })
+    return names.map { name in written.first { $0.reference == name.reference } ?? name }
   }
 
   /// The patients that the entries are about. The request's audit record stores only the first.
@@ -139,12 +178,6 @@ package struct ReceiveResources: EncounterOperation, Reducible {
       guard let head = ResourceHead(bytes) else { throw .refused(.unreadable(entry.type, entry.record, row: key)) }
       version = head.version
     }
-    // The sender's id still maps to a resource that no longer exists, so report the resource as archived.
-    if version == 0, entry.action != .create, ArchivableResources.types.contains(entry.type),
-      !entries.contains(where: { $0.action == .create && $0.reference == entry.reference })
-    {
-      throw .refused(.archived([entry.reference]))
-    }
     if let expected = entry.expectedVersion, expected != version {
       throw .refused(.wrongVersion(version, not: expected, of: entry.reference))
     }
@@ -157,7 +190,6 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     guard let before = try view.stored(entry.type, entry.record) else {
       throw .refused(.notFound(entry.type, entry.record))
     }
-    try R4.Encounter(json: before.body)?.requireNotArchived()
     let isAmendable: Bool = ([R4.Patient.type] + SaveResources.findingTypes).contains(entry.type)
     let advice: String = "omit this entry, or " + (isAmendable ? Self.amendingAdvice : "use a FHIR $operation")
     let cause: String

@@ -132,6 +132,7 @@ struct FHIRReader: Sendable {
     async throws -> ReadResponse
   {
     let (found, relinked) = await correctingOrders(in: matches)
+    warnOfStubs(among: found)
     let included = try await includes?.entries(for: found, by: self) ?? []
     let ignored = page.ignored.map {
       JSONValue.warning(
@@ -163,6 +164,15 @@ struct FHIRReader: Sendable {
   func warnOfArchive(in nations: [Nation], since start: Instant? = nil) async throws {
     let warnings: [EncounterWarning] = try await store.archiveWarnings(in: nations, since: start, timeout: timeout)
     ledger.facts.withLock { facts in facts.warnings += warnings.filter { !facts.warnings.contains($0) } }
+  }
+
+  /// Warns of the stubs among the resources that the response shows, unless a warning already names their calls.
+  func warnOfStubs(among versions: [StoredVersion]) {
+    let stubs: [VersionedID] = versions.filter { R4.Encounter(json: $0.json)?.archiveFile != nil }.map(\.name)
+    ledger.facts.withLock { facts in
+      let named: [String] = facts.warnings.filter { $0.code == .archived }.flatMap(\.about)
+      facts.warnings += EncounterWarning.archived(stubs.filter { !named.contains($0.reference) }.map(\.id))
+    }
   }
 
   /// Returns an OperationOutcome entry with the response's warnings, such as corrupt rows and unreachable nations.

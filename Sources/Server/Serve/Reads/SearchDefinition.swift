@@ -195,7 +195,14 @@ struct SearchDefinition: Sendable {
     }
     func candidates(limit: Int) async throws -> SearchCandidates {
       do {
-        return try await find(question(limit: limit))
+        var found: SearchCandidates = try await find(question(limit: limit))
+        // A stub lacks fields that filters test, so warn of every archived candidate, whether it matches or not. A
+        // service's list of open calls has no stubs.
+        if type == R4.Encounter.type, !Self.listParameters.contains(parameters[0].name) {
+          found.warnings += try await reader.store.archiveWarnings(
+            about: found.names.map(\.id), timeout: reader.timeout)
+        }
+        return found
       } catch let error as EncounterError where error.code == .notFound {
         // A search by reference to a resource that does not exist has no matches.
         return SearchCandidates(type, [])
@@ -205,7 +212,9 @@ struct SearchDefinition: Sendable {
       let scan = SearchPageScanner(page: page, refinement: refinement, reader: reader, find: candidates)
       return try await scan.answer(including: includes)
     }
-    let names: [FHIRReader.Name] = try await candidates(limit: page.rowsNeeded).names
+    let found: SearchCandidates = try await candidates(limit: page.rowsNeeded)
+    if !found.warnings.isEmpty { await reader.warn(of: found.warnings) }
+    let names: [FHIRReader.Name] = found.names
     return try await reader.bundle(of: names, page, isWhole: names.count < page.rowsNeeded, including: includes)
   }
 }

@@ -70,6 +70,7 @@ struct SearchIncludes: Sendable {
     if targets.contains(.encounter) {
       included += try await read(R4.Encounter.type, namedBy: matches, reader) { $0["encounter"] }
     }
+    reader.warnOfStubs(among: included)
     return included.map { reader.entry($0, mode: "include") }
   }
 

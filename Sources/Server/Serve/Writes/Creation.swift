@@ -102,11 +102,17 @@ extension FHIRWriter {
     }
     let saved = try await save(writes, isTransaction: true)
     var entries: [JSONValue] = []
+    let stored: [VersionedID] = saved.names.indices.filter { !saved.omitted.contains($0) }.map { saved.names[$0] }
     for (place, name) in saved.names.enumerated() {
+      if saved.omitted.contains(place) {
+        let problem: Problem = Problem(EncounterError(.archived, "this entry was \(EncounterWarning.omissionText)"))
+        entries.append(["response": ["status": .string("\(problem.status)"), "outcome": problem.operationOutcome]])
+        continue
+      }
       // Report each warning on the first entry whose resource it mentions. A warning that mentions none goes on the
-      // Bundle's first entry.
+      // first stored entry.
       let warnings = saved.warnings.filter { warning in
-        name == (saved.names.first { warning.about.contains($0.reference) } ?? saved.names[0])
+        name == (stored.first { warning.about.contains($0.reference) } ?? stored[0])
       }
       var isNew = saved.isNew[place]
       if saved.performed?.isRepeat == true, !writes[place].isPut, !writes[place].condition.isEmpty {
@@ -157,12 +163,20 @@ extension FHIRWriter {
     var performed: Performed<Written>?
     /// The existing resource that the first entry matched. It may come from a stale read of an unreachable nation.
     var found: StoredVersion?
+    /// The indexes of the entries that were not stored, because their call is archived. Their `names` may not exist.
+    var omitted: [Int] = []
 
     init(_ performed: Performed<Written>, isNew: [Bool]) {
       names = performed.result.resources
-      warnings = performed.warnings
+      warnings = performed.warnings.filter { $0.code != .archived }
       self.isNew = isNew
       self.performed = performed
+      guard let omission = performed.warnings.first(where: { $0.code == .archived }) else { return }
+      omitted = performed.result.resources.enumerated().filter { omission.about.contains($1.reference) }.map(\.offset)
+      // The headers name the entries by position, because the caller must not learn ids that were never stored.
+      let summary: EncounterWarning = EncounterWarning(
+        .archived, "some entries were not stored, because their call is archived", about: omitted.map { "entry \($0)" })
+      self.performed?.warnings = [summary] + warnings
     }
 
     init(existing: [StoredVersion?], warnings: [EncounterWarning]) {

@@ -148,7 +148,8 @@ struct FHIRWriter: Sendable {
   }
 
   static func requireWhole(_ resource: JSONValue) throws(Problem) {
-    guard !ResponseFormat.isSubset(resource) else {
+    // The stub of an archived call is tagged as a subset too. The operations never store it, and explain why.
+    guard !ResponseFormat.isSubset(resource) || R4.Encounter(json: resource)?.archiveFile != nil else {
       throw .invalid(
         "meta.tag",
         "the resource is tagged as a subset, so storing it would delete the omitted fields: "

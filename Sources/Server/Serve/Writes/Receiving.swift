@@ -48,9 +48,11 @@ extension FHIRWriter {
   }
 
   private func saved(repeated performed: Performed<Written>) async throws -> SaveResult {
-    var isNew: [Bool] = []
-    for name in performed.result.resources { isNew.append(name.version == 1 ? try await didCreate(name) : false) }
-    return SaveResult(performed, isNew: isNew)
+    var saved: SaveResult = SaveResult(performed, isNew: performed.result.resources.map { _ in false })
+    for (place, name) in saved.names.enumerated() where name.version == 1 && !saved.omitted.contains(place) {
+      saved.isNew[place] = try await didCreate(name)
+    }
+    return saved
   }
 
   private func attempt(_ writes: [PlainWrite], _ given: [FHIRTransactionEntry], doubts: [[String]]) async throws
@@ -58,6 +60,13 @@ extension FHIRWriter {
   {
     var lookups: ArraySlice<ResourcesBySenderID> = try await call.cluster.lookUp(
       given.compactMap(\.name), of: call.sender, needsAllNations: true, timeout: call.timeout / 2)[...]
+    // An archived resource leaves nothing under its generated id, so take a missing one for archived if it can be.
+    for (place, write) in zip(writes, given).filter({ $0.1.name != nil }).map(\.0).enumerated() where writes.count > 1 {
+      guard lookups[place].matches.isEmpty, ArchivableResources.types.contains(write.type), let id = write.id,
+        id.isMadeHere, let home = id.home, try await !store.archiveWarnings(in: [home], timeout: call.timeout).isEmpty
+      else { continue }
+      lookups[place].matches = [ResourcesBySenderID.Match(id, isByStoreID: true)]
+    }
     var entries: [FHIRTransactionEntry] = try Problem.forEach(of: writes) { write, place in
       try matching(given[place], write, given[place].name == nil ? nil : lookups.popFirst())
     }
@@ -104,8 +113,10 @@ extension FHIRWriter {
       for (type, places) in Dictionary(grouping: places, by: { entries[$0].type }) {
         var lookups: [SourceID?: ResourcesBySenderID] = [:]
         for (id, json) in try await record(of: locate(R4.Patient.type, patient), type) where !json.isEnteredInError {
+          var match: ResourcesBySenderID.Match = ResourcesBySenderID.Match(id)
+          match.json = json
           for name in Set(call.sender.names(ofIdentifiersIn: json)) {
-            lookups[name, default: ResourcesBySenderID()].matches.append(ResourcesBySenderID.Match(id))
+            lookups[name, default: ResourcesBySenderID()].matches.append(match)
           }
         }
         for place in places {

@@ -28,6 +28,8 @@ struct ReferenceResolver: Sendable {
   private var own: [SourceID: ResourcesBySenderID] = [:]
   /// A cache of the patient's stored resources by type, against which conditions are matched.
   private var records: [String: [Found]] = [:]
+  /// True if the submission that is being resolved has a conditional reference whose target may be archived.
+  private var hasUnmatchedReference: Bool = false
 
   private var timeout: Interval { writer.call.timeout }
 
@@ -81,7 +83,9 @@ struct ReferenceResolver: Sendable {
       entry.existing = found?.name
       entry.doubts = submission.doubts
       if found == nil {
+        resolver.hasUnmatchedReference = false
         entry.resolved = try await resolver.resolving(submission.json, in: submission)
+        entry.hasUnmatchedReference = resolver.hasUnmatchedReference
         try await resolver.findSubjectByNumber(of: &entry)
       }
       entries.append(entry)
@@ -147,8 +151,7 @@ struct ReferenceResolver: Sendable {
     async throws -> ResourceID?
   {
     guard let patient else { return nil }
-    if records[type] == nil { records[type] = try await writer.record(of: patient, type) }
-    let matches = (records[type] ?? []).filter {
+    let matches: [Found] = try await record(of: patient, type).filter {
       condition.isMet(by: $0.json) && (alsoWithdrawn || !$0.json.isEnteredInError)
     }
     guard matches.count <= 1 else {
@@ -156,6 +159,11 @@ struct ReferenceResolver: Sendable {
         .preconditionFailed, "duplicate", "the patient has several \(type) resources with this identifier")
     }
     return matches.first?.id
+  }
+
+  private mutating func record(of patient: ResourceID, _ type: String) async throws -> [Found] {
+    if records[type] == nil { records[type] = try await writer.record(of: patient, type) }
+    return records[type] ?? []
   }
 
   // MARK: The caller's own ids and identifiers
@@ -224,10 +232,27 @@ struct ReferenceResolver: Sendable {
       resolved.setMember("reference", to: nil)
       resolved.setMember("type", to: .string(type))
       resolved.setMember("identifier", to: ["system": .string(system), "value": .string(value)])
+    } else if let substitute = try await substitute(forArchived: text) {
+      hasUnmatchedReference = true
+      return resolved.detached(from: [text: substitute])
     } else {
       resolved.setMember("reference", to: .string(try await target(of: text, in: submission)))
     }
     return resolved
+  }
+
+  /// Returns a Reference by identifier if `text` is a conditional reference that matches no finding, and the patient has
+  /// an archived call that may hold the finding.
+  private mutating func substitute(forArchived text: String) async throws -> JSONValue? {
+    guard case .conditional(let type, let query) = ParsedFHIRReference(text), let patient,
+      SaveResources.types.contains(type), ArchivableResources.types.contains(type),
+      let condition = SaveResources.CreateCondition((try? FHIRWriter.condition(query)) ?? []),
+      case .identifier(let system, let value) = condition,
+      !submissions.contains(where: { $0.type == type && condition.isMet(by: $0.json) }),
+      try await match(type, condition) == nil,
+      try await record(of: patient, R4.Encounter.type).contains(where: { R4.Encounter(json: $1)?.archiveFile != nil })
+    else { return Optional.none }
+    return ["type": .string(type), "identifier": .object(present: ["system": .text(system), "value": .string(value)])]
   }
 
   private mutating func target(of text: String, in submission: SubmittedResource) async throws -> String {

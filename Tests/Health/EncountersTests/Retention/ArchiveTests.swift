@@ -151,7 +151,7 @@ struct ArchiveTests {
       await #expect(throws: EncounterError.self) { try await ward.task(task) }?.message.contains("archived") == true)
   }
 
-  @Test("A stub takes no operation and no import, but it can be reopened, and its allergy ended")
+  @Test("A stub takes no operation and no import, but it can be reopened, and allergies recorded and ended")
   func operationsOnStubs() async throws {
     let call = try await ward.fullCall(of: patient)
     let parts = try await ward.store.everything(of: call)
@@ -159,7 +159,7 @@ struct ArchiveTests {
     let refused: [any EncounterOperation] = [
       MarkEnteredInError(call, reason: "wrong"), LinkPatient(try await ward.register(), to: call, reason: "wrong"),
       FinishLink(of: call), ward.prescribing(for: call), ward.finding(of: patient, in: call),
-      BookAppointment(try await ward.slot(), for: call), RecordAllergy(Ward.allergy, of: patient, in: call),
+      BookAppointment(try await ward.slot(), for: call),
       StoreResources(at: .england, [parts[0].json], replaces: true),
       StoreResources(at: .england, parts.filter { $0.type == "Observation" }.map(\.json)),
     ]
@@ -169,6 +169,8 @@ struct ArchiveTests {
 
     try await ward.run(
       EndAllergy(#require(parts.first { $0.type == "AllergyIntolerance" }).id, as: .resolved, reason: "tested"))
+    try await ward.run(RecordAllergy(Ward.allergy, of: patient, in: call))
+    #expect(try await ward.store.record(of: patient, only: "AllergyIntolerance").resources.count == 2)
     let reopened = try await ward.perform(ReopenEncounter(call))
     #expect(reopened.codes.contains(.archived))
     let again = IssuePrescription(for: reopened.result.encounter.id, number: "AB123", .paper, [Ward.item], to: "FA001")

@@ -49,10 +49,13 @@ extension EncounterDesk {
       }
     case "--patient":
       let patient = try await resource(R4.Patient.type, try need("--patient", "the patient's id"), called: "--patient")
-      let found = try await despiteSilence { try await $0.encounters(of: patient, limit: limit, timeout: timeout) }
+      let found: PartialAnswer<(calls: [EncounterFound], warnings: [EncounterWarning])> = try await despiteSilence {
+        let calls: [EncounterFound] = try await $0.encounters(of: patient, limit: limit, timeout: timeout)
+        return (calls, try await $0.archiveWarnings(about: calls.map(\.encounter), timeout: timeout))
+      }
       try noteAccess(to: patient)
       await warnIfNotRebuilt("encounters of merged records, or that name the patient by number, may be missing")
-      listEncounters(try limited(found.value), silent: found.silent)
+      listEncounters(try limited(found.value.calls), silent: found.silent, warnings: found.value.warnings)
       return report(silent: found.silent)
     case "--slots":
       let nation = try neededNation("the service's nation")
@@ -70,18 +73,20 @@ extension EncounterDesk {
     return .ok
   }
 
-  private func listEncounters(_ found: [EncounterFound], silent: [Nation]) {
+  private func listEncounters(_ found: [EncounterFound], silent: [Nation], warnings: [EncounterWarning] = []) {
     if invocation.isJSON {
-      console.json([
-        "encounters": .array(
-          found.map {
-            [
-              "encounter": .string("Encounter/\($0.encounter)"),
-              "start": .time($0.start, isKnown: $0.isStartKnown, $0.partialStart),
-              "status": .string($0.status.rawValue), "rank": $0.rank.map { .integer($0) } ?? .null,
-            ]
-          }), "silent": silent.json,
-      ])
+      print(
+        warning: warnings,
+        [
+          "encounters": .array(
+            found.map {
+              [
+                "encounter": .string("Encounter/\($0.encounter)"),
+                "start": .time($0.start, isKnown: $0.isStartKnown, $0.partialStart),
+                "status": .string($0.status.rawValue), "rank": $0.rank.map { .integer($0) } ?? .null,
+              ]
+            }), "silent": silent.json,
+        ])
       return
     }
     var table = TextTable(["ENCOUNTER", "START", "STATUS", ">RANK"])
@@ -90,6 +95,7 @@ extension EncounterDesk {
       table.add([one.encounter.text, start, one.status.rawValue, one.rank.map { "\($0)" } ?? "-"])
     }
     console.write(table.text)
+    show(warnings)
     guard found.isEmpty, silent.isEmpty else { return }
     reportEmptyList(
       check: invocation.has("--patient")
