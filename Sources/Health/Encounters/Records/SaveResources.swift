@@ -247,7 +247,9 @@ extension SaveResources: Reducible {
 
 extension SaveResources: PatientRecording {
   var recorded: R4.Patient? {
-    entries.lazy.filter { $0.existing == nil }.compactMap { R4.Patient(json: $0.json) }.first
+    // A repeat has not looked up its conditions, so it would take the matched record for another with the same number.
+    let new: [Entry] = entries.filter { $0.existing == nil && (!isKnownRepeat || $0.condition == nil) }
+    return new.lazy.compactMap { R4.Patient(json: $0.json) }.first
   }
   var amended: ResourceID? { nil }
 }

@@ -260,7 +260,12 @@ extension FHIRWriter {
     {
       return SaveResult(existing: [found], warnings: resolver.warnings)
     }
-    var saving = SaveResources(at: nation, submissions.map { SaveResources.Entry($0.json, placeholder: $0.fullURL) })
+    let entries: [SaveResources.Entry] = submissions.map { submission in
+      var entry: SaveResources.Entry = SaveResources.Entry(submission.json, placeholder: submission.fullURL)
+      entry.condition = submission.condition
+      return entry
+    }
+    var saving: SaveResources = SaveResources(at: nation, entries)
     saving.isKnownRepeat = true
     let performed = try await store.perform(saving, as: request)
     return SaveResult(performed, isNew: submissions.map { _ in true })
