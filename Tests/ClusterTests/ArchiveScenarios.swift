@@ -92,17 +92,17 @@ private struct ArchivedCall {
     #expect(left.history != history && !accesses.allSatisfy(left.accesses.contains))
   }
 
-  /// Reverts an archiving run after the patient's next call has changed some of the same rows. The old call must stay
-  /// archived.
+  /// Reverts an archiving run after the patient's next call has changed the repeat caller index. The old call must come
+  /// back without its file, and the cluster must still know that it has an archive.
   func revertAfterNextCall() async throws {
     try await compact()
     try await run("archive run \(bothCopies) --after 7d --yes \(asArchivist)")
     try await run("encounter open --service england/X26 --patient \(patient)")
     let revert = try await attempt("kv revert --by a/service/archivist --since 1h --operations all --yes")
-    #expect(revert.code == 1 && revert.text.contains("The call stays archived"), "\(revert.text)")
-    try await expectWarnings(true)
+    #expect(revert.code == 1 && revert.text.contains("changed since"), "\(revert.text)")
+    #expect(try await attempt("fhir export").errors.contains("archived"))
     #expect(try await attempt("patient erase \(other) --plan").errors.contains("the cluster has an archive"))
-    try await run("archive recall \(oneCopy) --encounter \(call)")
+    #expect(try await json("archive run \(bothCopies) --after 7d \(asArchivist)")["inventory"]?["adopted"]?.int64 == 0)
     #expect(try await Set(record().export.split(separator: "\n")).isSuperset(of: export.split(separator: "\n")))
     try await run("encounters check")
   }
@@ -197,7 +197,10 @@ private struct ArchivedCall {
     try await run("patient hold \(patient) --reason inquest --release")
     let beforeHold = try await lab.client.keyspace("system").get("none").revision
     try await run("patient hold \(other) --reason inquest")
-    #expect(try await json("patient erase \(patient) \(bothCopies) --reason review --yes")["files"]?.int64 == 3)
+    let erasure = try await json("patient erase \(patient) \(bothCopies) --reason review --yes")
+    #expect(erasure["files"]?.int64 == 3)
+    let undo = try await attempt(try #require(erasure["undo"]?[0]?.string).trimmingPrefix("quartet ") + " --plan").text
+    #expect(undo.contains("beginErasure") && undo.contains("erasePatient"), "\(undo)")
     let report = try await restore("--at england:\(beforeArchiving.rawValue),system:\(beforeHold.rawValue)")
     #expect(report.contains("a legal hold on Patient/\(other) is undone"))
     #expect(report.contains("the erasure of Patient/\(patient) is undone"))
@@ -319,7 +322,7 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("A call that a revert leaves archived is still named in answers, and can be recalled")
+    @Test("A revert brings an archived call back although its patient has called again, and keeps the inventory")
     func partialRevert() async throws { try await withOldCall { try await $0.revertAfterNextCall() } }
 
     @Test("A restored cluster recalls a call as it was", .enabled(if: Lab.isLong))

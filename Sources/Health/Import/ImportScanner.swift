@@ -372,6 +372,10 @@ struct ImportScanner {
       if mention != nil, type == R4.MedicationDispense.type, role == .other { reference.urn = nil }
       references.append(reference)
     }
+    // Register attachments so that they are looked up, but not as references: a document is stored without its Binary.
+    for url in ReferenceScanner.attachments(in: resource) {
+      _ = catalogue.reference(["reference": .string(url)], .other, context)
+    }
     for (role, _, condition) in ReferenceScanner.described(in: resource) {
       references.append(
         ImportCatalogue.Reference(role: role, name: catalogue.name(R4.Patient.type, "?\(condition)", of: 0)))

@@ -261,7 +261,9 @@ public struct Importer<Store: KeyValueStore> {
     } else if node.isSettled {
       return report.store(node.type, at: nation)
     } else {
-      let json: JSONValue = detachingArchivedParts(links.stored(entry.resource, as: record, context), of: item)
+      let linked: JSONValue = links.stored(entry.resource, as: record, context)
+      let json: JSONValue = detachingArchivedParts(
+        links.linkingAttachments(of: entry.resource, in: linked, context), of: item)
       let body = json.serialized()
       guard body.count <= Limits.valueBytesMax else {
         links.catalogue.refuse(

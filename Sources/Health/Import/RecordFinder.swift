@@ -320,6 +320,7 @@ struct RecordFinder<Store: KeyValueStore> {
       guard hasIdenticalContent(known) else { return }
       catalogue.nodes[node].isMended =
         hasAbsolutePatientReference(known.stored.body) || canNowResolvePatient(node, known.stored.body)
+        || known.record.isMadeHere && hasUnlinkedAttachment(known.stored.body)
       catalogue.nodes[node].isSettled = namesMergedRecord(node, known.stored.body)
     } else if known.isEmpty || mayBeRenamed(node) {
       assignNewRecord(node, isFree: known.isEmpty)
@@ -338,6 +339,11 @@ struct RecordFinder<Store: KeyValueStore> {
   private func hasAbsolutePatientReference(_ stored: JSONValue) -> Bool {
     guard let text = stored.patientReferred, case .absolute = ParsedFHIRReference(text) else { return false }
     return true
+  }
+
+  /// True if a stored resource has an attachment URL with the source's id, which this import may be able to resolve.
+  private func hasUnlinkedAttachment(_ stored: JSONValue) -> Bool {
+    stored.linkTargets.contains { $0.type == "Binary" && !$0.id.isMadeHere }
   }
 
   /// True if a stored resource gives its patient only by identifier, and this import can resolve that to a record.

@@ -53,6 +53,22 @@ struct ReferenceRewriter {
     return stored
   }
 
+  /// Rewrites the attachment URLs that the source gave in `sent` to the ids of their Binaries, and warns of those that
+  /// match none.
+  mutating func linkingAttachments(of sent: JSONValue, in resource: JSONValue, _ context: ReferenceContext) -> JSONValue
+  {
+    var targets: [String: String] = [:]
+    for url in ReferenceScanner.attachments(in: sent) {
+      guard let named = catalogue.reference(["reference": .string(url)], .other, context) else { continue }
+      targets[url] = reference(to: catalogue.target(of: named, from: context.input))
+      if targets[url] == nil, context.source != 0 {
+        note(
+          "danglingReference", "an attachment's URL matches no Binary: import the Binary, and then this resource again")
+      }
+    }
+    return targets.isEmpty ? resource : resource.replacingReferences(targets)
+  }
+
   private mutating func note(_ code: String, _ reason: String) {
     notes.append(ImportRefusal.Issue(code: code, path: "", reason: reason))
   }

@@ -34,6 +34,9 @@ enum ReferenceScanner {
     uriMembers.compactMap { value[$0]?.string } + (value.array ?? value.members?.map(\.value) ?? []).flatMap(uris)
   }
 
+  /// The resource's relative attachment URLs, such as `Binary/1`. They use the source's ids, as references do.
+  static func attachments(in resource: JSONValue) -> [String] { uris(in: resource).filter { $0.hasPrefix("Binary/") } }
+
   /// A Patient's `replaces` and `replaced-by` links, which state that records were merged.
   private static func merges(in resource: JSONValue) -> [(role: ImportCatalogue.Reference.Role, value: JSONValue)] {
     guard resource["resourceType"]?.string == R4.Patient.type else { return [] }

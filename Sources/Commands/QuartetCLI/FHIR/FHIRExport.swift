@@ -180,7 +180,9 @@ struct FHIRExport {
     }
     // Scan all resources instead of using the index, because an older release may have stored some without index rows.
     let found = try await store.despiteSilence(timeout: timeout) {
-      try await $0.record(of: patient, scanning: Nation.allCases, timeout: timeout)
+      var record: PatientRecord = try await $0.record(of: patient, scanning: Nation.allCases, timeout: timeout)
+      record.resources += try await $0.attachments(of: record.resources, timeout: timeout)
+      return record
     }
     selection.record = Dictionary(grouping: found.value.resources, by: \.nation.description).mapValues {
       Set($0.map { "\($0.type)/\($0.id)" })

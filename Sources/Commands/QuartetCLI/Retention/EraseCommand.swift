@@ -60,21 +60,37 @@ extension EncounterDesk {
     guard !isPlan else { return .ok }
 
     try confirm("This permanently erases \(plan.patient).")
+    let before: [Revision] = try await cluster.revisions()
     let report: ErasureReport = try await resumable {
       try await cluster.erase(plan, reason: reason, from: storage, holds: holds) { show($0) }
     }
+    // A resumed erasure began before these revisions, so reverting them would undo only a part of it.
+    let undo: [String] = plan.details?.isBeingErased == false ? await undoCommands(after: before) : []
     let done: [JSONMember] = [
+      JSONMember("undo", undo.jsonTexts),
       JSONMember("plan", false), JSONMember("request", .string("\(report.request)")),
       JSONMember("files", .integer(report.files)), JSONMember("problems", report.problems.jsonTexts),
     ]
     _ = invocation.report(
       .object(done + plan.members + remains.members),
       [
-        "Erased \(plan.patient), and rewrote \(counted(report.files, "file")). "
+        "\(report.problems.isEmpty ? "Erased" : "Partly erased") \(plan.patient), and rewrote \(counted(report.files, "file")). "
           + "The erasure is in the access log as request \(report.request)."
       ]
-        + report.problems)
+        + report.problems
+        + (undo.isEmpty ? [] : ["If this was the wrong person, follow ERASURE.md with these commands:"]) + undo)
     return report.problems.isEmpty ? .ok : .partly
+  }
+
+  /// Returns the commands that revert this administrator's writes since `before`. Without TLS there are none, because
+  /// the history cannot tell those writes from the services'.
+  private func undoCommands(after before: [Revision]) async -> [String] {
+    guard let principal = (try? invocation.credentials())?.name.principal, let now = try? await retention().revisions()
+    else { return [] }
+    return zip(Nation.allCases, zip(before, now)).map { nation, span in
+      "quartet kv revert --keyspace \(nation) --after \(span.0) --through \(span.1) --by \(principal) --operations all"
+        + invocation.connectionOptions
+    }
   }
 
   fileprivate func abandonErasure() async throws -> ExitCode {
@@ -86,7 +102,7 @@ extension EncounterDesk {
     try await resumable { try await retention().abandonErasure(of: patient, reason: reason, holds: legalHolds()) }
     return invocation.report(
       ["patient": .string("\(patient)"), "abandoned": true],
-      ["The erasure of \(patient) is abandoned. Have a clinician check the record's allergies and alerts."])
+      ["The erasure of \(patient) is abandoned. What it has erased is still gone: have a clinician check the record."])
   }
 
   /// Resolves the PATIENT argument. An imported id is no longer found once its patient is erased, so this also looks

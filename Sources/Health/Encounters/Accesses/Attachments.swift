@@ -1,4 +1,4 @@
-import QuartetBase
+package import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetModel
@@ -40,6 +40,20 @@ extension JSONValue {
 }
 
 extension EncounterStore {
+  /// Returns the Binaries that these resources use and that name no patient, so that no search of a record finds them.
+  package func attachments(of resources: [StoredJSON], timeout: Interval) async throws(EncounterError) -> [StoredJSON] {
+    var reader: RecordReader<Store> = RecordReader(self) { timeout }
+    var found: [StoredJSON] = []
+    for resource in resources {
+      // Skip an unresolved URL of a renamed resource. It has its source's id, which may be another patient's Binary here.
+      for id in resource.json.binaries.sorted() where id.isMadeHere || !resource.id.isMadeHere {
+        guard let binary = try await reader.find("Binary", id, near: resource.nation) else { continue }
+        if PatientReference(in: binary.json) == nil { found.append(binary) }
+      }
+    }
+    return found
+  }
+
   /// Returns the patients and encounters of a Binary and of the documents that use it. In the result, `everybody`
   /// represents an unknown patient.
   func subjects(ofBinary binary: StoredVersion, _ clock: Deadline) async throws(EncounterError) -> [Access.Subject] {

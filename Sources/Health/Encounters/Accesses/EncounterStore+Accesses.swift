@@ -217,7 +217,11 @@ extension EncounterStore {
         // it once, use the row's first version, and use a later version only if compaction has removed the first.
         let rows = page.rows.filter { $0.version == 1 || $0.value != nil && $0.revision <= page.compacted }
         let read = try await accesses(at: rows.map(\.key), in: nation, timeout)
-        for row in rows {
+        // A recall creates an entry's row anew. Skip the row's earlier creations, which the history may still hold.
+        let recalled: [Key] = read.filter { $0.value.isRecalled.value == true }.map(\.key)
+        let current: [KeyValue?] = try await RecordReader(self) { timeout }.rows(recalled, of: nation)
+        let created: [Key: Revision] = zip(recalled, current).reduce(into: [:]) { $0[$1.0] = $1.1?.createRevision }
+        for row in rows where row.revision >= created[row.key] ?? .zero {
           guard var access = read[row.key] else { continue }
           if row.version == 1, access.isRecalled.value != true {
             access.certificate = row.stamp?.certificate ?? access.certificate

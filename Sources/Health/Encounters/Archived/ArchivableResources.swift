@@ -9,6 +9,11 @@ package enum ArchivableResources {
     "Observation", "Procedure", "QuestionnaireResponse", "ServiceRequest", "Slot", "Task",
   ]
 
+  /// The types for which ``includes(_:isImported:)`` does not depend on the resource's content.
+  package static let alwaysArchivedTypes: Set<String> = types.subtracting([
+    "CarePlan", "Condition", "MedicationRequest", "ServiceRequest",
+  ])
+
   package static func includes(_ resource: JSONValue, isImported: Bool) -> Bool {
     switch resource.resourceType {
     case "Condition":

@@ -148,11 +148,15 @@ extension StoreResources: CheckedFirst {
   private func check<Store>(_ resources: [JSONValue], in store: EncounterStore<Store>, _ clock: Deadline)
     async throws(EncounterError)
   {
-    let ids: [Key] = resources.compactMap { json in
+    // An archived resource is known by the reservation of its imported id, or by the mapping from its source's id.
+    let ids: [(key: Key, name: String)] = resources.compactMap { json in
       guard let type = json.resourceType, ArchivableResources.types.contains(type),
         let id = ResourceID(json["id"]?.string ?? "")
       else { return nil }
-      return id.isMadeHere ? nil : Keys.archivedID(type, id)
+      guard id.isMadeHere else { return (Keys.archivedID(type, id), "\(type)/\(id)") }
+      return links?.first { $0.id.type == type && $0.record == id }.map {
+        (store.secrets.key(of: $0.id), "\(type)/\(id)")
+      }
     }
     let given: [String?] = resources.filter { $0.resourceType == R4.Encounter.type }.map { $0["id"]?.string }
     let calls: [ResourceID] = resources.filter { ArchivableResources.includes($0, isImported: true) }
@@ -164,14 +168,15 @@ extension StoreResources: CheckedFirst {
     if !abroad.isEmpty { warnings = (try? await store.archiveWarnings(about: abroad, timeout: clock.rest / 4)) ?? [] }
     var reserved: [String] = []
     if !ids.isEmpty || !calls.isEmpty, try await !store.archiveWarnings(in: [nation], timeout: clock.rest).isEmpty {
-      let rows: [KeyValue?] = try await RecordReader(store) { clock.rest }.rows(ids, of: nation)
-      reserved = rows.compactMap { $0?.key.resource(at: nation) }.map { "\($0)" }
+      let rows: [KeyValue?] = try await RecordReader(store) { clock.rest }.rows(ids.map(\.key), of: nation)
+      reserved = zip(ids, rows).filter { $1 != nil }.map(\.0.name)
       warnings += EncounterWarning.archived(try await store.stubs(among: calls, in: nation, clock.rest))
     }
     if let warning = warnings.first { throw .archived(reserved + warning.about) }
     if let name = reserved.first {
       throw EncounterError(
-        .archived, "an archived resource has this id: leave it out, or use a new id if it is a different resource",
+        .archived,
+        "an archived resource has this id: have its call recalled to change it, or use a new id for a different resource",
         about: [name])
     }
   }

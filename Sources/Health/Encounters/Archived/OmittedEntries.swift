@@ -45,7 +45,7 @@ struct OmittedEntries {
 extension EncounterWarning {
   package static let omissionText: String =
     "not stored, because the call is archived. If the content is new or changed, have the call recalled with "
-    + "'quartet archive recall', and send it again"
+    + "'quartet archive recall', and send it again with a new request id"
 
   package static func detached(_ name: String) -> EncounterWarning {
     EncounterWarning(

@@ -49,6 +49,7 @@ package enum Keys {
   package static let archiving = KeyRange(prefix: Key("quartet/archiving/"))
   /// Keeps the imported id of an archived resource from being given to another.
   package static func archivedID(_ type: String, _ id: ResourceID) -> Key { Key("quartet/archived/\(type)/\(id)") }
+  package static let archivedIDs = KeyRange(prefix: Key("quartet/archived/"))
   /// A job's transaction without a request record puts a row here, so that a revert takes it for an operation.
   package static let jobSteps = KeyRange(prefix: Key("quartet-retention/steps/"))
   /// The certificate that first wrote a recalled request record. Desks cannot write here, so they cannot forge it.

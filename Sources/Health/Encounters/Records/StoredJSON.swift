@@ -7,4 +7,11 @@ public struct StoredJSON: Hashable, Sendable {
   public var id: ResourceID
   public var nation: Nation
   public var json: JSONValue
+
+  package init(type: String, id: ResourceID, nation: Nation, json: JSONValue) {
+    self.type = type
+    self.id = id
+    self.nation = nation
+    self.json = json
+  }
 }

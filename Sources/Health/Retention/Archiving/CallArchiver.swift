@@ -123,6 +123,12 @@ final class CallArchiver<Store: ChangeSource> {
     guard let job = owner.job, !calls.isEmpty else { return owner.report.calls += calls.count }
     let file: String = try await owner.write(
       ArchiveContents(calls: calls.reduce(into: [:]) { $0[$1.address] = $1.rows }), job)
+    // Remove the calls from the repeat caller index in separate transactions. Later calls change its shared rows, and a
+    // revert skips every transaction with such a row, so it could otherwise not bring back the calls of a lost file.
+    try await job.apply(
+      calls.compactMap {
+        $0.rows.resource($0.address).map(ResourceEdits(rows: $0.rows, secrets: cluster.secrets).sideRowRemoval)
+      })
     try await owner.pace.run(calls, concurrency: Self.concurrentMoves) { call in
       try await job.archive(call, in: file)
     } take: { call, hasLeft in

@@ -27,6 +27,16 @@ extension RetentionClient {
     if let name = try await text(RetentionJobKeys.lastFile) { try storage.requireCopyInEachDirectory(name) }
   }
 
+  /// Returns the latest revision of each nation, in the order of `Nation.allCases`.
+  package func revisions() async throws -> [Revision] {
+    var revisions: [Revision] = []
+    for nation in Nation.allCases {
+      revisions.append(
+        try await store.store(of: nation).get([RetentionJobKeys.fence(of: nation).key], options: options).revision)
+    }
+    return revisions
+  }
+
   /// Erases the plan's patient from the cluster and the archive. After an interruption, running it again erases the
   /// rest.
   package func erase(
@@ -65,6 +75,9 @@ private struct ErasureJob<Store: ChangeSource> {
 
   mutating func run(reason: String) async throws -> ErasureReport {
     report.problems = try await job.finishMoves(from: storage)
+    report.problems += try storage.strayCopies().map {
+      "'\($0)' looks like a copy of archive files, and was not searched for the patient: verify the archive, and delete it"
+    }
     inventory = try await cluster.inventory()
     let (files, archived): ([[ArchiveFile]], RowSet) = try await findFiles()
     for record in person.resources where record.type == R4.Patient.type {
@@ -159,10 +172,26 @@ private struct ErasureJob<Store: ChangeSource> {
         if try await cluster.isErased(record) { person.resources.insert(record) }
       }
       for call in try await ownCalls(in: contents) { found.rows.add(contents.calls[call] ?? RowSet()) }
+      try await requireNoLastCopy(among: copies, current: contents)
       for copy in copies { try storage.requireDeletion(beside: copy) }
       found.files.append(copies)
     }
     return found
+  }
+
+  /// Throws if an earlier generation, which a rewrite deletes, has the last copy of another patient's call.
+  private func requireNoLastCopy(among copies: [ArchiveFile], current: ArchiveContents) async throws {
+    for copy in copies where copy.generation < copies[0].generation {
+      guard let earlier = try? storage.read(copy) else { continue }
+      let calls: [ResourceAddress] = try await ContentCheck(earlier, named: copy.name, in: cluster).archived
+      guard let call = calls.first(where: { current.calls[$0] == nil && !person.resources.contains($0) }) else {
+        continue
+      }
+      throw EncounterError(
+        .conflict,
+        "'\(copy.path)' has the last copy of another patient's call: finish or undo that erasure first, by ERASURE.md",
+        about: ["\(call)"])
+    }
   }
 
   /// Reads a file's current generation, or reports that it has no intact copy. An earlier generation must not be used,

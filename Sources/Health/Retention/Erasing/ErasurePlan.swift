@@ -151,9 +151,10 @@ extension RetentionClient {
     let requests: RowSet = plan.rows.only(
       own.filter { $0.address.type != R4.Patient.type }.flatMap(plan.rows.requestRows))
     // Take only the attachments of current versions. An earlier version may have had another patient's by mistake.
-    let current: [CurrentResource] = own + plan.archived.resources
-    let attachments: [CurrentResource] = try await read(resources: current.flatMap { $0.mentions("Binary") }).resources
-    let unowned: [ResourceAddress] = attachments.filter { PatientReference(in: $0.json) == nil }.map(\.address)
+    let current: [StoredJSON] = (own + plan.archived.resources).map {
+      StoredJSON(type: $0.address.type, id: $0.address.id, nation: $0.address.nation, json: $0.json)
+    }
+    let unowned: [ResourceAddress] = try await store.attachments(of: current, timeout: timeout).map(\.address)
     // An archived call's Location can still be in the cluster, because archiving leaves it there if a later Encounter
     // continues the call at the same address.
     let ownPlaces: [ResourceAddress] = [requests, plan.archived].flatMap { $0.places(exceptOf: plan.sharedCalls) }

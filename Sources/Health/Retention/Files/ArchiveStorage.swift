@@ -59,6 +59,22 @@ package struct ArchiveStorage: Sendable {
       && copies.allSatisfy { $0.generation == entry.generation && (try? files.size(of: $0.path)) == entry.bytes }
   }
 
+  /// Returns the paths that look like copies of archive files or folders, but under names that no job reads.
+  func strayCopies() throws -> [String] {
+    func isCopy(_ name: String) -> Bool { name.contains(ArchiveFile.suffix) && !name.hasPrefix(".") }
+    return try directories.flatMap { directory -> [String] in
+      let days: Set<String> = Set(try days(in: directory))
+      return try naming(directory) { try files.names(in: directory) }.flatMap { entry -> [String] in
+        let path: String = "\(directory)/\(entry)"
+        let copies: [String] = ((try? files.names(in: path)) ?? []).filter(isCopy)
+        if days.contains(entry) {
+          return copies.filter { ArchiveFile($0, of: entry, in: directory) == nil }.map { "\(path)/\($0)" }
+        }
+        return isCopy(entry) || !copies.isEmpty || (try? files.folders(in: path))?.isEmpty == false ? [path] : []
+      }
+    }
+  }
+
   func copies(of name: String) throws -> [ArchiveFile] {
     guard ArchiveFile.isName(name) else { throw ArchiveError(.notThere, "the archive file name is not valid") }
     return try list(day: ArchiveFile.day(of: name)).filter { $0.name == name }
@@ -96,6 +112,8 @@ package struct ArchiveStorage: Sendable {
     }
     return key
   }
+
+  func hasKey(for copy: AuthenticCopy) -> Bool { keys.contains { $0.keyHash == copy.label.keyHash } }
 
   func decrypt(_ copy: AuthenticCopy) throws(ArchiveError) -> ArchiveContents {
     guard let packed = try key(for: copy.label, of: copy.file).decrypt(copy.body),

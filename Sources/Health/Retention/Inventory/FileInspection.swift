@@ -65,7 +65,7 @@ struct FileInspection {
   var outdatedProblems: [String] {
     outdated.map {
       "'\($0.path)' was replaced by an erasure, and may hold the erased person: "
-        + "run 'quartet patient erase' for that person again, or see 'Verify and repair' in ARCHIVE.md"
+        + "see 'Verify and repair' in ARCHIVE.md"
     }
   }
 }

@@ -106,7 +106,7 @@ struct InventoryComparison<Store: ChangeSource> {
     }
     report.read += 1
     var entry: InventoryEntry = source.entry
-    guard isUnverified || entry != listed || !found.faults.isEmpty else { return }
+    guard isUnverified || entry != listed || !found.faults.isEmpty || !storage.hasKey(for: source) else { return }
 
     var problems: [String] = []
     var nations: Set<Nation> = []

@@ -1,6 +1,7 @@
 import QuartetBackup
 import QuartetBase
 import QuartetEncounters
+import QuartetModel
 
 /// An archive file of which neither directory has an intact copy.
 package struct LostFile: Sendable {
@@ -16,6 +17,7 @@ extension RetentionClient {
     let name: String = try ArchiveFile.name(in: typedName)
     try await holds.requireAdministrator(to: "acknowledge a lost file")
     try await store.requireOwnKeys(timeout: timeout)
+    if let latest = try await text(RetentionJobKeys.lastFile) { try storage.requireMounted(latest: latest) }
     let listed: InventoryEntry? = try await inventory()[name]
     let found: FileInspection = FileInspection(try storage.copies(of: name), listed: listed, in: storage)
     if let copy = found.intact.first {
@@ -24,6 +26,11 @@ extension RetentionClient {
         "the file is not lost: '\(copy.file.path)' is intact, and 'quartet archive run' repairs other copies from it")
     }
     if let failure = found.readFailure { throw failure }
+    if let copy = found.outdated.first {
+      throw EncounterError(
+        .conflict,
+        "'\(copy.path)' is an earlier generation: run 'quartet archive recall' with --file \(name), and delete it")
+    }
     var calls: [ResourceAddress] = []
     try await scanStubs { calls += $0.filter { $0.file == name }.map(\.call) }
     guard listed != nil || !calls.isEmpty else {
@@ -39,6 +46,13 @@ extension RetentionClient {
       var entry: InventoryEntry = inventory.removeValue(forKey: file.name) ?? .unknown
       entry.acknowledgement = "\(agent.user), \(try await now()): \(reason)"
       try await job.record(entry, of: file.name)
+      // Give up the unfinished moves of the file's calls, which no run could finish.
+      for nation in Nation.allCases {
+        try await scan(Keys.archiving, of: nation) { markers in
+          let stuck: [KeyValue] = markers.filter { ArchiveMove($0.value?.bytes ?? [])?.file == file.name }
+          try await job.apply(stuck.map { [.set(RowAddress(nation, $0.key), nil)] })
+        }
+      }
       // Erasures require the latest file in both directories, so another file must take that part.
       let latest: String? = inventory.filter { $0.value.acknowledgement == nil }.keys.max()
       try await job.apply([

@@ -16,8 +16,8 @@ struct RequestRecordEdit: Sendable {
   /// The resource types that can be created without an existing call.
   ///
   /// Archiving removes the request record that stops a retry from running twice. A request that created one of these
-  /// types therefore leaves a tombstone, which rejects the retry, unless its operation is in `openings`. Other requests
-  /// need none: they act on a call, and fail when they find that it is archived.
+  /// types therefore leaves a tombstone, which rejects the retry, unless its operation is in `openings`. Most other
+  /// requests need none: they act on a call, and fail when they find that it is archived.
   private static let independentTypes: Set<String> = [R4.Encounter.type, R4.Slot.type]
   /// The operations that open a call. When archived, their requests need no tombstone to reject a retry: the retry
   /// derives the same Encounter id, and finds the stub that archiving left under that id. Omitting the tombstone
@@ -67,7 +67,16 @@ struct RequestRecordEdit: Sendable {
     let isRepeatable: Bool = current.record.writes.contains {
       $0.version == 1 && Self.independentTypes.contains($0.type)
     }
-    remove(from: &set, leavingTombstone: isRepeatable && !Self.openings.contains(record.operation))
+    remove(
+      from: &set,
+      leavingTombstone: isRepeatable && !Self.openings.contains(record.operation) || mayWriteBesideStub(record))
+  }
+
+  /// Returns true if the request sent resources that an archived call may still accept, such as an active problem.
+  private func mayWriteBesideStub(_ record: RequestRecord) -> Bool {
+    guard [SaveResources.name, StoreResources.name].contains(record.operation) else { return false }
+    let sent: [VersionedID] = Written(recorded: record.result, home: request.nation)?.resources ?? []
+    return sent.contains { !ArchivableResources.alwaysArchivedTypes.contains($0.type) }
   }
 
   private func recall(into current: StoredRequest?, writer: [UInt8], _ set: inout RowSet) {

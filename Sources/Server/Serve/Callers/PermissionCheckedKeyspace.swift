@@ -93,9 +93,7 @@ struct PermissionCheckedKeyspace: ChangeSource {
   var isOpen: Bool { ledger.pass == nil && !ledger.isPinning }
 
   func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
-    // Skip the permission check for the archive horizon, the time before which calls might have been archived. Any
-    // caller's search can need it, to warn that archived entries might be missing from the result.
-    if query != .rows([Keys.archiveHorizon], revision: .zero) { try require(.read(query)) }
+    if !query.isOfArchiveMarkers { try require(.read(query)) }
     guard ledger.isPinning else { return try await store.read(query, options: options) }
     let pin = ledger.facts.withLock { $0.pins[name] }
     let reply: Reply<ReadResult.Value>
@@ -188,6 +186,13 @@ extension CommandBody {
 }
 
 extension ReadRequest.Query {
+  /// True if this reads only the archive horizon, or the reservations of archived ids. Such a read needs no permission.
+  /// Any caller's search may have to warn of archived entries, and any caller's write may refer to one.
+  fileprivate var isOfArchiveMarkers: Bool {
+    guard case .rows(let keys, .zero) = self else { return false }
+    return !keys.isEmpty && keys.allSatisfy { $0 == Keys.archiveHorizon || Keys.archivedIDs.contains($0) }
+  }
+
   fileprivate func pinned(at revision: Revision?) -> Self {
     guard let revision else { return self }
     switch self {

@@ -51,6 +51,19 @@ struct ArchiveTests {
     #expect(try await archive.run(compacting: false).calls == 0)
   }
 
+  @Test("A search of the whole access log lists a recalled entry once")
+  func recalledEntries() async throws {
+    func log() async throws -> [String] {
+      try await ward.store.accesses(matching: AccessQuery(), after: nil, limit: 999, timeout: TestArchive.patience)
+        .accesses.map(\.request.hex).sorted()
+    }
+    let call = try await ward.fullCall(of: patient)
+    let before = try await log()
+    try await archive.run()
+    try await archive.recall(call)
+    #expect(try await log() == before)
+  }
+
   @Test("Calls stay while they are young, uncompacted or unfinished, and leave once that has passed")
   mutating func keptCalls() async throws {
     let prescribed = try await ward.call(of: patient)

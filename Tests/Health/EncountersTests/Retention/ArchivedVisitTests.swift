@@ -116,6 +116,16 @@ struct ArchivedVisitTests {
     return try await send(.post, "", ["resourceType": "Bundle", "type": type, "entry": .array(entries)], id: id)
   }
 
+  private func refusals(importing resources: [JSONValue], from sources: [String]) async throws -> [String] {
+    var options: ImportOptions = ImportOptions()
+    options.sources = sources
+    options.replaces = true
+    var importer: Importer<MemoryKeyspace> = Importer(
+      encounters: ward.store, system: archive.system, options: options, agent: Ward.agent, clock: { Ward.now })
+    try await importer.run([ResourceLines(resources)])
+    return importer.report.refusals.flatMap(\.issues).map(\.code)
+  }
+
   /// Stores and archives the visit. Returns the stored names of ``original`` and `others`.
   private func archiveVisit(isPut: Bool = true, with others: [JSONValue] = []) async throws -> [String] {
     let answer: Answer = try await bundle(original + others, isPut: isPut)
@@ -221,13 +231,7 @@ struct ArchivedVisitTests {
   @Test("An import stores what stays, although it refers to refused parts", arguments: [[], ["ward"]])
   func importing(sources: [String]) async throws {
     func refusals(_ resources: [JSONValue]) async throws -> [String] {
-      var options: ImportOptions = ImportOptions()
-      options.sources = sources
-      options.replaces = true
-      var importer: Importer<MemoryKeyspace> = Importer(
-        encounters: ward.store, system: archive.system, options: options, agent: Ward.agent, clock: { Ward.now })
-      try await importer.run([ResourceLines(resources)])
-      return importer.report.refusals.flatMap(\.issues).map(\.code)
+      try await self.refusals(importing: resources, from: sources)
     }
     let referral: JSONValue = resource("ServiceRequest", "r", ["status": "active", "intent": "order"])
     #expect(try await refusals(original + [referral]) == [])
@@ -236,6 +240,49 @@ struct ArchivedVisitTests {
     #expect(try await refusals(resent + [revoked]) == ["archived", "archived", "archived"])
     #expect(stored("ServiceRequest").first?["status"] == "revoked")
     try await expectCareStored(keepsLink: true)
+  }
+
+  @Test("An old file does not make an archived referral active again", arguments: [[], ["ward"]])
+  func replayedImport(sources: [String]) async throws {
+    let referral = resource("ServiceRequest", "r", ["status": "revoked", "intent": "order"])
+    #expect(try await refusals(importing: original + [referral], from: sources) == [])
+    try await archive.run()
+    #expect(try await refusals(importing: [changed(referral, ["status": "active"])], from: sources) == ["archived"])
+    #expect(stored("ServiceRequest") == [])
+  }
+
+  @Test("A late retry does not create a problem again that was resolved and archived")
+  func lateRetry() async throws {
+    let names = try await bundle(original).names
+    func status(_ code: String) -> JSONValue {
+      ["clinicalStatus": .concept("http://terminology.hl7.org/CodeSystem/condition-clinical", code)]
+    }
+    let problem = changed(
+      ["resourceType": "Condition", "subject": link(names[0]), "encounter": link(names[1])], status("active"))
+    let id = Identifier.random()
+    let created = try await send(.post, "Condition", problem, id: id).json
+    try await ward.run(
+      ReviseFinding(#require(ResourceID(created["id"]?.string ?? "")), to: changed(problem, status("resolved"))))
+    try await archive.run()
+    #expect(try await send(.post, "Condition", problem, id: id).verdict == "409 archived")
+    #expect(stored("Condition") == [])
+  }
+
+  @Test("A letter from another source stays linked to its document, and is erased with it", arguments: [false, true])
+  func importedLetter(isSentFirst: Bool) async throws {
+    let letter: JSONValue = ["resourceType": "Binary", "id": "b", "contentType": "text/plain"]
+    let document: JSONValue = [
+      "resourceType": "DocumentReference", "id": "d", "status": "current", "subject": link("Patient/p"),
+      "content": [["attachment": ["url": "Binary/b"]]],
+    ]
+    for file in isSentFirst ? [[letter], [person(), document]] : [[person(), document, letter]] {
+      #expect(try await refusals(importing: file, from: ["ward"]) == [])
+    }
+    let patient = try #require(ResourceID(stored("Patient")[0]["id"]?.string ?? ""))
+    let record = try await ward.store.record(of: patient).resources
+    #expect(try await ward.store.attachments(of: record, timeout: TestArchive.patience).map(\.json) == stored("Binary"))
+    try await archive.erase(patient)
+    #expect(stored("Binary") == [])
   }
 
   @Test("A search that shows or drops a stub warns once, whatever its filter")

@@ -46,6 +46,8 @@ struct InventoryTests {
     for _ in 1...2 { #expect(try await archive.run().problems.map { $0.contains(copies[0].name) } == [true]) }
     #expect(try await lastRun() == success)
 
+    let marker = Value(ArchiveMove(file: copies[0].name, names: []).bytes)
+    ward.keyspace(.england).damage([.put(key: Keys.archiving(call), value: marker, wantsPrevious: false)])
     let lost = try await lostFile(copies[0].path)
     #expect(lost.calls.map(\.id) == [call])
     try await archive.cluster.acknowledge(lost, reason: "incident 7")
@@ -58,6 +60,41 @@ struct InventoryTests {
     try archive.overwrite(copies[0].path, with: bytes)
     #expect(try await archive.run().problems.map { $0.contains("who was erased") } == [true])
     #expect(archive.files.contents(copies[1].path) == nil)
+  }
+
+  @Test("A run reports the files whose key it lacks")
+  func droppedKey() async throws {
+    try await archive.compact()
+    let new = try PrivateKey()
+    for keys in [[new, archive.key], [new]] {
+      let storage = try ArchiveStorage(["/a", "/b"], keys: keys, secrets: archive.secrets, files: archive.files)
+      let report = try await archive.cluster.archive(into: storage, ArchiveOptions(age: ArchiveOptions.ageMin))
+      #expect(report.problems.count == 2 - keys.count)
+    }
+  }
+
+  @Test("An erasure does not delete the last copy of a call whose own erasure was undone")
+  mutating func undoneErasure() async throws {
+    let other = try await ward.register()
+    _ = try await ward.endedCall(of: other)
+    try await archive.run()
+    let path = try await archive.copies(of: call)[0].path
+    let (bytes, backup) = (archive.files.contents(path), archive.backup())
+    try await archive.erase(patient)
+    archive.restore(backup, isRevert: true)
+    try archive.overwrite(path, with: bytes)
+    await #expect(throws: JobInterruptedError.self) { try await archive.erase(other) }
+    #expect(archive.files.contents(path) == bytes)
+  }
+
+  @Test("An erasure names copies that are not in their place")
+  func strayCopies() async throws {
+    try await archive.run()
+    try archive.files.createDirectory("/b/a/2027-01-01")
+    for path in [try await archive.copies(of: call)[0].path + ".bak", "/a/README"] {
+      try archive.overwrite(path, with: [1])
+    }
+    #expect(try await archive.erase(patient).problems.count == 2)
   }
 
   @Test("A file that no stub names is missed too")
