@@ -226,9 +226,9 @@ struct ErasureTests {
     _ = try await ward.endedCall(of: neighbour)
     try await archive.run()
     let paths = try await archive.copies(of: call).map(\.path)
-    for path in paths { try archive.files.rename(path, to: path + ".away") }
+    for path in paths { try archive.files.rename(path, to: path.replacing(".archive", with: ".away")) }
     #expect(try await archive.erase(patient).problems.count == 1)
-    for path in paths { try archive.files.rename(path + ".away", to: path) }
+    for path in paths { try archive.files.rename(path.replacing(".archive", with: ".away"), to: path) }
     #expect(try await archive.erase(patient).problems == [])
     #expect(try await archive.traces(of: late.text, call.text) == [])
   }

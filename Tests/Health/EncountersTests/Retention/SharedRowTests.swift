@@ -155,9 +155,9 @@ struct SharedRowTests {
       _ = try await ward.endedCall(of: other)
       try await archive.run()
       let paths = try await archive.copies(of: #require(ResourceID("1", at: .england))).map(\.path)
-      for path in paths { try archive.files.rename(path, to: path + ".away") }
+      for path in paths { try archive.files.rename(path, to: path.replacing(".archive", with: ".away")) }
       #expect(try await archive.erase(patient).problems.count == 1)
-      for path in paths { try archive.files.rename(path + ".away", to: path) }
+      for path in paths { try archive.files.rename(path.replacing(".archive", with: ".away"), to: path) }
     }
     try await archive.erase(patient)
     #expect(["r/Location/home", "r/Binary/"].map(ward.count) == [1, 0])
