@@ -285,6 +285,18 @@ struct ArchivedVisitTests {
     #expect(stored("Binary") == [])
   }
 
+  @Test("Reads of a patient or a visit warn of an unfinished erasure")
+  func unfinishedErasure() async throws {
+    _ = try await archiveVisit(with: [allergy])
+    let patient = try #require(ResourceID(stored("Patient")[0]["id"]?.string ?? ""))
+    for isBegun in [false, true] {
+      if isBegun { _ = try await archive.killed(after: 5) { try await archive.erase(patient) } }
+      for query in ["Patient/p", "AllergyIntolerance?patient=p", "Encounter?patient=p", "Observation?encounter=v"] {
+        #expect(try await send(.get, query).json.text().contains("being-erased") == isBegun, "\(query)")
+      }
+    }
+  }
+
   @Test("A search that shows or drops a stub warns once, whatever its filter")
   func searches() async throws {
     let child: JSONValue = changed(visit, ["id": "w", "partOf": link("Encounter/v")])

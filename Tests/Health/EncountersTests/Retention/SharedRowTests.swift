@@ -187,7 +187,7 @@ struct SharedRowTests {
     for nation in Nation.allCases {
       let query = ChangeQuery(after: try await archive.cluster.history(of: nation).compacted)
       let page = try await ward.keyspace(nation).changes(query, options: ReadOptions()).page
-      for rows in Dictionary(grouping: page.rows, by: \.revision).values
+      for (_, rows) in Dictionary(grouping: page.rows, by: \.revision).sorted(by: { $0.key < $1.key })
       where rows.contains(where: { RowCipher.covers($0.key) }) {
         let trace = try #require(LibraryWriteKind(rows))
         #expect((trace == .beside) == rows.contains { $0.key == Keys.archiveHorizon })
