@@ -15,18 +15,25 @@ import Testing
 struct ArchiveDamageSeedTests {
   @Test("The next run repairs or reports the damage, and a healthy archive raises nothing")
   func seeds() async throws {
-    var seen: Set<DamagedArchive.Damage> = []
+    var seen: Set<DamagedArchive.Incident> = []
+    let kinds = 2 * DamagedArchive.Damage.allCases.count
     let first: UInt64 = LongRun.isOn ? .random(in: 1...1 << 40) : 1
-    for seed in first..<first + (LongRun.isOn ? 200 : 4) {
+    // A short run ends once each kind of damage has hit one copy and both.
+    for seed in first..<first + 200 where LongRun.isOn || seen.count < kinds {
       var world = try await DamagedArchive(seed: seed)
       for _ in 1...8 { seen.insert(try await world.step()) }
     }
-    #expect(seen == Set(DamagedArchive.Damage.allCases))
+    #expect(seen.count == kinds)
   }
 }
 
 private struct DamagedArchive {
   enum Damage: CaseIterable { case remove, truncate, flip, swap, outdate }
+
+  struct Incident: Hashable {
+    let damage: Damage
+    let copies: Int
+  }
 
   private var archive: TestArchive
   private var random: SplitMix64
@@ -47,7 +54,7 @@ private struct DamagedArchive {
   }
 
   /// Archives or erases, perhaps restores the cluster to before that, damages a file, and then puts everything right.
-  mutating func step() async throws -> Damage {
+  mutating func step() async throws -> Incident {
     archive.days += 1
     let isRestored = Int.random(in: 0..<3, using: &random) == 0
     let erased = Bool.random(using: &random) ? patients.popLast() : nil
@@ -59,14 +66,17 @@ private struct DamagedArchive {
     if isRestored { archive.restore(backup) }
 
     // A cluster that was restored to before an erasure cannot know of the later generation if both copies are gone.
-    let damage = try await damageAndRun(mayHitBoth: !isRestored || erased == nil)
+    let incident = try await damageAndRun(mayHitBoth: !isRestored || erased == nil)
     if isRestored, let erased { try await archive.erase(erased) }
-    if isRestored, let file { _ = try await archive.cluster.recall(file: file, from: archive.storage()) }
+    if isRestored, let file {
+      #expect(try await archive.run().comparison.blocksArchiving, "seed \(seed)")
+      _ = try await archive.cluster.recall(file: file, from: archive.storage())
+    }
     let report = try await archive.run()
     #expect(report.problems + report.comparison.repairs == [], "seed \(seed)")
     #expect(try await archive.problems(in: "/a") + archive.problems(in: "/b") == [], "seed \(seed)")
     originals.merge(contents) { $1 }
-    return damage
+    return incident
   }
 
   /// Adds two patients' calls, and returns the one that spans nations.
@@ -77,7 +87,7 @@ private struct DamagedArchive {
     return try await archive.ward.fullCall(of: new[1], serial: "\(archive.days)")
   }
 
-  private mutating func damageAndRun(mayHitBoth: Bool) async throws -> Damage {
+  private mutating func damageAndRun(mayHitBoth: Bool) async throws -> Incident {
     let healthy = contents
     var files: [[ArchiveFile]] = []
     try await archive.storage().forEachName(including: []) { files.append($1) }
@@ -99,13 +109,13 @@ private struct DamagedArchive {
       // A directory without any intact file counts as unmounted.
       #expect(error.code == .notThere && damage == .swap && files.count == 2, comment)
       try putBack(healthy)
-      return damage
+      return Incident(damage: damage, copies: victims.count)
     }
     #expect(isReported(in: problems) == (victims.count == 2 || damage == .outdate), comment)
     // One damaged copy is repaired. Nothing else is written or deleted.
     #expect(contents == (victims.count == 2 ? damaged : damaged.merging(healthy) { $1 }), comment)
     try putBack(healthy)
-    return damage
+    return Incident(damage: damage, copies: victims.count)
   }
 
   private func putBack(_ healthy: [String: [UInt8]]) throws {
