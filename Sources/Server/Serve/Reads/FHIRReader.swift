@@ -162,7 +162,11 @@ struct FHIRReader: Sendable {
   /// Warns that a list covering many patients may lack archived entries. See
   /// ``EncounterStore/archiveWarnings(in:since:timeout:)``.
   func warnOfArchive(in nations: [Nation], since start: Instant? = nil) async throws {
-    let warnings: [EncounterWarning] = try await store.archiveWarnings(in: nations, since: start, timeout: timeout)
+    warnOnce(of: try await store.archiveWarnings(in: nations, since: start, timeout: timeout))
+  }
+
+  /// Adds the warnings that the response does not have yet. They must not contain patient data.
+  func warnOnce(of warnings: [EncounterWarning]) {
     ledger.facts.withLock { facts in facts.warnings += warnings.filter { !facts.warnings.contains($0) } }
   }
 
@@ -217,8 +221,7 @@ struct FHIRReader: Sendable {
     ]
     ledger.facts.withLock { $0.disclosure.asked = subjects[type] }
     if type == R4.Encounter.type {
-      let warnings: [EncounterWarning] = await unpinned.erasureWarnings(aboutCall: located, timeout: timeout / 4)
-      ledger.facts.withLock { facts in facts.warnings += warnings.filter { !facts.warnings.contains($0) } }
+      warnOnce(of: await unpinned.erasureWarnings(aboutCall: located, timeout: timeout / 4))
     }
     return located
   }

@@ -67,8 +67,10 @@ extension SearchDefinition {
   private static let encounters: [SearchDefinition] =
     ["patient", "subject"].map { name in
       SearchDefinition("Encounter", reference(name, to: "Patient")) {
-        try await $0.store.encounters(of: try await $0.reference(to: "Patient"), limit: $0.limit, timeout: $0.timeout)
-          .map(\.encounter)
+        let found: (calls: [EncounterFound], warnings: [EncounterWarning]) = try await $0.store.encountersAndWarnings(
+          of: try await $0.reference(to: "Patient"), limit: $0.limit, timeout: $0.timeout)
+        $0.reader.warnOnce(of: found.warnings)
+        return found.calls.map(\.encounter)
       }
     } + [
       SearchDefinition("Encounter", text("open-at")) {

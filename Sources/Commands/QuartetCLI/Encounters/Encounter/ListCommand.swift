@@ -50,8 +50,9 @@ extension EncounterDesk {
     case "--patient":
       let patient = try await resource(R4.Patient.type, try need("--patient", "the patient's id"), called: "--patient")
       let found: PartialAnswer<(calls: [EncounterFound], warnings: [EncounterWarning])> = try await despiteSilence {
-        let calls: [EncounterFound] = try await $0.encounters(of: patient, limit: limit, timeout: timeout)
-        return (calls, try await $0.archiveWarnings(about: calls.map(\.encounter), timeout: timeout))
+        let (calls, warnings): ([EncounterFound], [EncounterWarning]) = try await $0.encountersAndWarnings(
+          of: patient, limit: limit, timeout: timeout)
+        return (calls, try await warnings + $0.archiveWarnings(about: calls.map(\.encounter), timeout: timeout))
       }
       try noteAccess(to: patient)
       await warnIfNotRebuilt("encounters of merged records, or that name the patient by number, may be missing")

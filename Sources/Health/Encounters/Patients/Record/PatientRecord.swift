@@ -128,9 +128,16 @@ extension EncounterStore {
   public func encounters(
     of patient: ResourceID, limit: Int = 100, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [EncounterFound] {
+    try await encountersAndWarnings(of: patient, limit: limit, timeout: timeout).calls
+  }
+
+  /// Like ``encounters(of:limit:timeout:)``, with a warning if the record is being erased.
+  package func encountersAndWarnings(of patient: ResourceID, limit: Int, timeout: Interval) async throws(EncounterError)
+    -> (calls: [EncounterFound], warnings: [EncounterWarning])
+  {
     let clock = Deadline(timeout)
     var search = try await RecordSearch(self, patient, scanning: []) { clock.rest }
-    return try await search.encounters(limit: limit)
+    return (try await search.encounters(limit: limit), search.warnings)
   }
 
   /// Returns the reachable nations that may lack the index rows introduced in 0.3.0. ``rebuildIndexes(timeout:)`` adds
