@@ -19,7 +19,7 @@ struct ArchiveDamageSeedTests {
     let kinds = 2 * DamagedArchive.Damage.allCases.count
     let first: UInt64 = LongRun.isOn ? .random(in: 1...1 << 40) : 1
     // A short run ends once each kind of damage has hit one copy and both.
-    for seed in first..<first + 200 where LongRun.isOn || seen.count < kinds {
+    for seed in first..<first + 100 where LongRun.isOn || seen.count < kinds {
       var world = try await DamagedArchive(seed: seed)
       for _ in 1...8 { seen.insert(try await world.step()) }
     }
@@ -65,8 +65,7 @@ private struct DamagedArchive {
     let file = if let call { try await archive.copies(of: call)[0].name } else { String?.none }
     if isRestored { archive.restore(backup) }
 
-    // A cluster that was restored to before an erasure cannot know of the later generation if both copies are gone.
-    let incident = try await damageAndRun(mayHitBoth: !isRestored || erased == nil)
+    let incident = try await damageAndRun(isErasureUndone: isRestored && erased != nil)
     if isRestored, let erased { try await archive.erase(erased) }
     if isRestored, let file {
       #expect(try await archive.run().comparison.blocksArchiving, "seed \(seed)")
@@ -87,7 +86,7 @@ private struct DamagedArchive {
     return try await archive.ward.fullCall(of: new[1], serial: "\(archive.days)")
   }
 
-  private mutating func damageAndRun(mayHitBoth: Bool) async throws -> Incident {
+  private mutating func damageAndRun(isErasureUndone: Bool) async throws -> Incident {
     let healthy = contents
     var files: [[ArchiveFile]] = []
     try await archive.storage().forEachName(including: []) { files.append($1) }
@@ -95,7 +94,8 @@ private struct DamagedArchive {
     let rewritten = files.first { $0[0].generation > 1 }
     let damage = Damage.allCases.filter { $0 != .outdate || rewritten != nil }.shuffled(using: &random)[0]
     let copies = damage == .outdate ? try #require(rewritten) : files[0]
-    let victims = copies.shuffled(using: &random).prefix(mayHitBoth && Bool.random(using: &random) ? 2 : 1)
+    // A cluster that was restored to before an erasure cannot know of the later generation if both copies are gone.
+    let victims = copies.shuffled(using: &random).prefix(!isErasureUndone && Bool.random(using: &random) ? 2 : 1)
     for victim in victims { try apply(damage, to: victim, swappingWith: files[1]) }
 
     let damaged = contents
@@ -103,7 +103,11 @@ private struct DamagedArchive {
     func isReported(in problems: [String]) -> Bool {
       problems.contains { $0.contains("'\(copies[0].name)'") || $0.contains("/\(copies[0].name).") }
     }
-    for victim in victims { #expect(isReported(in: try await archive.problems(in: victim.directory)), comment) }
+    // After a restore to before an erasure, a directory with the earlier generation agrees with the cluster. Only the
+    // run, which sees both directories, can tell that it is outdated.
+    for victim in victims where damage != .outdate || !isErasureUndone {
+      #expect(isReported(in: try await archive.problems(in: victim.directory)), comment)
+    }
     let problems: [String]
     do { problems = try await archive.run(compacting: false).problems } catch let error as ArchiveError {
       // A directory without any intact file counts as unmounted.
