@@ -15,7 +15,7 @@ struct InventoryEntry: Equatable, Sendable {
   /// True if every run must read the file until one finds no problem. Without this, the retry of a failed run would
   /// read back other files, succeed, and so silence the alert.
   var needsCheck: Bool = false
-  /// Who has acknowledged that the file is lost, when, and why.
+  /// The administrator, time and reason of an acknowledged loss. Nil if no loss was acknowledged.
   var acknowledgement: String?
 
   var value: [UInt8] {
