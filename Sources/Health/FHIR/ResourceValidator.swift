@@ -59,6 +59,11 @@ public struct ResourceValidator: Sendable {
   /// The types of which R4 has resources.
   public static let resourceTypes: [String] = Schema.r4.resourceNames
 
+  /// Returns true if R4 defines this top-level field for the resource type.
+  package static func defines(_ field: String, in type: String) -> Bool {
+    Schema.r4.place(type).flatMap { Schema.r4.shapes[$0].members[field] } != nil
+  }
+
   /// Returns the element of a resource that each of its members stands for. A choice is named without its `[x]`.
   package static func elements(of type: String) -> [String: (name: String, isRequired: Bool)] {
     guard let shape = Schema.r4.place(type).map({ Schema.r4.shapes[$0] }) else { return [:] }

@@ -69,6 +69,9 @@ struct ImportCatalogue {
     var isThere = false
     /// True if an earlier import has mapped the resource's id to a record, which may since have been archived.
     var isMapped: Bool = false
+    /// True if the mapping says that the record is the sender's own, and was not merely matched to its patient.
+    var isSendersOwn: Bool = false
+    var isEnteredInError: Bool = false
     /// True if the stored resource is the same except for references that an earlier import left unresolved. It is then
     /// replaced even without `--replace`.
     var isMended = false
@@ -154,6 +157,13 @@ struct ImportCatalogue {
   var bundles: [Bundle] = []
   /// The electronic prescription (EPS) item numbers in each node that has any.
   var mentions: [Int: PrescriptionItemInfo] = [:]
+  /// The sender whose own ids the resources have, in a FHIR transaction or an import in a caller's name.
+  var sender: ResourceSender?
+  /// The sources that stand for `sender`: its own, and the base URLs of its entries.
+  var sendersSources: Set<Int> = []
+  /// For each conditional write of an import in a caller's name, the identifier that it searches for. The value is nil
+  /// for an NHS, CHI or H&C number.
+  var conditions: [Int: SourceID?] = [:]
   /// Why resources are refused.
   private(set) var refusals: [ImportRefusal] = []
   /// For each patient number that is referred to, the stored patients who have it. Keyed by index into ``names``.
@@ -189,7 +199,7 @@ struct ImportCatalogue {
   // MARK: Names
 
   mutating func source(named name: String) -> Int {
-    let name = name.hasPrefix(Self.sourceBase) ? String(name.dropFirst(Self.sourceBase.utf8.count)) : name
+    let name = String(name.trimmingPrefix(SourceID.base))
     if let place = sourcePlaces[name] { return place }
     sources.append(name)
     sourcePlaces[name] = sources.count - 1
@@ -208,14 +218,9 @@ struct ImportCatalogue {
     return source(named: base)
   }
 
-  /// The prefix of a made-up base URL for a source that is named by a word instead of a URL. A reference whose target
-  /// is not in the cluster is stored as an absolute URL under this base, so that it cannot later match another source's
-  /// resource.
-  private static let sourceBase = "https://quartet.example/source/"
-
   /// The base URL of a source's resources.
   func base(of source: Int) -> String {
-    sources[source].hasPrefix("http") ? sources[source] : Self.sourceBase + sources[source]
+    sources[source].hasPrefix("http") ? sources[source] : SourceID.base + sources[source]
   }
 
   /// True if the source is named by a URL. Resources from such a source may keep their original ids, unless those are
@@ -228,8 +233,12 @@ struct ImportCatalogue {
     guard node.isPlaceholder, let bundle = node.bundle else {
       return SourceID(source: sources[node.source], type: node.type, id: node.id)
     }
-    return SourceID(
-      source: "bundle \(bundles[bundle].digest.short)", type: node.type,
+    return positionalID(of: node, in: bundle)
+  }
+
+  func positionalID(of node: ResourceNode, in bundle: Int) -> SourceID {
+    SourceID(
+      source: sender?.source ?? "bundle \(bundles[bundle].digest.short)", type: node.type,
       id: "\(bundles[bundle].digest) \(node.entry ?? 0)")
   }
 

@@ -40,13 +40,15 @@ struct ImportItem: Sendable {
   var isConditional: Bool
   /// For a patient who was matched to another source's record: the details to add to that record.
   var addition: AdditionalPatientDetails?
+  /// The number of identifiers that are indexed for a sender.
+  var identifierCount: Int = 0
 
   var reference: String { "\(type)/\(record)" }
 
   /// An estimate of the rows that storing this item reads or writes. It keeps a batch within
   /// ``QuartetBase/Limits/transactionOperationsMax``.
   var cost: Int {
-    let linking = link == nil ? 0 : 2
+    let linking = (link == nil ? 0 : 2) + identifierCount
     guard json != nil else { return linking + (addition == nil ? 0 : 2) }
     switch type {
     case "Patient": return 9 + linking

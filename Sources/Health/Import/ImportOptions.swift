@@ -9,6 +9,9 @@ public struct ImportOptions: Sendable {
   /// The source systems in which the inputs' ids are valid: one for all inputs, or one for each. If empty, a bundle's
   /// source is the server in its `fullUrl`s, and other inputs have none.
   public var sources: [String] = []
+  /// The caller of the FHIR server whose own ids the inputs use, as `SUPPLIER/KIND/NAME`, or `anonymous` in a cluster
+  /// without TLS. That caller can then update the resources. It needs an administrator, and excludes ``sources``.
+  public var caller: String?
   /// The nation for resources whose content does not determine one.
   public var nation: Nation?
   /// Whether a resource that differs from the stored one replaces it, or is refused.
@@ -32,10 +35,19 @@ public struct ImportOptions: Sendable {
   /// The options that must be unchanged for a run to resume from an earlier run's checkpoint.
   var fingerprint: String {
     "\(nation.map(\.description) ?? "-") \(replaces) \(isStrict) \(takesUnknownTypes) \(sources.joined(separator: ","))"
+      + (sender?.source ?? "")
+  }
+
+  /// The sender in whose name the import runs: ``caller``, or the one whose URL is the only source.
+  var sender: ResourceSender? {
+    if let caller { return ResourceSender(caller: caller) }
+    return sources.count == 1 ? ResourceSender(source: String(sources[0].trimmingPrefix(SourceID.base))) : nil
   }
 
   /// - Parameter place: the index of the input.
-  func source(of place: Int) -> String? { sources.count == 1 ? sources[0] : sources.isEmpty ? nil : sources[place] }
+  func source(of place: Int) -> String? {
+    sender?.source ?? (sources.count == 1 ? sources[0] : sources.isEmpty ? nil : sources[place])
+  }
 
   /// Whether a text can name a source: a URL, or a word that is neither a nation nor a resource type.
   public static func isSourceName(_ text: String) -> Bool {

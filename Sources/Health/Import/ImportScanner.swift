@@ -66,6 +66,7 @@ struct ImportScanner {
     validator = ResourceValidator(
       takesUnknownTypes: options.takesUnknownTypes, identifierSeverity: options.isStrict ? .error : .warning)
     homes = HomeNationDetector(nhs: options.nation == .wales ? .wales : .england)
+    catalogue.sender = options.sender
   }
 
   static var tooLong: String { "the resource is longer than \(ImportLimits.textBytesMax >> 20) MiB" }
@@ -127,10 +128,11 @@ struct ImportScanner {
   /// Adds the entries of a FHIR transaction as the only input. Their ids must be distinct, so that each gets its own
   /// node.
   /// - Parameter base: the server's base URL. Absolute references under it are treated as relative ones.
-  mutating func take(_ entries: [ImportEntry], from sourceName: String, base: String) -> [ReferenceContext] {
+  mutating func take(_ entries: [ImportEntry], from sender: ResourceSender, base: String) -> [ReferenceContext] {
+    catalogue.sender = sender
     catalogue.inputs = ["the request"]
     catalogue.bundles = [ImportCatalogue.Bundle()]
-    let map = InputResourceIndex(form: .bundle, number: 0, bundle: 0, source: catalogue.source(named: sourceName))
+    let map = InputResourceIndex(form: .bundle, number: 0, bundle: 0, source: catalogue.source(named: sender.source))
     _ = catalogue.source(ofBase: base, in: 0, given: map.source, isOfEntry: true)
     for entry in entries { _ = take(entry, map, 0) }
     return entries.map { catalogue.context(of: $0, map.source, 0, 0) }
@@ -322,6 +324,10 @@ struct ImportScanner {
         let reason = "this is R5, not R4 (4.0.1): only R5 has \(sign); export it as R4, or convert it"
         refusal = ImportRefusal(entry.place, entry.order, "r5", reason, path: entry.type)
       }
+    } else if let reason = entry.faultOfCondition(from: catalogue.sender) {
+      refusal = ImportRefusal(entry.place, entry.order, "condition", reason, path: "request")
+    } else if let reason = faultOfID(in: entry, map, bundle) {
+      refusal = ImportRefusal(entry.place, entry.order, "foreignID", reason, path: entry.type)
     } else {
       if !verdict.issues.isEmpty { warned.append(ImportRefusal(entry.place, entry.order, verdict.issues)) }
       if let gap = ListingGap(of: resource) {
@@ -346,20 +352,38 @@ struct ImportScanner {
     return place
   }
 
+  /// Returns why this import may not store a resource under the entry's id, or nil if it may.
+  private mutating func faultOfID(in entry: ImportEntry, _ map: InputResourceIndex, _ bundle: Int?) -> String? {
+    guard catalogue.sender == nil else {
+      guard ResourceID(entry.resource["id"]?.string ?? "")?.isMadeHere == true else { return nil }
+      return "the resource has an id that Quartet assigned, not the caller's own: leave it out, and amend it over FHIR"
+    }
+    let source: Int = catalogue.context(of: entry, map.source, map.number, bundle).source
+    return ResourceSender(source: catalogue.sources[source]).map {
+      "the id belongs to a caller: import it with --as \($0.caller)"
+    }
+  }
+
   private mutating func add(_ entry: ImportEntry, _ map: InputResourceIndex, _ bundle: Int?, isValid: Bool) -> Int {
+    var entry: ImportEntry = entry
+    let conditionalName: SourceID? = catalogue.sender.flatMap { try? entry.conditionalName(of: $0) }
+    if let conditionalName { entry.condition = String(conditionalName.id.dropFirst()) }
+    // Without a sender, the only conditional update is that of a patient by number, which needs no name of its own.
+    if catalogue.sender == nil, !entry.isConditionalCreate { entry.condition = nil }
     let (resource, type) = (entry.resource, entry.type)
     let context = catalogue.context(of: entry, map.source, map.number, bundle)
     // Conditional creates with the same condition mean the same resource.
     let isNamed = !entry.isPlaceholder || entry.condition != nil
     let id = entry.assignedID ?? id(of: entry)
     let isOwn = ResourceID(id)?.isMadeHere ?? false
-    let source = isOwn || entry.condition != nil ? 0 : entry.assignedID == nil ? context.source : map.source
+    let source = isOwn ? 0 : catalogue.sender != nil ? map.source : entry.condition != nil ? 0 : context.source
     var node = ImportCatalogue.ResourceNode(
       type: type, id: id, name: isNamed ? catalogue.name(type, id, of: source) : nil, source: source, input: map.number,
       line: entry.place.line, entry: entry.number, order: entry.order, bundle: bundle,
-      isPlaceholder: !isNamed, isConditional: entry.condition != nil,
+      isPlaceholder: !isNamed, isConditional: entry.isConditionalCreate,
       content: ReferenceScanner.mark(of: resource, isLinked: false),
       whole: ReferenceScanner.mark(of: resource, isLinked: true))
+    node.isEnteredInError = resource.isEnteredInError
     node.statedHome = homes.statedHome(of: resource)
     node.impliedHome = homes.impliedHome(of: resource)
     let mention = isValid ? PrescriptionItemInfo(resource) : nil
@@ -385,6 +409,13 @@ struct ImportScanner {
     if let bundle, let home = node.statedHome ?? node.impliedHome { catalogue.bundles[bundle].homes.insert(home) }
     if let mention { catalogue.mentions[place] = mention }
     registerAliases(place, entry, bundle)
+    if let sender = catalogue.sender {
+      catalogue.sendersSources.formUnion([map.source, context.source])
+      if entry.condition != nil { catalogue.conditions.updateValue(conditionalName, forKey: place) }
+      for name in sender.names(ofIdentifiersIn: resource) {
+        catalogue.setCondition(type, String(name.id.dropFirst()), to: place)
+      }
+    }
     return place
   }
 

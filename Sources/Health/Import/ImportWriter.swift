@@ -85,7 +85,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
             error.about.contains(item.reference) && error.about.contains { $0 != item.reference }
         }
         if item.isConditional, isKept { return }
-        if isKept { done.kept.insert(range.lowerBound) }
+        if isKept || error.code == .notOwner { done.kept.insert(range.lowerBound) }
         done.refusals[range.lowerBound] = ImportRefusal(
           item.place, item.order, error.code.name, error.message + Self.about(error), path: item.type)
         return
@@ -106,6 +106,9 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
       at: batch.nation, items.compactMap(\.json), replaces: batch.replaces, links: items.compactMap(\.link))
     let additions = items.compactMap(\.addition)
     if !additions.isEmpty { operation.additions = additions }
+    operation.senderImport = options.sender.map {
+      SenderImport($0, conditionalCreates: items.filter(\.isConditional).map(\.reference))
+    }
     var request = Request(requestID(range, of: batch), by: agent, at: clock(), deadline: options.timeout)
     request.isDivisible = true
     return try await options.retryingWhileUnavailable { () async throws(EncounterError) in

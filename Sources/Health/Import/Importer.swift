@@ -64,6 +64,8 @@ public struct Importer<Store: KeyValueStore> {
     clock: @escaping @Sendable () -> Instant,
     onRefusal: @escaping (ImportRefusal) -> Void = { _ in }, onProgress: @escaping (ImportReport) -> Void = { _ in }
   ) {
+    var agent: Agent = agent
+    if let sender = options.sender { agent.software = sender.name }
     writer = Writer(encounters: encounters, options: options, agent: agent, clock: clock)
     self.system = system
     self.options = options
@@ -76,6 +78,7 @@ public struct Importer<Store: KeyValueStore> {
   public mutating func run(_ inputs: [any ImportInput]) async throws(ImportError) {
     precondition(
       [0, 1, inputs.count].contains(options.sources.count), "give either one source for all inputs, or one for each")
+    try await authoriseCaller()
     var survey = ImportScanner(options, at: writer.clock(), report: report, onRefusal: onRefusal)
     for (place, input) in inputs.enumerated() {
       try survey.take(input, from: options.source(of: place))
@@ -121,6 +124,17 @@ public struct Importer<Store: KeyValueStore> {
     for note in try await finder.completeItems(writer) { warn(note.node, note.code, note.reason) }
     for (node, place, order) in survey.repeats { reportDuplicate(of: node, place, order) }
     onProgress(report)
+  }
+
+  private func authoriseCaller() async throws(ImportError) {
+    guard options.caller == nil || options.sender != nil && options.sources.isEmpty else {
+      throw .encounters(
+        EncounterError(.invalid, "give the caller as SUPPLIER/KIND/NAME or 'anonymous', and no sources"))
+    }
+    guard options.sender != nil else { return }
+    do { try await system.requireAdministrator(to: "import in a caller's name", timeout: options.timeout) } catch {
+      throw .encounters(error)
+    }
   }
 
   // MARK: Reporting
@@ -248,9 +262,11 @@ public struct Importer<Store: KeyValueStore> {
     var item = ImportItem(
       place: links.catalogue.place(of: place), order: node.order, position: trail.now.order, node: place,
       type: node.type,
-      record: record, json: nil, bytes: 0, digest: .zero, link: link(of: node, record),
+      record: record, json: nil, bytes: 0, digest: .zero,
+      link: links.catalogue.conditions[place] == nil ? link(of: node, record) : nil,
       isConditional: node.isConditional)
     let context = links.catalogue.context(of: entry, map.source, map.number, node.bundle)
+    item.identifierCount = options.sender?.names(ofIdentifiersIn: entry.resource).count ?? 0
     if node.isLinked {
       report.linked += 1
       if !node.isSettled {
@@ -261,7 +277,8 @@ public struct Importer<Store: KeyValueStore> {
     } else if node.isSettled {
       return report.store(node.type, at: nation)
     } else {
-      let linked: JSONValue = links.stored(entry.resource, as: record, context)
+      var linked: JSONValue = links.stored(entry.resource, as: record, context)
+      if options.sender != nil { linked = linked.withSendersTime(from: linked, now: writer.clock()) }
       let json: JSONValue = detachingArchivedParts(
         links.linkingAttachments(of: entry.resource, in: linked, context), of: item)
       let body = json.serialized()

@@ -122,36 +122,3 @@ struct InputReader {
     return waiting.popLast().map { JSONFragment(line: $0.line, entry: $0.index, bytes: $0.bytes) }
   }
 }
-
-/// A resource from an input, with the fields of its bundle entry, if it has one.
-struct ImportEntry {
-  var resource: JSONValue
-  var place: ImportPlace
-  /// The sequence number of the line or bundle entry that contains the resource, from 1.
-  var order: Int
-  /// The index of a bundle's entry.
-  var number: Int?
-  var fullURL: String?
-  var method: String?
-  /// `ifNoneExist` of a conditional create.
-  var condition: String?
-  /// If set, the id that the resource has in its source system. The import then uses it instead of taking the id from
-  /// the resource or its `fullUrl`.
-  var assignedID: String?
-
-  init(_ resource: JSONValue, _ place: ImportPlace, _ order: Int, entry: JSONValue? = nil, number: Int? = nil) {
-    self.resource = resource
-    self.place = place
-    self.order = order
-    self.number = number
-    fullURL = entry?["fullUrl"]?.string
-    method = entry?["request"]?["method"]?.string
-    condition = entry?["request"]?["ifNoneExist"]?.string
-  }
-
-  var type: String { resource["resourceType"]?.string ?? "" }
-
-  /// True if the resource's id is only valid within its bundle. In FHIR, the server assigns a new id to a resource that
-  /// is created with POST.
-  var isPlaceholder: Bool { assignedID == nil && (method == "POST" || fullURL != nil && resource["id"] == nil) }
-}

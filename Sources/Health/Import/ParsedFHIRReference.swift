@@ -58,6 +58,13 @@ package enum ParsedFHIRReference: Hashable {
     return (String(parts[0]), String(parts[1]))
   }
 
+  /// Returns the query of a condition that is given as `QUERY`, `TYPE?QUERY` or a full URL.
+  package static func query(in condition: String) -> String {
+    let start: Substring = condition.prefix { $0 != "?" }
+    return start.contains("=") || start.count == condition.count
+      ? condition : String(condition.dropFirst(start.count + 1))
+  }
+
   /// Decodes percent-encoding.
   static func plain(_ text: some StringProtocol) -> String {
     var bytes: [UInt8] = []

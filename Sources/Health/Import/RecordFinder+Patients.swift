@@ -123,7 +123,7 @@ extension RecordFinder {
   private mutating func link(_ node: Int, to other: CandidatePatient) {
     catalogue.nodes[node].record = other.record
     catalogue.nodes[node].holder = other.node
-    catalogue.nodes[node].isLinked = true
+    catalogue.nodes[node].isLinked = !isSendersUpdate(node, of: other.node)
     catalogue.nodes[node].isThere = true
     registerPatientNumbers(node)
   }

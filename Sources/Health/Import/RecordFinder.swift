@@ -44,8 +44,8 @@ struct RecordFinder<Store: KeyValueStore> {
   /// numbers.
   private var hidesNumbers = false
 
-  private static var partSize: Int { 100 }
-  private static var partsMax: Int { 64 }
+  static var partSize: Int { 100 }
+  static var partsMax: Int { 64 }
 
   init(_ encounters: EncounterStore<Store>, _ options: ImportOptions, _ catalogue: ImportCatalogue, at now: Instant) {
     self.now = now
@@ -67,7 +67,7 @@ struct RecordFinder<Store: KeyValueStore> {
       hidesNumbers = try await queryInChunks([()]) { (_) async throws(EncounterError) in
         [try await encounters.isEncrypted(timeout: timeout)]
       }.contains(true)
-      try await findNames()
+      if let sender = options.sender { try await findNames(of: sender, in: encounters) } else { try await findNames() }
     }
     try await findNumbers()
     let patients = catalogue.nodes.indices.filter { catalogue.nodes[$0].type == R4.Patient.type }
@@ -237,6 +237,8 @@ struct RecordFinder<Store: KeyValueStore> {
       let sightings: [EncounterStore<Store>.IDLookupResult] =
         if let namedRecords {
           part.map { .init(linked: [namedRecords[$0]]) }
+        } else if let sender = options.sender {
+          try await records(of: part, sentBy: sender).map { .init(linked: [$0]) }
         } else {
           try await sightings(of: part.map { sought(catalogue.nodes[$0]) })
         }
@@ -253,13 +255,17 @@ struct RecordFinder<Store: KeyValueStore> {
         known[node, default: []].append(CandidateRecord(record: record, stored: body, isMeant: isMeant))
       }
       let people = try await people(of: part.filter { recordOfSamePerson($0, known[$0] ?? []) == nil })
-      for (node, sighting) in zip(part, sightings) {
+      for (node, sighting) in zip(part, sightings) where catalogue.nodes[node].refusal == nil {
         let isMapped = sighting.linked.contains { $0 != nil }
         catalogue.nodes[node].isMapped = isMapped
         if catalogue.nodes[node].person != nil {
           try await decidePatient(node, known[node] ?? [], isMapped: isMapped, people[node] ?? [])
         } else {
           decide(node, known[node] ?? [], isMapped: isMapped)
+          // An archived resource keeps its id, which cannot be derived again if the sender wrote it over FHIR.
+          if options.sender != nil, isMapped, !catalogue.nodes[node].isThere {
+            catalogue.nodes[node].record = sighting.linked[0]
+          }
         }
       }
     }
@@ -317,7 +323,8 @@ struct RecordFinder<Store: KeyValueStore> {
     if let known = same ?? (isMapped ? known.first : nil) {
       catalogue.nodes[node].record = known.record
       catalogue.nodes[node].isThere = true
-      guard hasIdenticalContent(known) else { return }
+      // A sender may have updated its resource since the file was made, so only `--replace` may change it.
+      guard hasIdenticalContent(known), options.sender == nil || options.replaces else { return }
       catalogue.nodes[node].isMended =
         hasAbsolutePatientReference(known.stored.body) || canNowResolvePatient(node, known.stored.body)
         || known.record.isMadeHere && hasUnlinkedAttachment(known.stored.body)
@@ -344,6 +351,7 @@ struct RecordFinder<Store: KeyValueStore> {
   /// True if a stored resource has an attachment URL with the source's id, which this import may be able to resolve.
   private func hasUnlinkedAttachment(_ stored: JSONValue) -> Bool {
     stored.linkTargets.contains { $0.type == "Binary" && !$0.id.isMadeHere }
+      || ReferenceScanner.uris(in: stored).contains { $0.hasPrefix(SourceID.base) }
   }
 
   /// True if a stored resource gives its patient only by identifier, and this import can resolve that to a record.
@@ -453,9 +461,11 @@ struct RecordFinder<Store: KeyValueStore> {
     return one.isPlaceholder || one.source != 0
   }
 
-  /// True if the record's id is the resource's own id, or was generated from that id and its source.
+  /// True if the record's id is the resource's own id, or was generated from that id and its source. For a sender, its
+  /// mapping decides, and a conditional create never replaces its match.
   func isOwn(_ node: Int, _ record: ResourceID) -> Bool {
     let one = catalogue.nodes[node]
+    if options.sender != nil { return one.isSendersOwn && !one.isConditional }
     guard record.text != one.id, let home = record.home else { return record.text == one.id }
     let source = catalogue.sourceID(of: one)
     return record == ResourceID(home: home, source) || record == encounters.secrets.recordID(for: source, home: home)
@@ -468,7 +478,8 @@ struct RecordFinder<Store: KeyValueStore> {
     if self.home(of: node) == nil { homeless.append(node) }
     let one = catalogue.nodes[node]
     var own: Int?
-    if !mayBeRenamed(node) || isFree && !one.id.isBareNumber && (one.isPlaceholder || catalogue.keepsIDs(one.source)) {
+    let mayKeepID: Bool = options.sender == nil && (one.isPlaceholder || catalogue.keepsIDs(one.source))
+    if !mayBeRenamed(node) || isFree && !one.id.isBareNumber && mayKeepID {
       let name = catalogue.name(one.type, one.id, of: 0)
       let isTaken = catalogue.names[name].holders.values.contains {
         one.name == nil || catalogue.nodes[$0].name != one.name
@@ -488,7 +499,11 @@ struct RecordFinder<Store: KeyValueStore> {
       catalogue.nodes[node].record = catalogue.nodes[first].record
       return registerPatientNumbers(node)
     }
-    let source = catalogue.sourceID(of: one)
+    var source = catalogue.sourceID(of: one)
+    // An identifier can pass to another resource, so a sender's condition must not determine the id.
+    if catalogue.conditions[node] != nil, let bundle = one.bundle {
+      source = catalogue.positionalID(of: one, in: bundle)
+    }
     guard var id = own == nil ? ResourceID(home: home, source) : ResourceID(one.id, at: home) else {
       preconditionFailure("a validated resource has an invalid id")
     }
@@ -514,6 +529,8 @@ struct RecordFinder<Store: KeyValueStore> {
   /// The home nation of a new record; nil if it is unknown.
   func home(of node: Int) -> Nation? {
     let one = catalogue.nodes[node]
+    // A sender's id names one resource, even if bundles of several nations contain it.
+    if options.sender != nil, let home = one.name.flatMap({ catalogue.names[$0].holders.keys.first }) { return home }
     if let stated = one.statedHome { return stated }
     let targets = catalogue.targets(of: node)
     func home(_ role: ImportCatalogue.Reference.Role) -> Nation? {
@@ -522,6 +539,7 @@ struct RecordFinder<Store: KeyValueStore> {
       }
       return nil
     }
+    if options.sender != nil, let home = home(.encounter) { return home }
     if let home = home(.patient) ?? home(.described) ?? one.impliedHome ?? home(.encounter) { return home }
     if let home = one.bundle.flatMap({ catalogue.bundles[$0].home }) ?? home(.other) ?? home(.successor) { return home }
     return options.nation

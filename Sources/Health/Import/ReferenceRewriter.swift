@@ -15,9 +15,9 @@ struct ReferenceRewriter {
   /// True while a Patient is rewritten. Its links to a merged record keep pointing to that record, not to the survivor.
   private var isOfPatient = false
 
-  /// Whether to keep `/_history/N` on references that already use this cluster's ids. False for files, even exports,
-  /// because an import numbers versions afresh.
-  var keepsVersions = false
+  /// The server's base URL in a FHIR transaction, and nil for files. Only a transaction keeps `/_history/N` on references
+  /// that already use this cluster's ids, because an import numbers versions afresh.
+  var serverBase: String?
 
   init(_ catalogue: ImportCatalogue) { self.catalogue = catalogue }
 
@@ -62,6 +62,7 @@ struct ReferenceRewriter {
       guard let named = catalogue.reference(["reference": .string(url)], .other, context) else { continue }
       targets[url] = reference(to: catalogue.target(of: named, from: context.input))
       if targets[url] == nil, context.source != 0 {
+        if !catalogue.keepsIDs(context.source) { targets[url] = "\(catalogue.base(of: context.source))/\(url)" }
         note(
           "danglingReference", "an attachment's URL matches no Binary: import the Binary, and then this resource again")
       }
@@ -179,11 +180,16 @@ struct ReferenceRewriter {
     guard let reference = catalogue.reference(value, .other, context) else { return text }
     let target = catalogue.target(of: reference, from: context.input)
     if let found = self.reference(to: target) {
-      return keepsVersions && ParsedFHIRReference.withoutVersion(text) == found ? text : found
+      return serverBase != nil && ParsedFHIRReference.withoutVersion(text) == found ? text : found
     }
     // Make an unresolved reference absolute. If it stayed relative, it could later match another source's record.
-    guard case .relative(let type, let id) = ParsedFHIRReference(text), context.source != 0 else { return text }
-    return "\(catalogue.base(of: context.source))/\(type)/\(id)"
+    switch ParsedFHIRReference(text) {
+    case .relative(let type, let id) where context.source != 0:
+      return "\(catalogue.base(of: context.source))/\(type)/\(id)"
+    case .absolute(let base, let type, let id) where base == serverBase:
+      return "\(catalogue.base(of: context.given))/\(type)/\(id)"
+    default: return text
+    }
   }
 
   /// Resolves a reference that is written as a search, such as `Patient?identifier=SYSTEM|VALUE`. If a search by

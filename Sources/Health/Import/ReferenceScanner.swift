@@ -1,8 +1,8 @@
 import QuartetEncounters
-import QuartetJSON
+package import QuartetJSON
 
 /// Helpers that find the references in a resource and hash its content.
-enum ReferenceScanner {
+package enum ReferenceScanner {
   /// The fields that refer to a resource's patient.
   static let patientMembers = PatientReference.members
   static let encounterMembers = ["encounter", "context"]
@@ -35,7 +35,9 @@ enum ReferenceScanner {
   }
 
   /// The resource's relative attachment URLs, such as `Binary/1`. They use the source's ids, as references do.
-  static func attachments(in resource: JSONValue) -> [String] { uris(in: resource).filter { $0.hasPrefix("Binary/") } }
+  package static func attachments(in resource: JSONValue) -> [String] {
+    uris(in: resource).filter { $0.hasPrefix("Binary/") }
+  }
 
   /// A Patient's `replaces` and `replaced-by` links, which state that records were merged.
   private static func merges(in resource: JSONValue) -> [(role: ImportCatalogue.Reference.Role, value: JSONValue)] {

@@ -32,26 +32,28 @@ package struct TransactionPlanner<Store: KeyValueStore> {
 
     var survey: ImportScanner = ImportScanner(options, at: request.at, report: ImportReport()) { _ in }
     let given: [ImportEntry] = entries.indices.map(importEntry)
-    inputs = Array(zip(given.map(\.resource), survey.take(given, from: sender.source, base: base)))
+    inputs = Array(zip(given.map(\.resource), survey.take(given, from: sender, base: base)))
     var catalogue: ImportCatalogue = survey.end()
-    for (node, entry) in entries.enumerated() {
-      for name in sender.names(ofIdentifiersIn: entry.resource) {
-        catalogue.setCondition(entry.type, String(name.id.dropFirst()), to: node)
-      }
+    for node in entries.indices {
       for url in attachments(of: node) {
         _ = catalogue.reference(["reference": .string(url)], .other, inputs[node].context)
       }
     }
-    try await findReferenced(in: &catalogue, directory, timeout: options.timeout)
+    guard catalogue.names.count(where: { $0.node == nil }) <= ResourcesBySenderID.namesMax else {
+      throw ResourcesBySenderID.tooMany
+    }
     let order: [Int] = catalogue.setLevels()
     var finder: RecordFinder<Store> = RecordFinder(store, options, catalogue, at: request.at)
     finder.namedRecords = entries.map { $0.match?.record }
-    do { try await finder.find(in: order) } catch {
+    do {
+      try await finder.findNames(of: sender, in: directory)
+      try await finder.find(in: order)
+    } catch {
       guard case .encounters(let cause) = error else { throw EncounterError(.unavailable, "\(error)") }
       throw cause
     }
     links.catalogue = finder.end()
-    links.keepsVersions = true
+    links.serverBase = base
     try requireNoRefusal()
     // The finder takes an archived resource for a new one. Keep its id, so that it is not stored a second time.
     for (node, entry) in entries.enumerated() where entry.matchesArchived {
@@ -71,48 +73,6 @@ package struct TransactionPlanner<Store: KeyValueStore> {
     return entry
   }
 
-  /// Resolves references to resources outside the transaction. Ids that Quartet did not generate are looked up in this
-  /// sender's namespace, whatever base URL they have. This stops a sender from looking up another system's ids by using
-  /// that system's URL.
-  private func findReferenced(
-    in catalogue: inout ImportCatalogue, _ directory: EncounterStore<Store>, timeout: Interval
-  )
-    async throws(EncounterError)
-  {
-    let outside: [Int] = catalogue.names.indices.filter { catalogue.names[$0].node == nil }
-    guard outside.count <= ResourcesBySenderID.namesMax else { throw ResourcesBySenderID.tooMany }
-    let given: Int = catalogue.source(named: sender.source)
-    let sources: Set<Int> = Set(inputs.map(\.context.source) + [0, given])
-    var asked: [Int] = []
-    for place in outside where sources.contains(catalogue.names[place].source) {
-      if let id = ResourceID(catalogue.names[place].id), id.isMadeHere {
-        catalogue.setFound(place, .record(id))
-      } else {
-        asked.append(place)
-      }
-    }
-    let names: [SourceID] = asked.map { sender.name(catalogue.names[$0].type, id: catalogue.names[$0].id) }
-    let found: [ResourcesBySenderID] = try await directory.lookUp(
-      names, of: sender, needsAllNations: true, timeout: timeout)
-    for (place, lookup) in zip(asked, found) {
-      // The lookup also finds a resource whose Quartet id equals the referenced id (`isByStoreID`). Ignore such a match
-      // if the reference is under the sender's own base URL, because it then means an id in the sender's system. Also
-      // ignore it if it is the only match and the id is all digits: every supplier counts from 1, so it may be a
-      // coincidence.
-      let matches: [ResourcesBySenderID.Match] = lookup.matches.filter {
-        !$0.isByStoreID
-          || catalogue.names[place].source == given
-            && (!catalogue.names[place].id.isBareNumber || lookup.matches.count > 1)
-      }
-      guard let match = matches.first else { continue }
-      guard matches.count == 1 || catalogue.names[place].type != R4.Patient.type else {
-        throw EncounterError(
-          .conflict, "a reference matches several patients: refer to the patient by the id that this server assigned")
-      }
-      if matches.count == 1 { catalogue.setFound(place, .record(match.survivor)) }
-    }
-  }
-
   private func requireNoRefusal() throws(EncounterError) {
     for node in entries.indices {
       guard let issue = links.catalogue.refusal(of: node)?.issues.first, issue.code != ImportCatalogue.referredCode
@@ -128,6 +88,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
           (
             .anothersRecord,
             "the stored patient seems to be another person. If the stored number is wrong, use $correctNumber. "
+              + "Correct a name and a date of birth in two requests. "
               + "Otherwise send this patient under a new id, and use $mergePatients"
           )
         case "anotherPerson": (.anothersRecord, issue.reason)
@@ -254,22 +215,50 @@ package struct TransactionPlanner<Store: KeyValueStore> {
   /// resent staff and organisations, may be in another nation.
   private mutating func home() throws(EncounterError) -> Nation {
     let new: [Int] = entries.indices.filter { action(of: $0) == .create }
-    var homes: Set<Nation> = Set(new.compactMap { HomeNationDetector.taggedHome(of: entries[$0].resource) })
-    if homes.isEmpty { homes = Set(new.compactMap(home(ofNew:))) }
-    for node in entries.indices where action(of: node) == .replace && !entries[node].matchesArchived {
-      let match: ResourcesBySenderID.Match? = entries[node].match
-      if match?.isOwn == true, match?.json?.withSortedMembers == body(of: node).withSortedMembers { continue }
-      homes.insert(record(of: node).home ?? .england)
+    // For each nation, the first entry that must be written there.
+    var homes: [Nation: Int] = [:]
+    let isTagged: Bool = new.contains { HomeNationDetector.taggedHome(of: entries[$0].resource) != nil }
+    for node in new {
+      guard let home = isTagged ? HomeNationDetector.taggedHome(of: entries[node].resource) : home(ofNew: node) else {
+        continue
+      }
+      homes[home] = homes[home] ?? node
+    }
+    let replaced: [Int] = entries.indices.filter { action(of: $0) == .replace && !entries[$0].matchesArchived }
+    for node in replaced where !isUnchanged(node) {
+      let home: Nation = record(of: node).home ?? .england
+      homes[home] = homes[home] ?? node
     }
     guard homes.count <= 1 else {
-      let names: String = homes.map(\.description).sorted().joined(separator: " and ")
+      let names: String = homes.keys.map(\.description).sorted().joined(separator: " and ")
+      let examples: String = homes.map { "entry \($1) is for \($0)" }.sorted().joined(separator: ", ")
       throw EncounterError(
         .invalid,
         "the transaction would write in \(names), but a transaction is atomic only within one nation: "
-          + "send a separate one for each nation",
+          + "send a separate one for each nation (\(examples))",
         path: "Bundle.entry")
     }
-    return homes.first ?? record(of: 0).home ?? .england
+    if let home = homes.keys.first { return home }
+    // No content changes, so prefer a nation in which an entry gains a newer time or a resolved reference.
+    let refreshed: [Int] = replaced.filter {
+      entries[$0].match?.json?.withSortedMembers != body(of: $0).withSortedMembers
+    }
+    let personal: Int? = refreshed.first { PatientReference(in: entries[$0].resource) != nil }
+    return record(of: personal ?? refreshed.first ?? 0).home ?? .england
+  }
+
+  /// Returns true if the entry has the content that is stored. For a resource that is about no patient, that includes a
+  /// reference whose target has arrived only since.
+  private mutating func isUnchanged(_ node: Int) -> Bool {
+    guard let match = entries[node].match, let stored = match.json else { return false }
+    guard entries[node].type != R4.Patient.type, PatientReference(in: stored) == nil else {
+      return match.isOwn && stored.hasSameContent(as: body(of: node))
+    }
+    var targets: [String: String] = [:]
+    for text in stored.references where text.hasPrefix(SourceID.base) {
+      targets[text] = links.text(for: ["reference": .string(text)], text, inputs[node].context)
+    }
+    return stored.replacingReferences(targets).hasSameContent(as: body(of: node))
   }
 
   /// The nation that a new resource must be stored in, or nil if it can go wherever the other entries go.

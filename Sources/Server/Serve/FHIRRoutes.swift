@@ -14,6 +14,8 @@ extension RequestContext {
     "Flag": [AmendEncounter.name], "Location": [AmendEncounter.name],
   ]
 
+  private static let versionConditions: [String] = ["If-Match", "If-None-Match"]
+
   private var isGet: Bool { request.method == .get || request.method == .head }
 
   /// Answers a path below `/fhir/R4`.
@@ -57,7 +59,8 @@ extension RequestContext {
   }
 
   private func answer(bundle: JSONValue) async throws -> HTTPResponse {
-    let entries = try Self.entries(of: bundle)
+    try request.requireNoConditions()
+    let entries = try entries(of: bundle)
     switch bundle["type"]?.string {
     case "transaction": return try await writing(needsID: false) { try await $0.transaction(entries) }
     case "batch": return try await BatchBundleHandler(call: self).answer(entries)
@@ -73,19 +76,34 @@ extension RequestContext {
     guard isWritten, request.method == .post || request.method == .put && request.query != nil else {
       throw needsOperation(type, allow: isWritten ? "GET, POST" : "GET")
     }
+    try request.requireNoConditions(besides: request.method == .put ? Self.versionConditions : ["If-None-Exist"])
     return try await writing(needsID: false) { try await $0.write(PlainWrite(body(type), id: nil, in: request)) }
   }
 
   private func answer(_ type: String, _ id: ResourceID) async throws -> HTTPResponse {
     try requireNoQuery()
+    if !isGet { try request.requireNoConditions(besides: Self.versionConditions) }
     let isUpdated = !PlainWriteRules.unwritableTypes.contains(type)
     let isDeleted = type == R4.Encounter.type
     switch request.method {
-    case .get, .head: return applyingIfNoneMatch(try await reading { try await $0.read(type, storedID(type, id)) })
+    case .get, .head: return try await read(type, id)
     case .put where isUpdated: return try await writing(needsID: false) { try await update(type, id, by: $0) }
     case .delete where isDeleted: return try await writing(needsID: false) { try await $0.delete(encounter: id) }
     default: throw needsOperation(type, allow: "GET" + (isUpdated ? ", PUT" : "") + (isDeleted ? ", DELETE" : ""))
     }
+  }
+
+  /// Reads a resource. The answer is 304 only if the version number stands for all of it.
+  private func read(_ type: String, _ id: ResourceID) async throws -> HTTPResponse {
+    var isVariant: Bool = false
+    var response: HTTPResponse = try await reading { reader in
+      let answer: FHIRReader.ReadResponse = try await reader.read(type, storedID(type, id))
+      isVariant = answer.isVariant
+      return answer
+    }
+    guard isVariant || response.headers["x-stale-age-ms"] != nil else { return applyingIfNoneMatch(response) }
+    response.markAsVariant()
+    return response
   }
 
   /// Runs a PUT. Some resource types, such as Task, are meant to be written through FHIR operations. If a PUT of such a
@@ -183,6 +201,7 @@ extension RequestContext {
       throw Problem.notAllowed("\(name) changes data, so it accepts only POST", allow: "POST")
     }
     try requireNoQuery()
+    try request.requireNoConditions(besides: id == nil ? [] : Self.versionConditions)
     return try await writing(needsID: true) { try await operation.run(on: id, by: $0) }
   }
 }

@@ -33,7 +33,11 @@ struct RequestContext: Sendable {
   }
 
   func requireNoQuery() throws(Problem) {
-    if let item = try query().first(where: { !$0.value.isEmpty }), !request.isLenient {
+    // Lenient handling never covers a write's condition.
+    let isWrite: Bool = request.method != .get && request.method != .head
+    if let item = try query().first(where: {
+      !$0.value.isEmpty && (!request.isLenient || isWrite && $0.name == "identifier")
+    }) {
       throw .notServed("the parameter \(Problem.naming(item.name)) is not supported here: leave it out")
     }
   }

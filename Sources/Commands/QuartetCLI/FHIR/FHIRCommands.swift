@@ -15,7 +15,7 @@ enum FHIRCommands {
       .init("quartet fhir import day.ndjson", "Report invalid resources and import the rest."),
       .init("quartet fhir export --out all.ndjson", "One resource per line, as stored."),
     ],
-    children: [importSpec, exportSpec])
+    children: [importSpec, AdoptCommand.command.spec, exportSpec])
 
   private static let importSpec = CommandSpec(
     "import", "Import bundles, single resources or NDJSON files",
@@ -33,6 +33,9 @@ enum FHIRCommands {
       resource keeps its id, but is refused if that id might belong to another supplier's resource. The id of a bundle \
       entry with the method POST is only a placeholder within that bundle. Quartet's own ids are kept, so that an \
       export can be imported again.
+
+      If the system will also write to the FHIR server, use --as instead of --source. The ids and identifiers are then \
+      that caller's own, so its writes and these imports update the same resources.
 
       A patient with a known NHS, CHI or H&C number is matched to that record, unless date of birth, given name, \
       gender or birth order contradict it. Then the patient is refused with the reasons, and so is what refers to the \
@@ -57,6 +60,7 @@ enum FHIRCommands {
       OptionSpec(
         "--source", "NAME[,NAME…]",
         "The source of the ids: a name of your choice or the address of a server. One for all files, or one for each."),
+      AdoptCommand.callerOption,
       OptionSpec("--nation", "NATION", "The nation for resources with no known home.", .nation),
       OptionSpec("--replace", nil, "Update previously imported resources that differ."),
       OptionSpec(
@@ -70,6 +74,7 @@ enum FHIRCommands {
       .init("quartet fhir import day.ndjson", "Import a file that 'quartet generate' wrote."),
       .init("quartet fhir import a/*.ndjson --source supplier-a", "All files of one supplier."),
       .init("quartet fhir import a.ndjson b.ndjson --source a,b", "Files of two suppliers."),
+      .init("quartet fhir import history.ndjson --as b/service/feed", "A history that this caller will update over FHIR."),
       .init("quartet fhir import - --json < bundle.json", "The report as JSON."),
     ],
     action: .asynchronous { try await runImport($0) })
@@ -119,6 +124,10 @@ enum FHIRCommands {
     options.isFromStart = invocation.has("--from-start")
     options.inFlightMax = try invocation.integer("--in-flight", in: 1...512) ?? options.inFlightMax
     options.timeout = try invocation.interval("--timeout") ?? options.timeout
+    if let caller = invocation.text("--as") {
+      guard options.sources.isEmpty else { throw CommandFailure.usage("give either --as or --source") }
+      options.caller = try await invocation.sender(named: caller).caller
+    }
     let chosen = options
     let keys = try IndexKeyFile(invocation)
     let files = words.map { ImportFile($0) }

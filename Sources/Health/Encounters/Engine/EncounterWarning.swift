@@ -61,6 +61,10 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let factsLeftOut = Code("facts-left-out")
     /// An imported version or a fact on a paper form was skipped, because the stored one is newer.
     public static let olderVersion = Code("older-version")
+    /// A sender's new version of a patient omits an NHS, CHI or H&C number, which stays in the record.
+    public static let numberKept = Code("number-kept")
+    /// A sender's new resource seems to duplicate one that was imported with the same id, under a source's name.
+    public static let importedBefore = Code("imported-before")
     /// According to imported data, the prescription item has already been dispensed.
     public static let givenOutBefore = Code("given-out-before")
     /// The operation skipped a related resource because it is corrupt.

@@ -73,8 +73,9 @@ struct Performance<Work: EncounterOperation>: Sendable {
   init(_ work: Work, as request: Request, home: Nation, secrets: IndexKeys, recent: RecentRows?) {
     self.work = work
     self.recent = recent
-    arguments = ArgumentDigest.of(work)
-    sortedArguments = request.ignoresMemberOrder ? String("\(ArgumentDigest.of(work, sorting: true))".prefix(16)) : nil
+    let sent = SentArguments(work, as: request)
+    arguments = sent.digest
+    sortedArguments = sent.sorted
     recordKey = Keys.request(request.id)
     isReconciling = work is any Reconciling
     // Without a transaction, nothing would reveal an earlier try's record or an outdated row.
@@ -227,6 +228,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
     if isReconciling, view.staged.isEmpty { return .unchanged(result) }
     view.warnings += advice.warnings(about: view.patient)
     let writes = try view.writeStaged()
+    try view.linkIdentifiersOfOperation()
     let sealed = try seal(&view)
     var record = RequestRecord(
       request: view.request.id, operation: Work.name, arguments: arguments, result: result.recorded, writes: writes,

@@ -25,6 +25,10 @@ public struct Request: Hashable, Sendable {
   package var isDivisible = false
   /// Whether a repeat may have the members of its resources in another order, as it may over HTTP.
   package var ignoresMemberOrder = false
+  /// Set if a server has resolved the references in the operation's arguments. See ``SentArguments``.
+  package var sentArguments: SentArguments?
+  /// The identifiers that a sender gave to a patient or encounter in this operation, so that they are indexed.
+  package var ownIdentifiers: Set<SourceID> = []
   /// Whether it runs although a restore has undone it. Only the steps that tidy up a request over a border do.
   var replacesUndone = false
   /// Whether a ``Reducible`` operation leaves out what it can do without.
@@ -58,6 +62,8 @@ public struct Request: Hashable, Sendable {
     step.id = Identifier(high: digest.word0 | 1, low: digest.word1)
     step.expectedVersion = nil
     step.isMinimal = false
+    step.sentArguments = nil
+    step.ownIdentifiers = []
     return step
   }
 }

@@ -95,6 +95,8 @@ package enum Keys {
   /// Which record a source means by an id of its own; in the keyspace of the record.
   static func record(of idCode: String, _ sourceCode: String) -> Key { Key("un/pid/\(idCode)/\(sourceCode)") }
   static func records(of idCode: String) -> KeyRange { KeyRange(prefix: Key("un/pid/\(idCode)/")) }
+  /// The claims on patients' numbers, and the mappings of all sources' ids.
+  package static let numbersAndSourceIDs = KeyRange(prefix: Key("un/pid/"))
   /// Which resource stands for a prescription; in the keyspace of its registry.
   static func claim(ofPrescription code: String) -> Key { Key("un/rx/\(code)") }
   /// Says that `owner` must not rely on a claim: it was released. In the keyspace of the owner.

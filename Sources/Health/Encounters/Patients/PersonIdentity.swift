@@ -29,6 +29,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
     var family: String?
     /// The given names, split into words.
     var words: [String]
+    /// True for a name with `use: temp`, such as "Unknown Female", which stands in until the real one is known.
+    var isTemporary: Bool
 
     /// Words that do not identify anybody on their own. Newborns are recorded under names like "Twin One" or "Baby
     /// Girl".
@@ -58,7 +60,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
       let words = (SpelledDemographics.untitled(all).first ?? all).split(whereSeparator: \.isWhitespace)
       return NormalisedName(
         given: Self.plain(given.first), allGiven: Self.plain(all), family: Self.plain(name["family"]?.string),
-        words: words.map { NameNormaliser.plain(String($0)) }.filter { !$0.isEmpty })
+        words: words.map { NameNormaliser.plain(String($0)) }.filter { !$0.isEmpty },
+        isTemporary: name["use"] == "temp")
     }.filter { $0.given != nil || $0.family != nil }
     namesInText = (patient?.names ?? []).prefix(16).filter { $0["given"] == nil }.compactMap { Self.name(inText: $0) }
     let date = json["birthDate"]?.string
@@ -79,7 +82,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
       .map { NameNormaliser.plain(String($0)) }.filter { !$0.isEmpty }
     let words = all.filter { $0 != plain(name["family"]?.string) }
     guard all.count > 1, let given = words.first, !all.contains("unknown") else { return nil }
-    return NormalisedName(given: given, allGiven: words.joined(), family: nil, words: words)
+    return NormalisedName(
+      given: given, allGiven: words.joined(), family: nil, words: words, isTemporary: name["use"] == "temp")
   }
 
   private static func plain(_ name: String?) -> String? {
@@ -115,8 +119,15 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
   /// Returns the reason why this cannot be a later version of `earlier`, or nil if it can. A new version may correct
   /// either the name or the date of birth, if the remaining details still identify the person. If `earlier` has no
-  /// identifying details, any are accepted.
+  /// identifying details, any are accepted. A temporary name in `earlier` may confirm the person, but contradicts nothing.
   public func difference(from earlier: PersonIdentity) -> Difference? {
+    guard difference(fromAllDetailsOf: earlier) != nil else { return nil }
+    var permanent: PersonIdentity = earlier
+    permanent.names.removeAll(where: \.isTemporary)
+    return difference(fromAllDetailsOf: permanent)
+  }
+
+  private func difference(fromAllDetailsOf earlier: PersonIdentity) -> Difference? {
     guard earlier.isKnown else { return nil }
     // Treat the numbers as matching if this version lists the earlier number as old: the patient has been given a new
     // one.
@@ -186,16 +197,25 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
   /// Returns the details in which the two records contradict each other. Given name, gender and birth order are
   /// compared to distinguish twins, who share a date of birth and a family name, and sometimes by mistake a number.
+  /// - Parameter other: the earlier record. If it has only temporary names, they do not contradict a real one.
   package func contradictions(with other: PersonIdentity) -> [ConflictingDetail] {
     var found: [ConflictingDetail] = []
     if agreesInBirthDate(with: other) == false { found.append(.birthDate) }
-    let mine = names.filter { $0.given != nil } + namesInText
-    let theirs = other.names.filter { $0.given != nil } + other.namesInText
-    let agrees = mine.contains { name in theirs.contains { name.hasGivenName(of: $0) || $0.hasGivenName(of: name) } }
-    if !mine.isEmpty, !theirs.isEmpty, !agrees { found.append(.givenName) }
+    let replacesTemporaryName: Bool =
+      other.givenNames.allSatisfy(\.isTemporary) && !givenNames.allSatisfy(\.isTemporary)
+    if differsInGivenName(from: other), !replacesTemporaryName { found.append(.givenName) }
     if let isFemale, let theirs = other.isFemale, isFemale != theirs { found.append(.gender) }
     if let birthOrder, let theirs = other.birthOrder, birthOrder != theirs { found.append(.birthOrder) }
     return found
+  }
+
+  private var givenNames: [NormalisedName] { names.filter { $0.given != nil } + namesInText }
+
+  private func differsInGivenName(from other: PersonIdentity) -> Bool {
+    let mine: [NormalisedName] = givenNames
+    let theirs: [NormalisedName] = other.givenNames
+    let agrees = mine.contains { name in theirs.contains { name.hasGivenName(of: $0) || $0.hasGivenName(of: name) } }
+    return !mine.isEmpty && !theirs.isEmpty && !agrees
   }
 
   /// Adds the details of a record that was merged into this one, because the surviving record may hold nothing but a
@@ -233,7 +253,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   /// known and match.
   func canDescribe(_ patient: PersonIdentity) -> Bool {
     guard isKnown else { return true }
-    let wrong = contradictions(with: patient).count
+    let wrong = patient.contradictions(with: self).count
     if let agrees = agreesInNumber(with: patient) { return agrees && wrong <= 1 }
     return wrong == 0 && (numbers.isEmpty || agreesInBirthDate(with: patient) == true)
   }
@@ -249,8 +269,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   package func obstacle(toReplacing earlier: PersonIdentity) -> String? {
     if let difference = difference(from: earlier) { return difference.description }
     // Either the given name or the birth order may be corrected. If both differ, treat this as a twin's record.
-    let found = contradictions(with: earlier)
-    return found.contains(.givenName) && found.contains(.birthOrder) ? "a different given name and birth order" : nil
+    let isTwin: Bool = differsInGivenName(from: earlier) && contradictions(with: earlier).contains(.birthOrder)
+    return isTwin ? "a different given name and birth order" : nil
   }
 }
 

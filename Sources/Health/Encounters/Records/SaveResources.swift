@@ -9,6 +9,8 @@ package struct SaveResources: EncounterOperation {
   /// The resource types of findings. Quartet enforces no status life cycle for them, so they can be stored as sent.
   package static let findingTypes: [String] = ["Observation", "Condition", "Procedure", R4.AllergyIntolerance.type]
   package static let types: [String] = [R4.Patient.type, R4.Encounter.type] + findingTypes
+  /// The types that a relative reference may name only if the resource is stored.
+  package static let requiredTargets: [String] = types + ["Medication"]
   /// The error for a transaction about several patients, which must go through ``ReceiveResources`` instead.
   package static let severalPatients: EncounterError = .invalid(
     "Bundle.entry.subject", "the transaction is about several patients")

@@ -22,6 +22,8 @@ public struct StoreResources: EncounterOperation {
   /// Set by ``ReceiveResources``, which does its own checks that the sender may replace a resource and that its patient
   /// is unchanged.
   var sender: ResourceSender?
+  /// Set if the import is made in a sender's name.
+  package var senderImport: SenderImport?
 
   typealias Item = (type: String, id: ResourceID, json: JSONValue)
 
@@ -67,6 +69,7 @@ public struct StoreResources: EncounterOperation {
           })
     }
     if replaces { try prefetchRequestRecords(&view, of: items) }
+    if let senderImport { return Written(try senderImport.store(items, of: self, &view)) }
     return Written(try store(items, &view))
   }
 
@@ -270,7 +273,8 @@ public struct StoreResources: EncounterOperation {
             .duplicate,
             (replaces
               ? "the resource was created or changed in Quartet itself, so an import cannot replace it"
-              : "a different resource is already stored under this id")
+              : "a different resource is already stored under this id"
+                + (sender == nil ? "" : ": add --replace to update it"))
               + adviceOnStopping(before.body, by: json),
             about: ["\(type)/\(id)"]))
       }

@@ -137,7 +137,7 @@ struct LocalReference: Hashable {
 
   /// Staff, organisations, devices and the like are kept by other systems, and no desk could store them here first.
   /// A medicine must exist all the same, because nobody could dispense an item without it.
-  var mustExist: Bool { id.isMadeHere || SaveResources.types.contains(type) || type == "Medication" }
+  var mustExist: Bool { id.isMadeHere || SaveResources.requiredTargets.contains(type) }
 }
 
 /// A code of some system, as the caller chooses it.

@@ -1,6 +1,6 @@
 import QuartetBase
 import QuartetIdentifiers
-import QuartetJSON
+package import QuartetJSON
 
 /// The validation that ``ReceiveResources`` applies to each resource.
 extension DecisionView {
@@ -11,15 +11,19 @@ extension DecisionView {
   {
     var json: JSONValue = entry.json
     if var patient = R4.Patient(json: json), let earlier = R4.Patient(json: before) {
-      try require(
-        patient.isActive == earlier.isActive, "Patient.active", "'active' cannot be changed: use $mergePatients")
       // Keep stored alerts even if the sender denies them. Many systems send `deceasedBoolean: false` by default, and
       // the alert may have come from another source.
       for alert in patient.takeAlerts(from: earlier) {
         let text: String = "the alert '\(alert)' was kept. To remove it, \(ReceiveResources.amendingAdvice)"
         warnings.append(EncounterWarning(.alertChanged, text, about: [entry.reference]))
       }
+      let sentNumbers: Int = patient.numbers.count
       patient.keepNumbers(of: earlier)
+      if patient.numbers.count > sentNumbers {
+        let text: String =
+          "an NHS, CHI or H&C number that this version omits was kept. If it is wrong, \(ReceiveResources.amendingAdvice)"
+        warnings.append(EncounterWarning(.numberKept, text, about: [entry.reference]))
+      }
       json = patient.json
     }
     let ownExtensions: [JSONValue] = before.elements("extension").filter(\.isQuartetExtension)
@@ -177,12 +181,28 @@ extension R4.Patient {
 extension JSONValue {
   fileprivate var isQuartetExtension: Bool { self["url"]?.string?.hasPrefix(Vocabulary.extensionBase) == true }
 
-  /// Compares two versions, ignoring `meta.lastUpdated`, Quartet's own extensions and the order of fields.
-  func hasSameContent(as other: JSONValue) -> Bool {
+  /// Returns the resource with the `meta.lastUpdated` of `sent`, and without a version number.
+  ///
+  /// A sender's time is kept so that an older copy that arrives late cannot overwrite a newer one. A time in the future
+  /// is dropped, because it would block all updates until then.
+  package func withSendersTime(from sent: JSONValue, now: Instant) -> JSONValue {
+    let updated: JSONValue? = sent["meta"]?["lastUpdated"]
+    let isPast: Bool = updated?.instant.map { $0.seconds(since: now) < Request.aheadMax } == true
+    var meta: JSONValue = self["meta"] ?? [:]
+    meta.setMember("versionId", to: nil)
+    meta.setMember("lastUpdated", to: isPast ? updated : Optional.none)
+    var resource: JSONValue = self
+    resource.setMember("meta", to: meta == [:] ? Optional.none : meta)
+    return resource
+  }
+
+  /// Compares two versions, ignoring their time and version number, Quartet's own extensions and the order of fields.
+  package func hasSameContent(as other: JSONValue) -> Bool {
     let contents: [JSONValue] = [self, other].map { resource in
       var content: JSONValue = resource
       var meta: JSONValue = resource["meta"] ?? [:]
       meta.setMember("lastUpdated", to: nil)
+      meta.setMember("versionId", to: nil)
       content.setMember("meta", to: meta)
       content.setMember("extension", to: .array(resource.elements("extension").filter { !$0.isQuartetExtension }))
       return content.withSortedMembers

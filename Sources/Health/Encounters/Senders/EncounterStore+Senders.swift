@@ -10,11 +10,16 @@ package struct ResourcesBySenderID: Sendable {
     /// The same as `record`, or the surviving patient record if that one was merged.
     package var survivor: ResourceID
     /// False for a patient who had a record before the sender referred to them. See ``SenderIDMappingRow/Target/isOwn``.
-    package let isOwn: Bool
+    package fileprivate(set) var isOwn: Bool
     /// True if the match is by Quartet's own id, which all callers share, rather than by an id of the sender's.
     package let isByStoreID: Bool
     /// The resource, or nil if it is archived or its row is corrupt.
     package var json: JSONValue?
+    /// True if the match is by an identifier that the sender gave in an operation or an amendment.
+    fileprivate var isFromOperation: Bool = false
+
+    /// True if the resource is stored under the sender's own id, because an import kept that id.
+    package var hasSendersID: Bool { isOwn && !record.isMadeHere }
 
     package init(_ record: ResourceID, isOwn: Bool = false, isByStoreID: Bool = false) {
       self.record = record
@@ -27,13 +32,18 @@ package struct ResourcesBySenderID: Sendable {
   /// The maximum number of ids and identifiers that one request may refer to. Each needs reads in all nations.
   package static let namesMax: Int = 512
   package static let tooMany: EncounterError = EncounterError(
-    .tooMuch, "a transaction may refer to at most \(namesMax) different resources: split the transaction")
+    .tooMuch, "a transaction may refer to at most \(namesMax) different resources")
 
   /// The matching resources. If there are several, the id or identifier is ambiguous.
   package var matches: [Match] = []
   /// Every resource that the sender's id or identifier was mapped to at the time of the lookup. The write that follows
   /// reads the mapping again: a resource that is not in this set was created by a concurrent request.
   package var seen: Set<ResourceID> = []
+
+  /// What a search by the identifier returns. Unlike ``matches``, it has operations' resources beside the sender's own.
+  package var searchResults: [Match] = []
+  /// True if so many resources have the identifier that the index may have dropped the oldest.
+  package var isTruncated: Bool = false
 
   package init() {}
 }
@@ -50,8 +60,9 @@ extension EncounterStore {
     guard !names.isEmpty else { return [] }
     let ids: [ResourceID?] = names.map { ResourceID($0.id) }
     let links: [Key] = names.map { secrets.key(of: $0) }
+    let operationLinks: [Key?] = names.map { $0.inOperation.map { secrets.key(of: $0) } }
     let heads: [Key?] = zip(names, ids).map { name, id in id.map { Keys.head(name.type, $0) } }
-    let keys: [Key] = Array(Set(links + heads.compactMap(\.self)))
+    let keys: [Key] = Array(Set(links + (heads + operationLinks).compactMap(\.self)))
     let answers: Answers<[KeyValue?]> = try await inEachNation { (nation) async throws(QuartetError) in
       try await Self.lastKnown(keys, in: watchedStore(of: nation), timeout)
     }
@@ -62,9 +73,9 @@ extension EncounterStore {
         if let head = heads[place], rows[head] != nil, let record = ResourceID(names[place].id, at: nation) {
           found[place].matches.append(.init(record, isByStoreID: true))
         }
-        for target in try SenderIDMappingRow(rows[links[place]]?.value?.bytes).targets {
-          found[place].seen.insert(target.record)
-          found[place].matches.append(.init(target.record, isOwn: target.isOwn))
+        found[place].add(try SenderIDMappingRow(rows[links[place]]?.value?.bytes), isFromOperation: false)
+        if let key = operationLinks[place] {
+          found[place].add(try SenderIDMappingRow(rows[key]?.value?.bytes), isFromOperation: true)
         }
       }
     }
@@ -95,19 +106,32 @@ extension EncounterStore {
 }
 
 extension ResourcesBySenderID {
+  fileprivate mutating func add(_ row: SenderIDMappingRow, isFromOperation: Bool) {
+    if row.targets.count == SenderIDMappingRow.targetsMax { isTruncated = true }
+    for target in row.targets {
+      var match: Match = Match(target.record, isOwn: target.isOwn)
+      match.isFromOperation = isFromOperation
+      matches.append(match)
+      seen.insert(target.record)
+    }
+  }
+
   fileprivate mutating func keepCurrentMatches(of name: SourceID, _ sender: ResourceSender) {
     var kept: [Match] = []
-    for match in matches {
+    for var match in matches.filter({ !$0.isFromOperation }) + matches.filter(\.isFromOperation) {
       if name.isIdentifier, match.isOwn, let json = match.json, !sender.names(ofIdentifiersIn: json).contains(name) {
         continue
       }
+      if match.isFromOperation { match.isOwn = false }
       if let same = kept.firstIndex(where: { $0.survivor == match.survivor && $0.survivor.home == match.survivor.home })
       {
-        if match.record == match.survivor { kept[same] = match }
+        if match.record == match.survivor, match.isFromOperation == kept[same].isFromOperation { kept[same] = match }
       } else {
         kept.append(match)
       }
     }
+    searchResults = kept.filter { $0.json?.isEnteredInError != true }
+    if searchResults.contains(where: { !$0.isFromOperation }) { kept.removeAll(where: \.isFromOperation) }
     // Prefer resources that are neither inactive nor entered in error, so that withdrawing a duplicate makes its
     // identifier unambiguous again.
     let inUse: [Match] = kept.filter { $0.json?.isEnteredInError != true && $0.json?["active"] != false }

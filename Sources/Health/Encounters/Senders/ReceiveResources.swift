@@ -190,31 +190,12 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     guard let before = try view.stored(entry.type, entry.record) else {
       throw .refused(.notFound(entry.type, entry.record))
     }
-    let isAmendable: Bool = ([R4.Patient.type] + SaveResources.findingTypes).contains(entry.type)
-    let advice: String = "omit this entry, or " + (isAmendable ? Self.amendingAdvice : "use a FHIR $operation")
-    let cause: String
-    switch try view.ownership(of: entry.type, entry.record, before.head, by: sender) {
-    case .replaceable: return try view.version(received: entry, after: before.body)
-    // Keep the stored patient and only warn, so that somebody else's correction of the record does not block the rest
-    // of the transaction.
-    case _ where entry.type == R4.Patient.type && entry.expectedVersion == nil:
-      view.warnings.append(.patientKept(entry.record))
-      return Optional.none
-    case .changed(let sent?) where entry.expectedVersion == nil && sent.hasSameContent(as: entry.json):
-      let text: String =
-        "this version was skipped, because it was sent before, "
-        + "and storing it again would undo a later change to the resource"
-      view.warnings.append(EncounterWarning(.olderVersion, text, about: [entry.reference]))
-      return Optional.none
-    case .changed: cause = "an operation or another caller has changed it: \(advice)"
-    case .foreign: cause = "it was not originally sent by this caller: \(advice)"
-    case .call:
-      cause =
-        "it was created by POST, so Quartet manages it as a call: end the call with $closeEncounter. "
-        + "To manage an encounter yourself, create it with PUT"
+    let json: JSONValue? = try view.replacement(of: before, by: entry, from: sender)
+    if let patient = json.flatMap({ R4.Patient(json: $0) }), let earlier = R4.Patient(json: before.body) {
+      try view.require(
+        patient.isActive == earlier.isActive, "Patient.active", "'active' cannot be changed: use $mergePatients")
     }
-    throw .refused(
-      EncounterError(.notOwner, "the resource was not replaced, because \(cause)", about: [entry.reference]))
+    return json
   }
 }
 

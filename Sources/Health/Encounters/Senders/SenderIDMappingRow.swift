@@ -16,15 +16,29 @@ struct SenderIDMappingRow: Hashable {
   /// The maximum number of resources that a row lists for one identifier. Two would be enough to show that the
   /// identifier is ambiguous. The row lists more, so that the valid resource can still be found after its duplicates
   /// have been deactivated or marked as entered in error.
-  fileprivate static let targetsMax: Int = 8
+  static let targetsMax: Int = 8
   fileprivate static let namesMax: Int = 32
 
   var targets: [MappedResource] = []
+  /// The import's source, if an adoption wrote the row last.
+  var adoptedSource: String?
+
+  init(targets: [MappedResource], adoptedSource: String? = nil) {
+    self.targets = targets
+    self.adoptedSource = adoptedSource
+  }
 
   /// - Parameter bytes: nil if there is no row yet.
   init(_ bytes: [UInt8]?) throws(EncounterError) {
     guard let bytes else { return }
-    let listed: [JSONValue]? = (try? JSONValue(parsing: bytes))?["targets"]?.array
+    let json: JSONValue? = try? JSONValue(parsing: bytes)
+    // Release 0.5.0 wrote an import's row here if the sender's URL was given as the source.
+    if json?["targets"] == nil, let record = SourceIDMappingRow(bytes)?.record {
+      targets = [MappedResource(record: record, isOwn: false)]
+      return
+    }
+    adoptedSource = json?["adopted"]?.string
+    let listed: [JSONValue]? = json?["targets"]?.array
     targets = (listed ?? []).prefix(Self.targetsMax).compactMap { target in
       guard let home = Nation(target[0]?.string ?? ""), let record = ResourceID(target[1]?.string ?? "", at: home)
       else { return nil }
@@ -34,11 +48,23 @@ struct SenderIDMappingRow: Hashable {
       throw .damaged("the row that maps a sender's id to its resources is corrupt")
     }
   }
+
+  /// The fields that this row adds to an import's row.
+  func members(at home: Nation) -> JSONValue {
+    let listed: [JSONValue] = targets.suffix(Self.targetsMax).map {
+      [.string("\($0.record.home ?? home)"), .string($0.record.text), .bool($0.isOwn)]
+    }
+    return .object(present: ["targets": .array(listed), "adopted": adoptedSource.map { .string($0) }])
+  }
 }
 
 extension DecisionView {
   mutating func senderRow(of name: SourceID) throws(DecisionStop) -> SenderIDMappingRow {
-    let bytes: [UInt8]? = try row(secrets.key(of: name))
+    try senderRow(at: secrets.key(of: name))
+  }
+
+  mutating func senderRow(at key: Key) throws(DecisionStop) -> SenderIDMappingRow {
+    let bytes: [UInt8]? = try row(key)
     do { return try SenderIDMappingRow(bytes) } catch { throw .refused(error) }
   }
 
@@ -73,24 +99,55 @@ extension DecisionView {
     try link(names.map { ($0, SenderIDMappingRow.MappedResource(record: record, isOwn: false)) })
     let current: [SourceID] = names + earlier.filter { !systems.contains($0.system) }
     guard current != earlier else { return }
-    put("names", current.prefix(SenderIDMappingRow.namesMax).map { .string($0.id) }, under: list, for: record)
+    let members: JSONValue = ["names": .array(current.prefix(SenderIDMappingRow.namesMax).map { .string($0.id) })]
+    put(members, at: secrets.key(of: list), of: list.source, for: list.type, record)
   }
 
   private mutating func put(targets: [SenderIDMappingRow.MappedResource], under name: SourceID, for record: ResourceID)
   {
-    let listed: [JSONValue] = targets.suffix(SenderIDMappingRow.targetsMax).map {
-      [.string("\($0.record.home ?? home)"), .string($0.record.text), .bool($0.isOwn)]
-    }
-    put("targets", listed, under: name, for: record)
+    let members: JSONValue = SenderIDMappingRow(targets: targets).members(at: home)
+    put(members, at: secrets.key(of: name), of: name.source, for: name.type, record)
   }
 
-  private mutating func put(_ member: String, _ values: [JSONValue], under name: SourceID, for record: ResourceID) {
-    var json: JSONValue = ClaimRow(
-      owner: "\(name.type)/\(record)", home: record.home ?? home, request: request.id, at: at
-    ).json
-    json.setMember("source", to: .string(name.source))
-    json.setMember(member, to: .array(values))
-    put(secrets.key(of: name), json.serialized())
+  /// Writes a row of a source's mapping with these additional fields. Erasing the resource deletes the row.
+  mutating func put(_ members: JSONValue, at key: Key, of source: String, for type: String, _ record: ResourceID) {
+    var json: JSONValue = ClaimRow(owner: "\(type)/\(record)", home: record.home ?? home, request: request.id, at: at)
+      .json
+    json.setMember("source", to: .string(source))
+    for member in members.members ?? [] { json.setMember(member.name, to: member.value) }
+    put(key, json.serialized())
+  }
+
+  /// The identifiers that this transaction adds to resources.
+  private var newIdentifiers: [(name: SourceID, target: SenderIDMappingRow.MappedResource)] {
+    let sender: ResourceSender = ResourceSender(software: request.agent.software)
+    return staged.flatMap { resource in
+      let known: [SourceID] = resource.before.map { sender.names(ofIdentifiersIn: $0.body) } ?? []
+      return sender.names(ofIdentifiersIn: resource.body).filter { !known.contains($0) }.map {
+        ($0, SenderIDMappingRow.MappedResource(record: resource.id, isOwn: true))
+      }
+    }
+  }
+
+  /// Indexes the ``Request/ownIdentifiers`` that an operation has stored. This never fails the operation, and it costs
+  /// a read only if an identifier is in use already.
+  mutating func linkIdentifiersOfOperation() throws(DecisionStop) {
+    guard !request.ownIdentifiers.isEmpty else { return }
+    let names: [(name: SourceID, target: SenderIDMappingRow.MappedResource)] = newIdentifiers.compactMap {
+      name, target in
+      request.ownIdentifiers.contains(name) ? name.inOperation.map { ($0, target) } : nil
+    }
+    guard !names.isEmpty else { return }
+    let roomForBookkeeping: Int = 16
+    guard max(operations.count, pinned.count) + names.count + roomForBookkeeping <= Limits.transactionOperationsMax
+    else {
+      return warnings.append(.identifiersNotIndexed)
+    }
+    for (name, _) in names where isFirstTry { _ = try fresh(secrets.key(of: name)) }
+    do { try link(names) } catch {
+      guard case .refused = error else { throw error }
+      warnings.append(.identifiersNotIndexed)
+    }
   }
 
   /// Indexes the new identifiers of the resources that this transaction writes.
@@ -98,21 +155,18 @@ extension DecisionView {
   /// A request that was too large, or lacked permission, is retried without such optional writes (`request.isMinimal`).
   /// In that retry, this function only warns that the identifiers were not indexed.
   mutating func linkIdentifiers() throws(DecisionStop) {
-    let sender: ResourceSender = ResourceSender(software: request.agent.software)
-    var names: [(name: SourceID, target: SenderIDMappingRow.MappedResource)] = []
-    for resource in staged {
-      let known: [SourceID] = resource.before.map { sender.names(ofIdentifiersIn: $0.body) } ?? []
-      for name in sender.names(ofIdentifiersIn: resource.body) where !known.contains(name) {
-        names.append((name, SenderIDMappingRow.MappedResource(record: resource.id, isOwn: true)))
-      }
-    }
+    let names: [(name: SourceID, target: SenderIDMappingRow.MappedResource)] = newIdentifiers
     guard request.isMinimal else { return try link(names) }
     guard names.contains(where: { !isKnown(secrets.key(of: $0.name)) }) else { return }
-    let text: String =
-      "some identifiers were not indexed, because the transaction was too large or you lack permission. "
-      + "Conditional requests may not find resources by those identifiers"
-    warnings.append(EncounterWarning(.notListed, text))
+    warnings.append(.identifiersNotIndexed)
   }
+}
+
+extension EncounterWarning {
+  package static let identifiersNotIndexed: EncounterWarning = EncounterWarning(
+    .notListed,
+    "some identifiers were not indexed, because the transaction was too large or you lack permission. "
+      + "Searches and conditional requests may not find resources by those identifiers")
 }
 
 extension Key {

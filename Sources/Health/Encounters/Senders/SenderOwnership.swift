@@ -28,15 +28,54 @@ extension DecisionView {
   private static let amendments: Set<String> = [AmendPatient.name, ReviseFinding.name]
   private static let versionsMax: UInt64 = 16
 
-  mutating func ownership(of type: String, _ id: ResourceID, _ current: ResourceHead, by sender: ResourceSender)
+  /// Returns the version to store in place of `before`, or nil if the entry is skipped with a warning. Refuses a
+  /// resource that the sender may not replace.
+  mutating func replacement(of before: StoredResource, by entry: ReceiveResources.Entry, from sender: ResourceSender)
+    throws(DecisionStop) -> JSONValue?
+  {
+    let isAmendable: Bool = ([R4.Patient.type] + SaveResources.findingTypes).contains(entry.type)
+    let advice: String =
+      "omit this entry, or " + (isAmendable ? ReceiveResources.amendingAdvice : "use a FHIR $operation")
+    let cause: String
+    switch try ownership(of: entry.type, entry.record, before.head, by: sender) {
+    case .replaceable: return try version(received: entry, after: before.body)
+    // Keep the stored patient and only warn, so that somebody else's correction of the record does not block the rest
+    // of the transaction.
+    case _ where entry.type == R4.Patient.type && entry.expectedVersion == nil:
+      warnings.append(.patientKept(entry.record))
+      return Optional.none
+    case .changed(let sent?) where entry.expectedVersion == nil && sent.hasSameContent(as: entry.json):
+      let text: String =
+        "this version was skipped, because it was sent before, "
+        + "and storing it again would undo a later change to the resource"
+      warnings.append(EncounterWarning(.olderVersion, text, about: [entry.reference]))
+      return Optional.none
+    case .changed: cause = "an operation or another caller has changed it: \(advice)"
+    case .foreign: cause = "it was not originally sent by this caller: \(advice)"
+    case .call:
+      cause =
+        "it was created by POST, so Quartet manages it as a call: end the call with $closeEncounter. "
+        + "To manage an encounter yourself, create it with PUT"
+    }
+    throw .refused(
+      EncounterError(.notOwner, "the resource was not replaced, because \(cause)", about: [entry.reference]))
+  }
+
+  private mutating func ownership(of type: String, _ id: ResourceID, _ current: ResourceHead, by sender: ResourceSender)
     throws(DecisionStop) -> SenderOwnership
   {
-    guard try writer(ofVersion: 1, type, id, current).map(sender.hasSent) == true else { return .foreign }
+    guard let first = try writer(ofVersion: 1, type, id, current) else { return .foreign }
+    let isAdopted: Bool = !sender.hasSent(first)
+    if isAdopted, try adopter(of: type, id) != sender.source { return .foreign }
     if type == R4.Encounter.type, !current.isImported { return .call }
     var isChanged: Bool = false
     for version in (1...current.version).suffix(Int(Self.versionsMax)).reversed() {
       guard let record = try writer(ofVersion: version, type, id, current) else { break }
-      if sender.hasSent(record) {
+      if sender.hasSent(record) || isAdopted && record.operation == StoreResources.name {
+        // An import that merely adds an alert to a patient does not list it as stored. That version is not the sender's
+        // copy, so it must not hide an earlier change by somebody else.
+        let stored: [VersionedID]? = Written(recorded: record.result, home: home)?.resources
+        if type == R4.Patient.type, version > 1, stored?.contains(where: { $0.id == id }) == false { continue }
         guard isChanged else { return .replaceable }
         return .changed(sent: try row(Keys.oldBody(type, id, version)).flatMap { try? JSONValue(parsing: $0) })
       }
@@ -44,6 +83,10 @@ extension DecisionView {
       if !isOwnAmendment, !Self.preserved.contains(record.operation) { isChanged = true }
     }
     return .changed(sent: Optional.none)
+  }
+
+  private mutating func adopter(of type: String, _ id: ResourceID) throws(DecisionStop) -> String? {
+    try row(secrets.key(of: .adopter(of: type, id))).flatMap { SourceIDMappingRow($0) }?.source
   }
 
   private mutating func writer(ofVersion version: UInt64, _ type: String, _ id: ResourceID, _ current: ResourceHead)

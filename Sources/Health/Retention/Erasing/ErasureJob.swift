@@ -248,7 +248,7 @@ private struct ErasureJob<Store: ChangeSource> {
     var edits: [RowEdit] = []
     var count: Int = 0
     for nation in Nation.allCases {
-      try await cluster.scan(KeyRange(prefix: Key("un/pid/")), of: nation, pageSize: 2_000) { rows in
+      try await cluster.scan(Keys.numbersAndSourceIDs, of: nation, pageSize: 2_000) { rows in
         edits += rows.compactMap { person.edit(ofClaim: RowAddress(nation, $0.key), $0.value?.bytes ?? []) }
         count += rows.count
         progress("searching patient numbers and source ids: \(count)")

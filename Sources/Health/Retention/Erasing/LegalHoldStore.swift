@@ -79,16 +79,8 @@ package struct LegalHoldStore: Sendable {
 
   /// Throws unless the caller is an administrator. An erasure checks this first, because it rewrites archive files
   /// directly, outside the nodes' permission checks.
-  ///
-  /// The probe is a transaction that would delete the holds in a branch that never runs. Nodes check permissions for
-  /// both branches.
   func requireAdministrator(to action: String) async throws {
-    let probe: Transaction = Transaction(
-      success: [], failure: [.delete(KeyRange(prefix: Key(Self.prefix)), wantsPrevious: false)])
-    do { _ = try await system.transaction(probe, options: WriteOptions(timeout: timeout)) } catch {
-      guard error.code == .unauthorised else { throw error }
-      throw EncounterError(.unauthorised, "only an administrator may \(action)")
-    }
+    try await system.requireAdministrator(to: action, timeout: timeout)
   }
 }
 

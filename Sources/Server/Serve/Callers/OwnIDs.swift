@@ -1,7 +1,9 @@
 import QuartetBase
 import QuartetEncounters
 import QuartetHTTP
+import QuartetModel
 import QuartetRights
+import QuartetWire
 
 /// Resolves callers' own ids. A caller that has PUT a resource under its own id may use that in place of the stored id.
 extension RequestContext {
@@ -13,6 +15,11 @@ extension RequestContext {
   /// caller learns only what it wrote itself.
   func lookUp(_ names: [SourceID]) async throws -> [ResourcesBySenderID] {
     try await cluster.lookUp(names, of: sender, needsAllNations: false, timeout: min(timeout / 2, .seconds(1)))
+  }
+
+  /// True if the caller's roles cover the mapping of own ids. Every built-in role does, but a custom one may not.
+  func mayReadOwnIDs(in nation: Nation) -> Bool {
+    pass?.refusal(of: .read(.range(RangeQuery(range: Keys.numbersAndSourceIDs))), in: "\(nation)") == nil
   }
 
   /// Translates one of the caller's own ids to the stored id. Any other id is returned unchanged.

@@ -9,6 +9,8 @@ struct FHIRReader: Sendable {
   struct ReadResponse: Sendable {
     var json: JSONValue
     var headers: HTTPHeaders = [:]
+    /// True if a resource's version number does not stand for this answer. See ``HTTPResponse/markAsVariant()``.
+    var isVariant: Bool = false
 
     mutating func tag(doubtful names: [String]) {
       if !names.isEmpty {
@@ -51,6 +53,7 @@ struct FHIRReader: Sendable {
     // a caller that a cached copy with the wrong patient is still valid.
     if corrected[0].json != found.json { answer.headers = [:] }
     for warning in warnings { answer.json.tag(warning.code.name, "\(warning)") }
+    answer.isVariant = !warnings.isEmpty || R4.Encounter(json: found.json)?.archiveFile != nil
     return answer
   }
 

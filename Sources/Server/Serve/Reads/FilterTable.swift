@@ -1,9 +1,17 @@
 import QuartetEncounters
+import QuartetFHIR
 import QuartetJSON
 
 // The filters of each resource type. Their names and fields follow FHIR R4's search parameters.
 extension SearchRefinement.Filter {
-  static func all(of type: String) -> [Self] { table[type] ?? [] }
+  static func all(of type: String) -> [Self] { table[type] ?? basic[type] ?? [] }
+
+  /// The filters of the other types in a patient's record. Tasks and messages have none, because their searches are
+  /// queues, which are served whole.
+  private static let basic: [String: [Self]] = SearchDefinition.typesInRecord.reduce(into: [:]) { filters, type in
+    guard type != R4.Task.type, type != R4.Communication.type else { return }
+    filters[type] = [identifier, status].filter { ResourceValidator.defines($0.name, in: type) }
+  }
 
   private init(_ name: String, _ kind: Kind = .token, members: String...) {
     let members = members.isEmpty ? [name] : members

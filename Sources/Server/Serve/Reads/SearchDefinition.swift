@@ -75,7 +75,7 @@ struct SearchDefinition: Sendable {
 
     func reference(to type: String) async throws -> ResourceID {
       if type == R4.Patient.type,
-        let number = try? value({ $0.contains("|") ? SearchDefinition.patientNumber($0) : nil })
+        let number = try? value({ $0.contains("|") ? PatientNumber(searchValue: $0) : nil })
       {
         // If several patients have the number, fail instead of picking the one for whom it is verified, because another
         // of the records may hold an allergy.
@@ -84,7 +84,35 @@ struct SearchDefinition: Sendable {
         }
         return try await reader.ask(about: type, holder.record.name.id)
       }
+      if type == R4.Patient.type, let name = ownIdentifier(of: type) {
+        guard let match = try await lookUp(name).onlyMatch(of: type) else {
+          throw EncounterError(.notFound, "you have given this identifier to no patient")
+        }
+        return try await reader.ask(about: type, match.survivor)
+      }
       return try await reader.ask(about: type, try value { ReferenceParser.reference($0, to: type, base: reader.base) })
+    }
+
+    /// Returns the search's first parameter as one of the caller's identifiers, if it has the form `SYSTEM|VALUE` and is
+    /// not meant as a national number.
+    func ownIdentifier(of type: String) -> SourceID? {
+      let query: [QueryItem] = criteria.filter { $0.name == search.parameters[0].name }.map { ("identifier", $0.value) }
+      guard case .identifier(let system?, let value) = SaveResources.CreateCondition(query),
+        PatientNumber.Scheme(system: system) == nil
+      else { return nil }
+      return reader.call.sender.name(type, system: system, value: value)
+    }
+
+    /// Looks up one of the caller's identifiers, and warns if others' resources or older ones may have it unnoticed.
+    func lookUp(_ name: SourceID) async throws -> ResourcesBySenderID {
+      let found: ResourcesBySenderID = try await store.lookUp(
+        [name], of: reader.call.sender, needsAllNations: true, timeout: timeout)[0]
+      let text: String =
+        found.isTruncated
+        ? "so many resources have this identifier that the oldest may be missing"
+        : "only the identifiers that you have sent were searched, so other resources may have this one"
+      if found.isTruncated || found.searchResults.isEmpty { reader.warnOnce(of: [EncounterWarning(.notListed, text)]) }
+      return found
     }
   }
 

@@ -33,7 +33,7 @@ struct SearchRefinement: Sendable {
 
   static func names(of type: String) -> [String] {
     let filters = Filter.all(of: type)
-    return filters.map(\.name) + (filters.isEmpty ? [] : ["_sort"])
+    return filters.map(\.name) + (filters.contains { $0.kind == .date } ? ["_sort"] : [])
   }
 
   init() {}

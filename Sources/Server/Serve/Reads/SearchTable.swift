@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetEncounters
+import QuartetFHIR
 import QuartetHTTP
 import QuartetIdentifiers
 import QuartetJSON
@@ -34,7 +35,9 @@ extension SearchDefinition {
   }
 
   private static let table: [SearchDefinition] =
-    patients + encounters + parts + ofPatients + tasks + bookings + prescribing + [AuditEventEndpoint.search]
+    patients + encounters + parts + ofPatients + tasks + bookings + prescribing + [
+      AuditEventEndpoint.search, visitsByIdentifier,
+    ]
 
   private static func reference(_ name: String, to type: String) -> Parameter {
     Parameter(name: name, kind: "reference", form: type == "Patient" ? "Patient/ID or SYSTEM|NUMBER" : "\(type)/ID")
@@ -48,21 +51,26 @@ extension SearchDefinition {
     text.firstIndex(of: separator).map { (String(text[..<$0]), String(text[$0...].dropFirst())) }
   }
 
-  static func patientNumber(_ text: String) -> PatientNumber? {
-    // Without a system, the number's range determines whether it is an NHS, CHI or H&C number.
-    guard let (system, digits) = halves(text, at: "|") else { return try? PatientNumber(text) }
-    guard !system.isEmpty else { return try? PatientNumber(digits) }
-    return PatientNumber.Scheme(system: system).flatMap { try? PatientNumber(digits, as: $0) }
-  }
-
   private static let patients: [SearchDefinition] = [
     SearchDefinition(
       "Patient",
-      Parameter(name: "identifier", kind: "token", form: "NUMBER or SYSTEM|NUMBER of a valid NHS, CHI or H&C number")
+      Parameter(
+        name: "identifier", kind: "token",
+        form: "NUMBER or SYSTEM|NUMBER of a valid NHS, CHI or H&C number, or your own SYSTEM|VALUE")
     ) {
-      try await $0.store.findPatients(try $0.value(patientNumber), timeout: $0.timeout).patients.map(\.patient)
+      if let name = $0.ownIdentifier(of: "Patient") { return try await $0.lookUp(name).searchResults.map(\.survivor) }
+      let number: PatientNumber = try $0.value(PatientNumber.init(searchValue:))
+      return try await $0.store.findPatients(number, timeout: $0.timeout).patients.map(\.patient)
     }
   ]
+
+  /// This search comes last in the table, so that `identifier` is a filter beside any other search's parameter.
+  private static let visitsByIdentifier: SearchDefinition = SearchDefinition(
+    "Encounter", Parameter(name: "identifier", kind: "token", form: "your own SYSTEM|VALUE")
+  ) { question in
+    try await question.lookUp(question.value { _ in question.ownIdentifier(of: "Encounter") }).searchResults.map(
+      \.record)
+  }
 
   private static let encounters: [SearchDefinition] =
     ["patient", "subject"].map { name in
@@ -96,11 +104,16 @@ extension SearchDefinition {
       }
     }
 
-  private static let typesWithSubject: [String] = ["MedicationRequest", "Condition", "Observation", "Procedure"]
+  /// The types that are searched in a patient's record: all that R4 gives a patient. Encounters have their own index.
+  static let typesInRecord: [String] =
+    ResourceValidator.resourceTypes.filter { type in
+      type != "Encounter" && PatientReference.members.contains { ResourceValidator.defines($0, in: type) }
+    } + ["Appointment"]
+
+  private static let typesWithSubject: [String] = typesInRecord.filter { ResourceValidator.defines("subject", in: $0) }
 
   private static let ofPatients: [SearchDefinition] =
-    ((typesWithSubject + ["AllergyIntolerance", "Appointment"]).map { ($0, "patient") }
-    + typesWithSubject.map { ($0, "subject") }).map { type, name in
+    (typesInRecord.map { ($0, "patient") } + typesWithSubject.map { ($0, "subject") }).map { type, name in
       SearchDefinition(scanning: type, reference(name, to: "Patient")) { try await $0.ofPatient(type) }
     }
 

@@ -53,6 +53,9 @@ struct BatchBundleHandler: Sendable {
     guard let method = entry["request"]?["method"]?.string, let url = entry["request"]?["url"]?.string else {
       throw .invalid("Bundle.entry.request", "an entry of a batch needs 'request.method' and 'request.url'")
     }
+    guard ["GET", "HEAD"].contains(method) || entry["request"]?["ifModifiedSince"] == nil else {
+      throw .notServed("'ifModifiedSince' is not supported in an entry that writes: leave it out")
+    }
     let relative = url.trimmingPrefix(call.base).trimmingPrefix("/")
     let parts = relative.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
     var request = HTTPRequest(

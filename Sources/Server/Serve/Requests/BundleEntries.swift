@@ -1,3 +1,4 @@
+import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 
@@ -12,13 +13,13 @@ extension RequestContext {
   ]
 
   /// Returns the entries of a batch or transaction. They bypass the HTTP layer, so their limits are checked here.
-  static func entries(of bundle: JSONValue) throws(Problem) -> [JSONValue] {
+  func entries(of bundle: JSONValue) throws(Problem) -> [JSONValue] {
     guard let entries = (bundle["entry"] ?? []).array else { throw .invalid("Bundle.entry", "'entry' must be a list") }
-    guard entries.count <= entriesMax else {
-      throw .tooMuch("a bundle may have \(entriesMax) entries at most: divide it, or use 'quartet fhir import'")
+    guard entries.count <= Self.entriesMax else {
+      throw .tooMuch("a bundle may have \(Self.entriesMax) entries at most. \(advice(onOversized: entries))")
     }
     for (index, entry) in entries.enumerated() {
-      for (path, bytesMax) in entryLimits {
+      for (path, bytesMax) in Self.entryLimits {
         let field: JSONValue? = path.reduce(Optional(entry)) { $0?[$1] }
         guard let text = field?.string, text.utf8.count > bytesMax else { continue }
         let name: String = "Bundle.entry[\(index)].\(path.joined(separator: "."))"
@@ -26,5 +27,23 @@ extension RequestContext {
       }
     }
     return entries
+  }
+
+  /// Says how to store the entries of a bundle that exceeds a limit. The entries of a batch cannot refer to each other
+  /// by `fullUrl`, so a batch is recommended as it is only if they use ids that the server will know.
+  func advice(onOversized entries: [JSONValue]) -> String {
+    let localNames: Set<String> = Set(
+      entries.flatMap { entry -> [String] in
+        let name: String =
+          "\(entry["resource"]?["resourceType"]?.string ?? "")/\(entry["resource"]?["id"]?.string ?? "")"
+        let isOwnID: Bool = entry["request"]?["url"]?.string?.hasSuffix(name) == true
+        return [entry["fullUrl"]?.string, name].compactMap(\.self).filter { !isOwnID || $0 != name }
+      })
+    let needsIDs: Bool = entries.contains { $0.references.contains(where: localNames.contains) }
+    return
+      "Nothing was stored. An administrator can store the bundle with 'quartet fhir import FILE --as \(sender.caller) --replace'. "
+      + (needsIDs
+        ? "Or make the entries PUTs that refer to each other as TYPE/ID, and send them" : "Or send the entries")
+      + " as a batch, \(Self.entriesMax) at a time and each after those that it refers to. Neither way is atomic"
   }
 }

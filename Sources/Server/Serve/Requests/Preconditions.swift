@@ -34,6 +34,33 @@ enum EntityTags: Hashable, Sendable {
   }
 }
 
+extension HTTPRequest {
+  private static let conditionHeaders: [String] = ["If-Match", "If-None-Match", "If-None-Exist", "If-Unmodified-Since"]
+
+  /// Refuses a write that has a condition besides those that its route evaluates. Ignoring one could overwrite or
+  /// duplicate what the caller meant to protect.
+  func requireNoConditions(besides supported: [String] = []) throws(Problem) {
+    for header in Self.conditionHeaders
+    where !supported.contains(header) && headers[header.lowercased()]?.isEmpty == false {
+      // RFC 9110 §13.1.4 lets the exact condition take the place of the date.
+      if header == "If-Unmodified-Since", headers["if-match"]?.isEmpty == false { continue }
+      let others: String = supported.isEmpty ? "" : ", or use " + supported.map { "'\($0)'" }.joined(separator: " or ")
+      throw .badRequest("'\(header)' is not supported for this request: leave it out\(others)")
+    }
+  }
+}
+
+extension HTTPResponse {
+  /// Marks the answer as more or less than the stored version, such as a stale read, an order with a warning or a stub.
+  ///
+  /// The version in the ETag gets a leading zero. It still works in `If-Match`, but `If-None-Match` compares text, so the
+  /// answer is never taken for the version itself.
+  mutating func markAsVariant() {
+    guard let version = EntityTags.bare("etag", in: headers).first else { return }
+    headers.set("etag", "W/\"0\(version)\"")
+  }
+}
+
 extension RequestContext {
   /// Returns 304 if `If-None-Match` matches the response's ETag, and otherwise the response. `If-Modified-Since` is
   /// ignored, because two versions may be stored within one second.

@@ -39,31 +39,8 @@ struct SubmittedResource: Sendable {
     fullURL = write.fullURL
     condition = SaveResources.CreateCondition(write.condition, for: type)
     guard condition?.isMet(by: json) != false else {
-      throw .invalid(
-        "\(type).identifier", "the resource must contain the identifier that the request's condition searches for")
+      throw .invalid("\(type).identifier", SaveResources.CreateCondition.Fault.notInResource.rawValue)
     }
-  }
-}
-
-extension SaveResources.CreateCondition {
-  /// Parses the condition of a conditional create. Returns nil unless it is a single `identifier`, which for a Patient
-  /// must be an NHS, CHI or H&C number.
-  init?(_ query: [QueryItem], for type: String) {
-    self.init(query)
-    guard type == R4.Patient.type else { return }
-    guard let number = SearchDefinition.patientNumber(query[0].value) else { return nil }
-    self = .number(number)
-  }
-
-  init?(_ query: [QueryItem]) {
-    guard query.count == 1, query[0].name == "identifier", let text = SearchToken.single(query[0].value) else {
-      return nil
-    }
-    // If the value has an invalid escape, treat its backslashes as literal characters.
-    guard let token = (SearchToken.list(query[0].value) ?? SearchToken.list(text.replacing("\\", with: "\\\\")))?.first,
-      !token.code.isEmpty
-    else { return nil }
-    self = .identifier(system: token.system == "" ? nil : token.system, value: token.code)
   }
 }
 
@@ -71,11 +48,12 @@ extension SaveResources.CreateCondition {
 extension FHIRWriter {
   /// Parses a condition, given as `QUERY`, `TYPE?QUERY` or a full URL.
   static func condition(_ text: String) throws(Problem) -> [QueryItem] {
-    let isAlone = text.prefix { $0 != "?" }.contains("=")
-    let query = isAlone ? text : String(text.drop { $0 != "?" }.dropFirst())
-    let items = try HTTPRequest(method: .get, path: "/", query: query).decodedQuery()
-    guard !items.isEmpty else { throw .badRequest("a condition must be a query, such as identifier=SYSTEM|VALUE") }
-    return items.filter { !ResponseFormat.parameters.contains($0.name) }
+    let items: [QueryItem] = try HTTPRequest(method: .get, path: "/", query: ParsedFHIRReference.query(in: text))
+      .decodedQuery().filter { !ResponseFormat.parameters.contains($0.name) }
+    guard !items.isEmpty, text.contains("=") else {
+      throw .badRequest("a condition must be a query, such as identifier=SYSTEM|VALUE")
+    }
+    return items
   }
 
   func write(_ write: PlainWrite) async throws -> HTTPResponse {
@@ -92,15 +70,19 @@ extension FHIRWriter {
   }
 
   func transaction(_ given: [JSONValue]) async throws -> HTTPResponse {
-    guard call.request.headers["if-match"] == nil else {
-      throw Problem.badRequest("'If-Match' is not allowed on a transaction: use 'request.ifMatch' in its entries")
-    }
     let writes = try Problem.forEach(of: given) { try PlainWrite(entry: $0, at: $1) }
     let placeholders = writes.compactMap(\.fullURL)
     guard Set(placeholders).count == placeholders.count else {
       throw Problem.invalid("Bundle.entry.fullUrl", "two entries have the same fullUrl")
     }
-    let saved = try await save(writes, isTransaction: true)
+    let saved: SaveResult
+    do { saved = try await save(writes, isTransaction: true) } catch let error as EncounterError
+      where error.code == .tooMuch && error.about.isEmpty && writes.count > 1
+    {
+      var problem: Problem = Problem(error)
+      problem.message += ". " + call.advice(onOversized: given)
+      throw problem
+    }
     var entries: [JSONValue] = []
     let stored: [VersionedID] = saved.names.indices.filter { !saved.omitted.contains($0) }.map { saved.names[$0] }
     for (place, name) in saved.names.enumerated() {
@@ -235,8 +217,9 @@ extension FHIRWriter {
       // the same failure would repeat.
       if let refusal, refusal.found >= found { throw try await explained(refusal.error, of: submissions) }
       do {
-        var performed = try await Self.refusingMissingReferences { try await perform(try await resolver.entries()) }
-        performed.warnings += resolver.warnings
+        let entries: [SaveResources.Entry] = try await Self.refusingMissingReferences { try await resolver.entries() }
+        var performed = try await Self.refusingMissingReferences { try await perform(entries) }
+        performed.warnings += resolver.warnings + resolver.own.warnings(about: entries.map(\.resolved))
         return SaveResult(performed, isNew: resolver.existing.map { $0 == nil })
       } catch let error as EncounterError
         where error.code == .duplicate && submissions.contains(where: { $0.condition != nil })

@@ -1,6 +1,8 @@
 import QuartetBase
 import QuartetEncounters
 import QuartetHTTP
+import QuartetIdentifiers
+import QuartetImport
 import QuartetJSON
 
 /// The definition of a FHIR operation. Its route, input validation and OperationDefinition are derived from this.
@@ -8,7 +10,7 @@ struct FHIROperation: Sendable {
   /// One invocation of an operation, with its arguments.
   struct OperationRequest: Sendable {
     let writer: FHIRWriter
-    let given: OperationArguments
+    fileprivate(set) var given: OperationArguments
     fileprivate let subject: ResourceID?
 
     /// The id of the resource in the URL path, with its home nation resolved.
@@ -23,6 +25,20 @@ struct FHIROperation: Sendable {
       let stated = try given.one(name) { $0 }
       if type == R4.Patient.type, stated["reference"] == nil, let number = stated.patientNumber {
         return try await writer.patient(with: number, at: name)
+      }
+      if case .conditional(type, let query) = ParsedFHIRReference(stated["reference"]?.string ?? ""),
+        case .number(let number) = SaveResources.CreateCondition(try FHIRWriter.condition(query), for: type)
+      {
+        return try await writer.patient(with: number, at: name)
+      }
+      if let own = writer.call.sender.name(in: stated, to: type, base: writer.call.base), own.isIdentifier,
+        own.type == type
+      {
+        guard let match = try await writer.call.lookUp([own])[0].onlyMatch(of: type) else {
+          throw Problem.invalid(
+            name, "'\(name)' has an identifier that you have given to no \(type): store it first, or write \(type)/ID")
+        }
+        return match.record
       }
       let id = try given.one(name) {
         $0["reference"]?.string.flatMap { ReferenceParser.reference($0, to: type, base: writer.call.base) }
@@ -79,8 +95,16 @@ struct FHIROperation: Sendable {
     on type: String, takesID: Bool = true, _ summary: String, _ inputs: [OperationParameter],
     make: @escaping @Sendable (OperationRequest) async throws -> Work
   ) where Work.Result: OperationOutput {
-    self.init(Work.name, on: type, takesID: takesID, summary, inputs) {
-      try await $0.writer.store.perform(try await make($0), as: $0.writer.request)
+    self.init(Work.name, on: type, takesID: takesID, summary, inputs) { order in
+      let sent: Work = try await make(order)
+      let own: OwnReferences = try await OwnReferences(
+        in: order.given.allResources, for: order.writer.call, isForOperation: true)
+      var resolved: OperationRequest = order
+      resolved.given = try order.given.resolving(by: own)
+      let resources: [JSONValue] = resolved.given.allResources
+      let isSame: Bool = resources == order.given.allResources
+      return try await order.writer.perform(
+        isSame ? sent : make(resolved), sentAs: isSame ? nil : sent, with: resources, own, as: order.writer.request)
     }
   }
 

@@ -35,15 +35,23 @@ struct FHIRWriter: Sendable {
     if type == R4.Encounter.type { return try await writer.amendComplaint(of: located, to: json, given) }
     let performed = try await Self.refusingMissingReferences(besides: "\(type)/\(id)") {
       if type == R4.Patient.type { return try await writer.amend(located, to: given) }
+      let request: Request = try writer.versioned(by: given)
+      let before: JSONValue? = try await store.version(
+        request.expectedVersion ?? 0, type, located, timeout: call.timeout)?.json
+      let own: OwnReferences = try await OwnReferences(in: [json], besidesThoseOf: before, for: call)
       var revision = ReviseFinding(located, to: json)
       do {
-        revision.resolved = try await ReferenceResolver(writer: self, [SubmittedResource(json)]).entries()[0].resolved
+        revision.resolved = try await ReferenceResolver(writer: self, [SubmittedResource(json)], own: own).entries()[0]
+          .resolved
       } catch {
         // Ignore a reference that cannot be resolved. Older releases stored such references, and those resources must
         // remain editable. This cannot move the finding to another patient, because `ReviseFinding` keeps the subject.
         guard Problem(error).status == .unprocessableContent else { throw error }
+        revision.resolved = try own.resolving(json)
       }
-      return try await store.perform(revision, as: try writer.versioned(by: given))
+      var performed: Performed<VersionedID> = try await store.perform(revision, as: request)
+      performed.warnings += own.warnings(about: [revision.resolved])
+      return performed
     }
     return await answer(.ok, performed.result, of: performed)
   }
@@ -53,6 +61,8 @@ struct FHIRWriter: Sendable {
   private func amended(_ type: String, _ id: ResourceID, by given: JSONValue) async throws -> ResourceID? {
     guard !id.isMadeHere else { return id }
     let matches = try await call.lookUp([call.sender.name(type, id: id.text)])[0].matches
+    // If the caller's id is the stored one too, only an expected version shows that the caller has read the resource.
+    if matches.first?.hasSendersID == true, call.request.headers["if-match"] == nil { return nil }
     return matches.contains(where: \.isByStoreID) ? id : matches.first { $0.record.text == given["id"]?.string }?.record
   }
 
@@ -119,7 +129,33 @@ struct FHIRWriter: Sendable {
     if let earlier = R4.Patient(json: before), patient.mayLiftRestriction(of: earlier) {
       try await call.authoriseLiftingRestriction(from: .patient(id, near: .england))
     }
-    return try await store.perform(AmendPatient(id, to: patient), as: request)
+    let own: OwnReferences = try await OwnReferences(in: [json], besidesThoseOf: before, for: call)
+    let resolved: R4.Patient = R4.Patient(json: try own.resolving(json)) ?? patient
+    return try await perform(
+      AmendPatient(id, to: resolved), sentAs: AmendPatient(id, to: patient), with: [resolved.json], own, as: request)
+  }
+
+  /// Runs an operation in whose `resources` the caller's own ids are resolved, and indexes their identifiers.
+  /// - Parameter sent: the operation before that, or nil if it was the same.
+  func perform<Work: EncounterOperation>(
+    _ work: Work, sentAs sent: Work?, with resources: [JSONValue], _ own: OwnReferences, as request: Request
+  ) async throws -> Performed<Work.Result> {
+    var request: Request = request
+    request.sentArguments = sent.map { SentArguments($0, as: request) }
+    var warnings: [EncounterWarning] = own.warnings(about: resources)
+    let identifiers: [SourceID] = resources.flatMap(call.sender.names).filter {
+      SourceID.searchedTypes.contains($0.type)
+    }
+    if !identifiers.isEmpty, let home = work.home {
+      if call.mayReadOwnIDs(in: home) {
+        request.ownIdentifiers = Set(identifiers)
+      } else {
+        warnings.append(.identifiersNotIndexed)
+      }
+    }
+    var performed: Performed<Work.Result> = try await store.perform(work, as: request)
+    if !performed.isRepeat { performed.warnings += warnings }
+    return performed
   }
 
   /// Handles a PUT of an Encounter. It is only allowed to change the patient's complaint (`reasonCode`), unless this

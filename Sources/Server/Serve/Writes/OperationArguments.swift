@@ -32,6 +32,17 @@ struct OperationArguments: Sendable {
     }
   }
 
+  /// The values of all parameters that are resources.
+  var allResources: [JSONValue] { inputs.filter { $0.member == "resource" }.flatMap { values[$0.name] ?? [] } }
+
+  func resolving(by own: OwnReferences) throws -> OperationArguments {
+    var resolved: OperationArguments = self
+    for input in inputs where input.member == "resource" {
+      resolved.values[input.name] = try values[input.name]?.map { try own.resolving($0) }
+    }
+    return resolved
+  }
+
   func has(_ name: String) -> Bool { values[name] != nil }
 
   /// Requires exactly one of two mutually exclusive parameters, and returns true if it is `name`.

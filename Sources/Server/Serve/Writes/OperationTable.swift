@@ -178,7 +178,7 @@ extension FHIROperation {
     ) {
       order -> CorrectNumber in
       let correction = try CorrectNumber(
-        of: order.id, to: order.given.one("number") { $0.string.flatMap(SearchDefinition.patientNumber) },
+        of: order.id, to: order.given.one("number") { $0.string.flatMap(PatientNumber.init(searchValue:)) },
         isVerified: order.given.one("isVerified", \.bool))
       try await order.writer.call.authoriseLiftingRestriction(from: .patient(order.id, near: .england))
       return correction

@@ -43,7 +43,6 @@ struct PlainWrite: Sendable {
       if !isPut, let text = request.headers["if-none-exist"] { condition += try FHIRWriter.condition(text) }
     }
     if let refusal = PlainWriteRules.refusal(of: resource) { throw .notAllowed(refusal, allow: "GET") }
-    guard isPut || ifMatch == nil else { throw .badRequest("'If-Match' is not allowed when creating a resource") }
     guard !isPut || id != nil || !condition.isEmpty else {
       throw .notAllowed("a PUT needs an id, or the condition 'identifier=SYSTEM|VALUE'", allow: "GET, POST")
     }

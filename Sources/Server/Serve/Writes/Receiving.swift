@@ -82,6 +82,8 @@ extension FHIRWriter {
         operation.warnings += doubts[place].map { EncounterWarning(.doubtfulCode, $0, about: [entry.reference]) }
       }
       operation.warnings += operation.entries.compactMap(PlainWriteRules.warning)
+      operation.warnings += await call.cluster.warningsOfImportedDuplicates(
+        among: operation.entries, timeout: call.timeout / 8)
       var request: Request = request
       request.isDivisible = true
       let performed: Performed<Written> = try await store.perform(operation, as: request)
@@ -111,16 +113,10 @@ extension FHIRWriter {
     {
       guard let patient, !new.contains(patient) else { continue }
       for (type, places) in Dictionary(grouping: places, by: { entries[$0].type }) {
-        var lookups: [SourceID?: ResourcesBySenderID] = [:]
-        for (id, json) in try await record(of: locate(R4.Patient.type, patient), type) where !json.isEnteredInError {
-          var match: ResourcesBySenderID.Match = ResourcesBySenderID.Match(id)
-          match.json = json
-          for name in Set(call.sender.names(ofIdentifiersIn: json)) {
-            lookups[name, default: ResourcesBySenderID()].matches.append(match)
-          }
-        }
+        let lookups: [SourceID: ResourcesBySenderID] = try await store.lookUp(
+          type, inRecordOf: locate(R4.Patient.type, patient), for: call.sender, timeout: call.timeout)
         for place in places {
-          entries[place].match = try lookups[entries[place].name]?.onlyMatch(of: type)
+          entries[place].match = try entries[place].name.flatMap { lookups[$0] }?.onlyMatch(of: type)
           if entries[place].match != nil { hasFound = true }
         }
       }
@@ -186,16 +182,8 @@ extension FHIRWriter {
   private func name(of write: PlainWrite) throws(Problem) -> SourceID? {
     if let id = write.id { return call.sender.name(write.type, id: id.text) }
     guard !write.condition.isEmpty else { return nil }
-    let parsed: SaveResources.CreateCondition? =
-      SaveResources.CreateCondition(write.condition, for: write.type) ?? SaveResources.CreateCondition(write.condition)
-    switch parsed {
-    case nil, .identifier(nil, _): throw .notServed("the only supported condition is 'identifier=SYSTEM|VALUE'")
-    case let condition? where !condition.isMet(by: write.resource):
-      throw .invalid(
-        "\(write.type).identifier", "the resource must contain the identifier that the request's condition searches for"
-      )
-    case .identifier(let system?, let value): return call.sender.name(write.type, system: system, value: value)
-    case .number: return nil
+    do { return try call.sender.name(of: write.resource, under: write.condition) } catch {
+      throw error == .unsupported ? .notServed(error.rawValue) : .invalid("\(write.type).identifier", error.rawValue)
     }
   }
 
@@ -212,7 +200,8 @@ extension FHIRWriter {
       entry.match = nil
     }
     let statedID: String? = write.resource["id"]?.string
-    let isOfStored: Bool = write.isPut && entry.match.map { $0.isByStoreID || $0.record.text == statedID } == true
+    let isOfStored: Bool =
+      write.isPut && entry.match.map { $0.isByStoreID || $0.record.text == statedID && !$0.hasSendersID } == true
     guard write.id == nil || statedID != nil && [write.id?.text, entry.match?.record.text].contains(statedID) else {
       throw .badRequest("the body's id must be the one in the path")
     }
@@ -226,14 +215,8 @@ extension FHIRWriter {
       if entry.match?.isByStoreID == true, entry.expectedVersion == nil, write.ifMatch == nil {
         throw .noVersion(of: write.id)
       }
-    } else if write.isPut, write.ifMatch == nil, let updated = meta?["lastUpdated"],
-      let time = Instant(updated.string ?? ""), time.seconds(since: request.at) < Request.aheadMax
-    {
-      // Here `meta` comes from the caller's own system, so its version is ignored. Keep its `lastUpdated`, so that an
-      // older copy that arrives late cannot overwrite a newer one.
-      var kept: JSONValue = entry.resource["meta"] ?? [:]
-      kept.setMember("lastUpdated", to: updated)
-      entry.resource.setMember("meta", to: kept)
+    } else if write.isPut, write.ifMatch == nil {
+      entry.resource = entry.resource.withSendersTime(from: write.resource, now: request.at)
     }
     return entry
   }

@@ -24,8 +24,7 @@ struct ReferenceResolver: Sendable {
   private var subjects: [PatientNumber: String] = [:]
   /// A cache of the resolved target of each conditional reference.
   private var targets: [String: String] = [:]
-  /// The lookup results for the caller's own ids and identifiers that occur in references.
-  private var own: [SourceID: ResourcesBySenderID] = [:]
+  let own: OwnReferences
   /// A cache of the patient's stored resources by type, against which conditions are matched.
   private var records: [String: [Found]] = [:]
   /// True if the submission that is being resolved has a conditional reference whose target may be archived.
@@ -33,7 +32,7 @@ struct ReferenceResolver: Sendable {
 
   private var timeout: Interval { writer.call.timeout }
 
-  init(writer: FHIRWriter, _ submissions: [SubmittedResource]) async throws {
+  init(writer: FHIRWriter, _ submissions: [SubmittedResource], own: OwnReferences? = nil) async throws {
     self.writer = writer
     self.submissions = submissions
     existing = submissions.map { _ in nil }
@@ -41,7 +40,7 @@ struct ReferenceResolver: Sendable {
     guard Set(conditions).count == conditions.count else {
       throw Problem.invalid("Bundle.entry.request.ifNoneExist", "two entries have the same condition: send one of them")
     }
-    try await lookUpOwnNames()
+    self.own = if let own { own } else { try await OwnReferences(in: submissions.map(\.json), for: writer.call) }
     if let place = submissions.firstIndex(where: { $0.type == R4.Patient.type }) {
       existing[place] = try await existingPatient(submissions[place])
       patient = existing[place]?.name.id
@@ -85,6 +84,7 @@ struct ReferenceResolver: Sendable {
       if found == nil {
         resolver.hasUnmatchedReference = false
         entry.resolved = try await resolver.resolving(submission.json, in: submission)
+        entry.resolved = try own.resolving(ReferenceScanner.attachments(in: submission.json), in: entry.resolved)
         entry.hasUnmatchedReference = resolver.hasUnmatchedReference
         try await resolver.findSubjectByNumber(of: &entry)
       }
@@ -162,50 +162,10 @@ struct ReferenceResolver: Sendable {
   }
 
   private mutating func record(of patient: ResourceID, _ type: String) async throws -> [Found] {
-    if records[type] == nil { records[type] = try await writer.record(of: patient, type) }
+    if records[type] == nil {
+      records[type] = try await writer.store.conditionTargets(type, of: patient, timeout: timeout)
+    }
     return records[type] ?? []
-  }
-
-  // MARK: The caller's own ids and identifiers
-
-  private mutating func lookUpOwnNames() async throws {
-    let references: [JSONValue] = submissions.flatMap { submission in
-      submission.json.references.map { ["reference": .string($0)] } + [
-        submission.json[submission.json.patientMember] ?? [:]
-      ]
-    }
-    let names = Array(Set(references.compactMap(ownName)))
-    guard names.count <= ResourcesBySenderID.namesMax else { throw ResourcesBySenderID.tooMany }
-    own = Dictionary(uniqueKeysWithValues: zip(names, try await writer.call.lookUp(names)))
-  }
-
-  /// Returns the caller's own id or identifier that a reference uses, if any.
-  /// - Parameter reference: a FHIR Reference. If it has only an identifier, it must refer to a patient.
-  private func ownName(in reference: JSONValue) -> SourceID? {
-    let sender = writer.call.sender
-    guard let text = reference["reference"]?.string else {
-      return sender.name(ofSubject: reference)
-    }
-    switch ParsedFHIRReference(String(text.trimmingPrefix(writer.call.base + "/"))) {
-    case .relative(let type, let id) where ResourceID(id)?.isMadeHere == false: return sender.name(type, id: id)
-    case .conditional(let type, let query):
-      // Return nil for conditional references that are resolved in other ways. A national patient number is looked up
-      // among all patients. An identifier of an encounter or finding is searched for in the patient's record.
-      let condition = (try? FHIRWriter.condition(query)) ?? []
-      guard !SaveResources.types.contains(type) || SaveResources.CreateCondition(condition, for: type) == nil,
-        case .identifier(let system?, let value) = SaveResources.CreateCondition(condition)
-      else { return nil }
-      return sender.name(type, system: system, value: value)
-    default: return nil
-    }
-  }
-
-  private func ownTarget(of reference: JSONValue) throws(Problem) -> String? {
-    guard let name = ownName(in: reference), let lookup = own[name] else { return nil }
-    // An ambiguous reference to a patient, encounter or finding (`SaveResources.types`) throws below. For other types,
-    // leave it unresolved: a Practitioner that was sent twice must not prevent a finding from being stored.
-    guard lookup.matches.count == 1 || SaveResources.types.contains(name.type) else { return nil }
-    return try lookup.ownMatch(of: name.type).map { "\(name.type)/\($0.survivor)" }
   }
 
   // MARK: References
@@ -222,7 +182,7 @@ struct ReferenceResolver: Sendable {
       return resolved
     }
     if case .conditional(let type, let query) = ParsedFHIRReference(text), !SaveResources.types.contains(type),
-      try ownTarget(of: json) == nil
+      try own.target(of: json) == nil
     {
       // The caller has stored no resource that this conditional reference resolves to. So rewrite
       // `TYPE?identifier=SYSTEM|VALUE` as a Reference with `type` and `identifier`, which needs no stored target.
@@ -256,7 +216,6 @@ struct ReferenceResolver: Sendable {
   }
 
   private mutating func target(of text: String, in submission: SubmittedResource) async throws -> String {
-    let stated: JSONValue = ["reference": .string(text)]
     switch ParsedFHIRReference(text) {
     case .relative(let type, let id):
       var absolute: String?
@@ -269,13 +228,15 @@ struct ReferenceResolver: Sendable {
       let place =
         submissions.firstIndex { absolute != nil && $0.fullURL == absolute }
         ?? submissions.firstIndex { isForeign && $0.type == type && $0.sourceID == id }
-      return try place.map(SaveResources.link) ?? ownTarget(of: stated) ?? text
+      return try place.map(SaveResources.link) ?? own.storedForm(of: text) ?? text
     case .absolute(let base, let type, let id):
       let isSubject = [R4.Patient.type, R4.Encounter.type].contains(type)
       let isOwn = base == writer.call.base || isSubject && ResourceID(id)?.isMadeHere == true
-      return isOwn ? try ownTarget(of: stated) ?? String(text.dropFirst(base.count + 1)) : text
+      return isOwn ? try own.storedForm(of: text) ?? String(text.dropFirst(base.count + 1)) : text
     case .conditional(let type, let query):
-      if let own = try ownTarget(of: stated) { return own }
+      // An identifier of an encounter or finding is searched for in the patient's record instead.
+      let isInRecord: Bool = type != R4.Patient.type && SaveResources.types.contains(type)
+      if !isInRecord, let target = try own.storedForm(of: text) { return target }
       // If the reference's query is not supported, return the reference unchanged. `SaveResources` later rejects such a
       // reference in a resource's subject or encounter field.
       guard let condition = SaveResources.CreateCondition((try? FHIRWriter.condition(query)) ?? [], for: type) else {
@@ -303,8 +264,8 @@ struct ReferenceResolver: Sendable {
     let member = entry.json.patientMember
     let type = entry.json["resourceType"]?.string ?? ""
     guard var subject = entry.resolved[member] else { return }
-    if subject["reference"] == nil, let own = try ownTarget(of: subject) {
-      subject.setMember("reference", to: .string(own))
+    if subject["reference"] == nil, let target = try own.target(of: subject) {
+      subject.setMember("reference", to: .string(target))
       entry.resolved.setMember(member, to: subject)
     }
     guard let number = subject.patientNumber else { return }
@@ -328,24 +289,6 @@ struct ReferenceResolver: Sendable {
 }
 
 extension FHIRWriter {
-  func record(of patient: ResourceID, _ type: String) async throws -> [ReferenceResolver.Found] {
-    let timeout = call.timeout
-    guard type == R4.Encounter.type else {
-      return try await store.record(of: patient, only: type, withRelated: false, timeout: timeout).resources.map {
-        (ResourceID($0.id.text, at: $0.nation) ?? $0.id, $0.json)
-      }
-    }
-    let names = try await store.encounters(of: patient, limit: PagingParameters.rowsMax, timeout: timeout).map {
-      (type, $0.encounter)
-    }
-    var found: [ReferenceResolver.Found] = []
-    for start in stride(from: 0, to: names.count, by: PagingParameters.countMax) {
-      let some = Array(names[start...].prefix(PagingParameters.countMax))
-      found += try await store.current(some, timeout: timeout).map { ($0.name.id, $0.json) }
-    }
-    return found
-  }
-
   func patient(with number: PatientNumber, at path: String) async throws -> ResourceID {
     guard let holder = try await store.person(with: number, timeout: call.timeout) else {
       throw Problem(

@@ -1,13 +1,18 @@
 /// One value of a search parameter: `CODE`, `SYSTEM|CODE`, `SYSTEM|` or `|CODE`.
-struct SearchToken: Hashable, Sendable {
+package struct SearchToken: Hashable, Sendable {
   /// The part before `|`. Nil if the value has no `|`, and empty for `|CODE`.
-  let system: String?
-  let code: String
+  package let system: String?
+  package let code: String
+
+  package init(system: String?, code: String) {
+    self.system = system
+    self.code = code
+  }
 
   /// Splits a comma-separated list, and resolves R4's escapes `\,`, `\|`, `\$` and `\\`. It skips empty values.
   ///
   /// - Returns: nil for any other use of a backslash, which R4 forbids.
-  static func list(_ text: String) -> [SearchToken]? {
+  package static func list(_ text: String) -> [SearchToken]? {
     var tokens: [SearchToken] = []
     var system: String?
     var code: String = ""
@@ -32,7 +37,7 @@ struct SearchToken: Hashable, Sendable {
   }
 
   /// Unescapes the value of a parameter that takes a single value. Returns nil if it is a comma-separated list.
-  static func single(_ text: String) -> String? {
+  package static func single(_ text: String) -> String? {
     // If the text has an invalid escape, take it literally, so that a user name such as `DOMAIN\user` works.
     guard let tokens = list(text) else { return text.contains(",") ? nil : text }
     guard tokens.count == 1 else { return nil }

@@ -1,0 +1,55 @@
+package import QuartetBase
+import QuartetClient
+import QuartetJSON
+import QuartetModel
+
+extension EncounterStore {
+  /// Warns of a sender's new resources whose id an import gave to a resource of the same patient. The import was then
+  /// most likely the sender's own history, and has not been adopted. A failed read only omits the warning.
+  package func warningsOfImportedDuplicates(among entries: [ReceiveResources.Entry], timeout: Interval) async
+    -> [EncounterWarning]
+  {
+    let new: [ReceiveResources.Entry] = entries.filter { $0.action == .create }
+    return await withTaskGroup(of: EncounterWarning?.self) { group in
+      for entry in new {
+        let patient: ResourceID? = PatientReference(in: entry.json)?.record
+        let isOfStoredPatient: Bool = patient != nil && !new.contains { $0.record == patient }
+        guard let name = entry.newName?.name, !name.isIdentifier, isOfStoredPatient || entry.type == R4.Patient.type
+        else { continue }
+        group.addTask { try? await warning(ofDuplicate: entry, called: name, timeout: timeout) }
+      }
+      let warnings: [EncounterWarning?] = await group.reduce(into: []) { $0.append($1) }
+      return warnings.compactMap(\.self).sorted { $0.about[0] < $1.about[0] }
+    }
+  }
+
+  private func warning(ofDuplicate entry: ReceiveResources.Entry, called name: SourceID, timeout: Interval) async throws
+    -> EncounterWarning?
+  {
+    guard let nation = entry.record.home else { return nil }
+    var imports: [(source: String, record: ResourceID)] = []
+    try await scan(Keys.records(of: secrets.code(ofID: name.id, type: name.type)), of: nation, timeout, limit: 64) {
+      row in
+      guard let mapping = SourceIDMappingRow(row.value?.bytes ?? []), let record = mapping.record,
+        !mapping.source.isEmpty,
+        ResourceSender(source: mapping.source) == nil
+      else { return }
+      imports.append((mapping.source, record))
+    }
+    guard !imports.isEmpty else { return nil }
+    let resources: [CurrentAndFirstVersion?] = try await stored(
+      imports.map { (name.type, $0.record) }, at: nation, timeout: timeout)
+    for case (let source, let resource?) in zip(imports.map(\.source), resources) {
+      let isOfSamePatient: Bool =
+        name.type == R4.Patient.type
+        ? PersonIdentity(patient: entry.json).isCertainly(PersonIdentity(patient: resource.body))
+        : PatientReference(in: resource.body)?.record == PatientReference(in: entry.json)?.record
+      guard isOfSamePatient else { continue }
+      let text: String =
+        "this may duplicate a resource that was imported from '\(source)' with the same id and patient. If that "
+        + "import is your history, stop sending until an administrator has run 'quartet fhir adopt'"
+      return EncounterWarning(.importedBefore, text, about: [entry.reference])
+    }
+    return nil
+  }
+}

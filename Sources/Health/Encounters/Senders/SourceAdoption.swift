@@ -1,0 +1,160 @@
+package import QuartetBase
+package import QuartetClient
+import QuartetJSON
+import QuartetModel
+
+/// Gives a sender the ids of an earlier import's source, so that its plain writes update the imported resources.
+///
+/// An id or identifier that the sender already uses for another resource keeps that meaning, and is reported. The work
+/// is idempotent, so an interrupted run is finished by another.
+package struct SourceAdoption<Store: KeyValueStore>: Sendable {
+  /// Two resources that have the same id or identifier. The id itself is stored only as a keyed hash.
+  package struct Conflict: Hashable, Sendable {
+    package let imported: String
+    package let callers: String
+    /// True if they share an identifier. The imported resource's id is then adopted all the same.
+    package let isOfIdentifier: Bool
+  }
+
+  package struct Report: Sendable {
+    package var adopted: Int = 0
+    /// The ids that were the sender's before this run.
+    package var adoptedBefore: Int = 0
+    package var conflicts: [Conflict] = []
+  }
+
+  private static var pageSize: Int { 500 }
+  private static var rowsPerTransaction: Int { 120 }
+  private static var identifiersMax: Int { 100 }
+
+  private let store: EncounterStore<Store>
+  private let source: String
+  private let sender: ResourceSender
+  private let agent: Agent
+  private let timeout: Interval
+
+  package init(
+    of source: String, by sender: ResourceSender, in store: EncounterStore<Store>, as agent: Agent, timeout: Interval
+  ) {
+    self.store = store
+    self.source = String(source.trimmingPrefix(SourceID.base))
+    self.sender = sender
+    self.agent = agent
+    self.timeout = timeout
+  }
+
+  /// Scans the mappings of all sources, because their keys begin with the id.
+  /// - Parameter isPlan: if true, nothing is written.
+  package func run(system: some KeyValueStore, isPlan: Bool, progress: (Report) -> Void) async throws -> Report {
+    try await system.requireAdministrator(to: "give a source to a caller", timeout: timeout)
+    try await store.chooseKeys(timeout: timeout)
+    let sourceCode: String = store.secrets.code(ofSource: source)
+    var report: Report = Report()
+    for nation in Nation.allCases {
+      var range: KeyRange = Keys.numbersAndSourceIDs
+      while true {
+        let query: RangeQuery = RangeQuery(range: range, limit: Self.pageSize)
+        let rows: [KeyValue] = try await store.store(of: nation).range(query, options: ReadOptions(timeout: timeout))
+          .value.items
+        guard let last = rows.last else { break }
+        range = KeyRange(start: last.key.successor, end: range.end)
+        let own: [KeyValue] = rows.filter { $0.key.isOfSourceID && $0.key.lastPart == sourceCode }
+        let pending: [AdoptResources.Resource] = try await pending(
+          resources(mappedBy: own, in: nation), in: nation, &report)
+        if !isPlan { try await write(pending, in: nation) }
+        progress(report)
+      }
+    }
+    guard report.adopted + report.adoptedBefore + report.conflicts.count > 0 else {
+      throw EncounterError(.notFound, "nothing was imported from this source: give the name that --source had")
+    }
+    return report
+  }
+
+  private func read(_ keys: [Key], in nation: Nation) async throws -> [Key: [UInt8]] {
+    guard !keys.isEmpty else { return [:] }
+    let rows: [KeyValue?] = try await store.store(of: nation).get(keys, options: ReadOptions(timeout: timeout)).value
+    return zip(keys, rows).reduce(into: [:]) { $0[$1.0] = $1.1?.value?.bytes }
+  }
+
+  private func resources(mappedBy rows: [KeyValue], in nation: Nation) async throws -> [AdoptResources.Resource] {
+    var mappings: [(idCode: String, request: Identifier, type: String, record: ResourceID)] = []
+    // A row with one of these fields is a sender's, not an import's.
+    for row in rows where row.json?["targets"] == nil && row.json?["names"] == nil {
+      guard let mapping = SourceIDMappingRow(row.value?.bytes ?? []), let record = mapping.record,
+        let type = LocalReference(mapping.claim.owner)?.type, let idCode = row.key.part(fromEnd: 1)
+      else { throw EncounterError.damaged("the row that maps a source's id to its resource is corrupt") }
+      mappings.append((idCode, mapping.claim.request, type, record))
+    }
+    let stored: [Key: [UInt8]] = try await read(
+      mappings.flatMap { [Keys.body($2, $3), Keys.head($2, $3), Keys.oldHead($2, $3, 1)] }, in: nation)
+    let senderCode: String = store.secrets.code(ofSource: sender.source)
+    return mappings.map { idCode, request, type, record in
+      let body: JSONValue = stored[Keys.body(type, record)].flatMap { try? JSONValue(parsing: $0) } ?? [:]
+      let first: [UInt8]? = stored[Keys.oldHead(type, record, 1)] ?? stored[Keys.head(type, record)]
+      // An import writes a new resource and its mapping in one request. Archiving removes that evidence.
+      let isArchived: Bool = first == nil || R4.Encounter(json: body)?.archiveFile != nil
+      let isOwn: Bool = isArchived || first.flatMap { ResourceHead($0) }?.request == request
+      let names: [SourceID] = isOwn ? sender.names(ofIdentifiersIn: body) : []
+      let keys: [Key] =
+        [Keys.record(of: idCode, senderCode)] + names.prefix(Self.identifiersMax).map { store.secrets.key(of: $0) }
+      return AdoptResources.Resource(type: type, record: record, isOwn: isOwn, keys: keys)
+    }
+  }
+
+  /// Compares the resources with the sender's rows in all nations, and returns what is left to write.
+  private func pending(_ resources: [AdoptResources.Resource], in home: Nation, _ report: inout Report) async throws
+    -> [AdoptResources.Resource]
+  {
+    var rows: [Key: [SenderIDMappingRow]] = [:]
+    for nation in Nation.allCases {
+      for (key, bytes) in try await read(resources.flatMap(\.keys), in: nation) {
+        rows[key, default: []].append(try SenderIDMappingRow(bytes))
+      }
+    }
+    let adopterKeys: [Key] = resources.map { store.secrets.key(of: .adopter(of: $0.type, $0.record)) }
+    let adopters: [Key: [UInt8]] = try await read(adopterKeys, in: home)
+    var pending: [AdoptResources.Resource] = []
+    for (var resource, adopterKey) in zip(resources, adopterKeys) {
+      let rivals: [ResourceID?] = resource.keys.map { key in
+        rows[key]?.compactMap { $0.rival(of: resource.record, from: source) }.first
+      }
+      if let rival = rivals.compactMap(\.self).first {
+        report.conflicts.append(
+          Conflict(
+            imported: "\(resource.type)/\(resource.record)", callers: "\(resource.type)/\(rival)",
+            isOfIdentifier: rivals[0] == nil))
+      }
+      guard rivals[0] == nil else { continue }
+      let isMapped: Bool =
+        rows[resource.keys[0]]?.contains { $0.targets.map(\.record).contains(resource.record) } == true
+      let adopter: String? = adopters[adopterKey].flatMap { SourceIDMappingRow($0) }?.source
+      if isMapped, !resource.isOwn || adopter == sender.source {
+        report.adoptedBefore += 1
+      } else {
+        report.adopted += 1
+        resource.keys = zip(resource.keys, rivals).filter { $1 == nil }.map(\.0)
+        pending.append(resource)
+      }
+    }
+    return pending
+  }
+
+  private func write(_ resources: [AdoptResources.Resource], in nation: Nation) async throws {
+    var operations: [AdoptResources] = []
+    for resource in resources {
+      if operations.last.map({ $0.rowCount + resource.keys.count >= Self.rowsPerTransaction }) ?? true {
+        operations.append(AdoptResources(source: source, sender: sender, home: nation))
+      }
+      operations[operations.count - 1].resources.append(resource)
+    }
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      for operation in operations {
+        group.addTask {
+          try await store.perform(operation, as: Request(by: agent, at: store.clock(), deadline: timeout))
+        }
+      }
+      try await group.waitForAll()
+    }
+  }
+}

@@ -1,0 +1,78 @@
+import QuartetEncounters
+import QuartetJSON
+
+/// A resource from an input, with the fields of its bundle entry, if it has one.
+struct ImportEntry {
+  var resource: JSONValue
+  var place: ImportPlace
+  /// The sequence number of the line or bundle entry that contains the resource, from 1.
+  var order: Int
+  /// The index of a bundle's entry.
+  var number: Int?
+  var fullURL: String?
+  var method: String?
+  /// The query of a conditional create or a conditional update.
+  var condition: String?
+  /// The name of a condition in the entry's request that no import evaluates, such as `ifMatch`.
+  private var unsupportedCondition: String?
+  /// If set, the id that the resource has in its source system. The import then uses it instead of taking the id from
+  /// the resource or its `fullUrl`.
+  var assignedID: String?
+
+  init(_ resource: JSONValue, _ place: ImportPlace, _ order: Int, entry: JSONValue? = nil, number: Int? = nil) {
+    self.resource = resource
+    self.place = place
+    self.order = order
+    self.number = number
+    fullURL = entry?["fullUrl"]?.string
+    method = entry?["request"]?["method"]?.string
+    guard let request = entry?["request"] else { return }
+    let query: Substring? = request["url"]?.string?.split(separator: "?", maxSplits: 1).dropFirst().first
+    let queries: [String] = [request["ifNoneExist"]?.string, query.map(String.init)].compactMap(\.self)
+    let conditions: [String] = queries.filter { !Self.criteria(in: $0).isEmpty }
+    if !conditions.isEmpty { condition = conditions.joined(separator: "&") }
+    let unsupported: [String] =
+      ["ifMatch", "ifNoneMatch", "ifModifiedSince"] + (method == "PUT" ? ["ifNoneExist"] : [])
+    unsupportedCondition = unsupported.first { request[$0] != nil }
+  }
+
+  var isConditionalCreate: Bool { condition != nil && method != "PUT" }
+
+  /// Decodes a condition, given as `QUERY`, `TYPE?QUERY` or a full URL.
+  private static func criteria(in text: String) -> SaveResources.CreateCondition.Query {
+    ParsedFHIRReference.query(in: text).replacing("+", with: " ").split(separator: "&").map { item in
+      let name: Substring = item.prefix { $0 != "=" }
+      return (name: ParsedFHIRReference.plain(name), value: ParsedFHIRReference.plain(item.dropFirst(name.count + 1)))
+    }.filter { !["_format", "_pretty"].contains($0.name) }
+  }
+
+  /// Returns the sender's identifier that the entry's condition searches for, if any.
+  func conditionalName(of sender: ResourceSender) throws(SaveResources.CreateCondition.Fault) -> SourceID? {
+    guard let condition else { return nil }
+    return try sender.name(of: resource, under: Self.criteria(in: condition))
+  }
+
+  /// Returns why the import cannot evaluate the entry's condition, or nil if it can.
+  func faultOfCondition(from sender: ResourceSender?) -> String? {
+    if let unsupportedCondition { return "an import cannot evaluate '\(unsupportedCondition)' here: leave it out" }
+    guard let query = condition.map(Self.criteria) else { return nil }
+    if let sender {
+      do { _ = try conditionalName(of: sender) } catch { return error.rawValue }
+      return nil
+    }
+    guard SaveResources.CreateCondition(query) != nil else {
+      return SaveResources.CreateCondition.Fault.unsupported.rawValue
+    }
+    // Every imported patient is matched by number, which fulfils a condition on that number.
+    if type == R4.Patient.type, SaveResources.CreateCondition(query, for: type)?.isMet(by: resource) == true {
+      return nil
+    }
+    return isConditionalCreate ? nil : "a conditional update needs a caller's identifiers: import it with --as CALLER"
+  }
+
+  var type: String { resource["resourceType"]?.string ?? "" }
+
+  /// True if the resource's id is only valid within its bundle. In FHIR, the server assigns a new id to a resource that
+  /// is created with POST.
+  var isPlaceholder: Bool { assignedID == nil && (method == "POST" || fullURL != nil && resource["id"] == nil) }
+}
