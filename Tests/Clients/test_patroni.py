@@ -1,10 +1,12 @@
-"""Debian's Patroni runs unchanged, and fails a PostgreSQL over while a supplier is lost."""
+"""Debian's Patroni runs as the gateway's page configures it, and fails a PostgreSQL over while a supplier is lost."""
 
 import contextlib
 import glob
 import json
 import os
 import pwd
+import re
+import shlex
 import shutil
 import signal
 import socket
@@ -13,16 +15,33 @@ import sys
 import tempfile
 import time
 import urllib.request
+from pathlib import Path
+from typing import Any
 
-from cluster import ClusterTest, eventually
+import yaml
+from cluster import PROGRAM, ClusterTest, eventually
 
-# The shortest leader lease that Patroni allows, in seconds.
-TTL = 20
+PAGE = Path(__file__).resolve().parents[2] / "Sources/Server/Gateway/README.md"
 # These ports are below the ephemeral range, so no outgoing connection takes one before PostgreSQL listens.
 PORTS = iter(range(25000, 26000))
 # PostgreSQL refuses to run as root.
 ACCOUNT = pwd.getpwnam("postgres") if os.geteuid() == 0 else pwd.getpwuid(os.geteuid())
 AS_ACCOUNT = {"user": ACCOUNT.pw_uid, "group": ACCOUNT.pw_gid, "extra_groups": []} if os.geteuid() == 0 else {}
+
+
+def from_page(pattern: str) -> str:
+    """Returns the pattern's group from the page's section on Patroni."""
+    section = PAGE.read_text().partition("\n### Patroni\n")[2].partition("\n##")[0]
+    match = re.search(pattern, section, re.DOTALL)
+    if not match:
+        raise AssertionError(f"nothing under 'Patroni' in {PAGE} matches {pattern}")
+    return match[1]
+
+
+KEYSPACE = from_page(r'`etcd-keyspace = "(.*?)"`')
+COMMANDS = from_page(r"```sh\n(.*?)```")
+CERTIFICATES = from_page(r"files in `(.*?)`")
+CONFIGURATION = from_page(r"```yaml\n(.*?)```")
 
 
 def free_port():
@@ -36,22 +55,24 @@ def free_port():
 class Member:
     """One Patroni with its PostgreSQL. It is told of one node only, and must find the others in the member list."""
 
-    def __init__(self, name, node):
+    def __init__(self, name: str, directory: str, node: dict[str, Any], certificates: Path | None) -> None:
         self.programs = os.path.dirname(max(glob.glob("/usr/lib/postgresql/*/bin/initdb")))
-        self.directory = tempfile.mkdtemp(prefix="quartet-patroni")
+        self.directory = directory
         os.chown(self.directory, ACCOUNT.pw_uid, ACCOUNT.pw_gid)
         self.port = free_port()
         self.api = f"127.0.0.1:{free_port()}"
-        settings = {
-            "scope": "records",
+        settings = yaml.safe_load(CONFIGURATION.replace("/etc/patroni", self.directory))
+        settings["etcd3"]["hosts"][:] = [node["http"]]
+        if certificates:
+            for source in certificates.iterdir():
+                os.chown(shutil.copy(source, self.directory), ACCOUNT.pw_uid, ACCOUNT.pw_gid)
+        else:
+            settings["etcd3"] = {"hosts": settings["etcd3"]["hosts"]}
+        settings["bootstrap"]["initdb"] = ["no-sync", {"auth": "trust"}, {"locale": "C"}]
+        settings |= {
             "name": name,
-            "etcd3": {"host": node["http"]},
             "restapi": {"listen": self.api, "connect_address": self.api},
             "watchdog": {"mode": "off"},
-            "bootstrap": {
-                "dcs": {"ttl": TTL, "loop_wait": 2, "retry_timeout": 8},
-                "initdb": ["no-sync", {"auth": "trust"}, {"locale": "C"}],
-            },
             "postgresql": {
                 "listen": f"127.0.0.1:{self.port}",
                 "connect_address": f"127.0.0.1:{self.port}",
@@ -92,22 +113,20 @@ class Member:
         stop = [f"{self.programs}/pg_ctl", "stop", "--mode", "immediate", "--pgdata", f"{self.directory}/data"]
         subprocess.run(stop, cwd=self.directory, capture_output=True, timeout=90, **AS_ACCOUNT)
 
-    def remove(self):
-        self.crash()
-        shutil.rmtree(self.directory)
-
     def log(self):
         with open(f"{self.directory}/log") as file:
             return file.read()
 
 
 class Patroni(ClusterTest):
-    options = ["--etcd-keyspace", "england"]
+    options = ["--etcd-keyspace", KEYSPACE]
+    certificates: Path | None = None
 
     def start(self, name, node):
-        member = Member(name, self.nodes[node])
+        directory = self.enterContext(tempfile.TemporaryDirectory(prefix="quartet-patroni"))
+        member = Member(name, directory, self.nodes[node], self.certificates)
         self.members.append(member)
-        self.addCleanup(member.remove)
+        self.addCleanup(member.crash)
         return member
 
     def wait(self, what, probe):
@@ -124,17 +143,19 @@ class Patroni(ClusterTest):
 
     def test_failover_while_a_supplier_is_lost(self):
         self.members = []
-        # Wait until supplier A leads the keyspace. It also runs both nodes in Patroni's configuration.
-        eventually(lambda: self.leader("england") in ["england-1", "england-2"])
-        first = self.start("first", "england-1")
+        # Wait until supplier B leads the keyspace. It also runs both nodes in Patroni's configuration.
+        eventually(lambda: self.leader(KEYSPACE) == "wales-1")
+        first = self.start("first", "wales-1")
         self.wait("the first is primary", lambda: first.is_("primary"))
         self.assertIsNotNone(first.sql("create table calls as select 1 as number"))
-        second = self.start("second", "england-2")
+        second = self.start("second", "scotland-1")
         self.wait("the second is a replica", lambda: second.is_("replica") and second.sql("table calls") == "1")
 
-        self.quartet("dev", "kill", "--supplier", "A")
-        before = self.renewals(first)
-        self.wait("the primary has renewed its lease twice without A", lambda: self.renewals(first) >= before + 2)
+        self.quartet("dev", "kill", "--supplier", "B")
+        # Outlast the lease, because renewals that had no effect would show only when it expires.
+        timing = yaml.safe_load(CONFIGURATION)["bootstrap"]["dcs"]
+        enough = self.renewals(first) + timing["ttl"] // timing["loop_wait"] + 2
+        self.wait("the primary has outlasted its lease without B", lambda: self.renewals(first) >= enough)
         self.assertNotIn("demot", first.log().lower())
         self.assertIsNotNone(first.sql("insert into calls values (2)"))
         self.wait("the replica has the new row", lambda: second.sql("select count(*) from calls") == "2")
@@ -143,4 +164,20 @@ class Patroni(ClusterTest):
         first.crash()
         self.wait("the second takes writes", lambda: second.is_("primary") and second.sql("insert into calls values (3)"))
         self.assertEqual(second.sql("select count(*) from calls"), "3")
-        self.assertIn("second", json.dumps(self.quartet("kv", "get", "/service/records/leader", "--keyspace", "england")))
+        self.assertIn("second", json.dumps(self.quartet("kv", "get", "/service/records/leader", "--keyspace", KEYSPACE)))
+
+
+class PatroniWithTLS(Patroni):
+    """The same failover with the certificate and the role that the page's commands make."""
+
+    options = [*Patroni.options, "--tls"]
+
+    def setUp(self) -> None:
+        self.quartet("grant", "administrators/person/developer", "administrator")
+        Path(self.directory, "pki").symlink_to("tls")
+        environment = os.environ | {"QUARTET_CLUSTER": f"{self.directory}/cluster.json"}
+        for line in COMMANDS.splitlines():
+            command = [PROGRAM, *shlex.split(line.removeprefix("quartet "))]
+            done = subprocess.run(command, cwd=self.directory, env=environment, capture_output=True, text=True, timeout=120)
+            self.assertEqual(done.returncode, 0, f"{line}: {done.stderr}")
+        self.certificates = Path(self.directory, CERTIFICATES)
