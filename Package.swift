@@ -273,6 +273,7 @@ let package = Package(
       [
         "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "Simulator", "Gateway", "Node", "JSON", "HTTP",
         "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport", "System", "Serve", "Operating", "FHIR", "Logging",
+        "Import",
       ], exclude: ["Stored"]),
   ]
 )
