@@ -12,6 +12,8 @@ package struct FHIRTransactionEntry: Sendable {
   package var match: ResourcesBySenderID.Match?
   /// All records found when ``name`` was looked up, for detecting a concurrent write. See ``ResourcesBySenderID/seen``.
   package var seen: Set<ResourceID> = []
+  /// True if ``name`` has no match, but an operation stored a resource with that identifier.
+  package var isIdentifierOfOperation: Bool = false
   /// True for a PUT.
   package var replaces: Bool = false
   /// True for a conditional create, which leaves an existing resource unchanged.

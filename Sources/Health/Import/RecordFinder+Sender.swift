@@ -59,7 +59,8 @@ extension RecordFinder {
     var matches: [Int: [ResourcesBySenderID.Match]] = [:]
     for ((node, name), lookup) in zip(named, try await lookUp(named.map(\.name), of: sender, in: encounters)) {
       let ignoresWithdrawn: Bool = name.isIdentifier && !catalogue.nodes[node].isEnteredInError
-      matches[node] = lookup.matches.filter { !ignoresWithdrawn || $0.json?.isEnteredInError != true }
+      matches[node] = lookup.forWrite(of: name.type, isConditionalCreate: catalogue.nodes[node].isConditional).matches
+        .filter { !ignoresWithdrawn || $0.json?.isEnteredInError != true }
     }
     let unmatched: [(node: Int, name: SourceID)] = named.filter { $1.isIdentifier && matches[$0]?.isEmpty == true }
     for (node, found) in try await matchesInRecords(unmatched, of: sender) { matches[node] = found }

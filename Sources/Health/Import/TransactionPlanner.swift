@@ -156,6 +156,10 @@ package struct TransactionPlanner<Store: KeyValueStore> {
           "this resource refers to an unknown \(type): store the \(type), then resend this resource to link them"
         operation.warnings.append(EncounterWarning(.unresolved, text, about: [entry.reference]))
       }
+      if given.isIdentifierOfOperation, given.type == R4.Patient.type, entry.action == .create {
+        let text: String = "an operation made another record with this identifier: search by it, and use $mergePatients"
+        operation.warnings.append(EncounterWarning(.possibleRecord, text, about: [entry.reference]))
+      }
       entry.isPut = given.replaces
       if given.match == nil { entry.newName = given.name.map { ($0, given.seen) } }
       entry.expectedVersion = given.expectedVersion

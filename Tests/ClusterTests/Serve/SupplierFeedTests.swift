@@ -88,6 +88,35 @@ struct SupplierFeedTests {
     #expect(try await lab.clinic.put(Own.numbered) == "200 facts-left-out")
   }
 
+  @Test("A temporary name still tells twins apart who share a number by mistake")
+  func twins() async throws {
+    #expect(try await ward.put(Own.numbered.with("name", [["use": "temp", "given": ["Twin One"]]])) == "201")
+    #expect(try await ward.put(Own.numbered.with("id", "p2")) == "409 anothers-record")
+    #expect(try await ward.put(Own.numbered) == "200")
+  }
+
+  @Test("An operation's patient swallows no update, and a retry does not depend on what its identifier means")
+  func operationsPatient() async throws {
+    let opened = try await ward.does(
+      "Encounter/$openEncounter", Sample.opening().with("newPatient", Own.patient.with("id", nil)))
+    let search = "Patient?identifier=urn:ward|p1"
+    #expect(try await ward.send("POST", search, Own.patient).json?.name == opened.reference("patient"))
+    let opening = Sample.opening().with("newPatient", nil).with("patient", .string(search))
+    let id = Identifier.random()
+    #expect(try await ward.call("Encounter/$openEncounter", opening, as: id).status == 200)
+    #expect(try await ward.put(Own.patient, at: search) == "201 possible-record")
+    #expect(try await ward.call("Encounter/$openEncounter", opening, as: id).headers["x-repeat"] == "true")
+  }
+
+  @Test("An identifier that was mistyped in an operation stops naming the patient once it is corrected")
+  func correctedIdentifier() async throws {
+    let mistyped = Own.numbered.with("identifier", [Own.identifier("p7"), Own.numbered.elements("identifier")[1]])
+    try await ward.does("Encounter/$openEncounter", Sample.opening().with("newPatient", mistyped.with("id", nil)))
+    #expect(try await ward.find("Patient?identifier=urn:ward|p7").count == 1)
+    #expect(try await ward.put(Own.numbered) == "200 facts-left-out")
+    #expect(try await ward.find("Patient?identifier=urn:ward|p7") == [])
+  }
+
   @Test("An omitted number stays with a warning, whose advice removes it")
   func omittedNumber() async throws {
     let search = "Patient?identifier=\(SupplierLab.number)"

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetEncounters
+import QuartetImport
 import QuartetJSON
 import QuartetTestSupport
 import QuartetTesting
@@ -25,10 +26,10 @@ struct SupplierHistoryTests {
   func updates(source: String?) async throws {
     #expect(try await lab.load(history, from: source) == [])
     if let source {
-      #expect(try await lab.adopt(source, isPlan: true).adopted == 4)
-      #expect(try await lab.adopt(source).adopted == 4)
+      #expect(try await lab.adopt(source, isPlan: true).changed == 4)
+      #expect(try await lab.adopt(source).changed == 4)
       let again = try await lab.adopt(source)
-      #expect(again.adopted == 0 && again.adoptedBefore == 4 && again.conflicts.isEmpty)
+      #expect(again.changed == 0 && again.unchanged == 4 && again.conflicts.isEmpty)
     }
     #expect(try await ward.put(Own.allergy("resolved").with("meta", ["versionId": "8"])) == "200")
     #expect(try await allergies() == ["resolved"])
@@ -123,7 +124,7 @@ struct SupplierHistoryTests {
     let own = try await [ward.storedName("AllergyIntolerance/a1"), ward.storedName("Practitioner/d2")]
 
     let report = try await lab.adopt("old")
-    #expect(report.adopted == 3)
+    #expect(report.changed == 3)
     #expect(
       report.conflicts.map { "\($0.callers) \($0.isOfIdentifier)" }.sorted() == ["\(own[0]) false", "\(own[1]) true"])
     #expect(try await ward.storedName("AllergyIntolerance/a1") == own[0])
@@ -132,14 +133,38 @@ struct SupplierHistoryTests {
     await #expect(throws: EncounterError.self) { try await lab.adopt("mistyped") }
   }
 
-  @Test("An adoption gives no right to a patient whom the import only matched, and the last adopter owns the rest")
+  @Test("An adoption gives no right to a patient whom the import only matched, and can be undone")
   func ownership() async throws {
     #expect(try await lab.load([Own.numbered], from: "first") == [])
     #expect(try await lab.load(history, from: "old") == [])
-    for name in ["clinic", "ward"] { #expect(try await lab.adopt("old", by: name).adopted == 4) }
+    for name in ["clinic", "ward"] { #expect(try await lab.adopt("old", by: name).changed == 4) }
     #expect(try await ward.put(Own.numbered.with("maritalStatus", ["text": "single"])) == "200 facts-left-out")
     #expect(try await lab.clinic.put(Own.allergy("resolved")) == "409 not-owner")
+    #expect(try await lab.adopt("old", by: "clinic", isUndo: true).changed == 4)
+    #expect(try await lab.clinic.send("GET", "Patient/p1").status == 404)
+    #expect(try await lab.clinic.find("Encounter?identifier=urn:ward|v1") == [])
     #expect(try await ward.put(Own.allergy("resolved")) == "200")
+  }
+
+  @Test("An edit of a resource that kept the caller's id still has its version checked")
+  func keptID() async throws {
+    #expect(try await lab.load([Own.patient], from: "https://ward.example") == [])
+    _ = try await lab.adopt("https://ward.example")
+    let read = try await ward.get("Patient/p1")
+    #expect(try await ward.put(read.with("gender", "other")) == "200")
+    #expect(try await ward.put(read) == "412 conflict")
+    #expect(try await ward.transaction([Own.entry(read)]).status == 412)
+  }
+
+  @Test("Only an administrator imports or adopts in a caller's name")
+  func administrator() async throws {
+    let lab = try SupplierLab(role: "records")
+    #expect(try await lab.load(history, from: "old") == [])
+    let importing = await #expect(throws: ImportError.self) { try await lab.load(history) }
+    #expect(importing?.description.contains("only an administrator") == true)
+    let adopting = await #expect(throws: EncounterError.self) { try await lab.adopt("old") }
+    #expect(adopting?.code == .unauthorised)
+    #expect(try await lab.ward.send("GET", "Patient/p1").status == 404)
   }
 
   @Test("Both ways that the refusal of a large transaction names store it", arguments: [50, 70])
@@ -147,8 +172,7 @@ struct SupplierHistoryTests {
     let entries = ([Own.patient] + (1..<count).map { Own.allergy(id: "a\($0)") }).map { Own.entry($0) }
     let refusal = try await ward.transaction(entries)
     #expect(refusal.verdict == "422 too-much")
-    for words in [count > 64 ? "64 entries" : "128", "--as a/service/ward --replace", "Or send the entries as a batch"]
-    {
+    for words in [count > 64 ? "64 entries" : "128", "--as a/service/ward --replace", "Send the entries as a batch"] {
       #expect(refusal.text.contains(words))
     }
     #expect(try await ward.send("GET", "Patient/p1").status == 404)

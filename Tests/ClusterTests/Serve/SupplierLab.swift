@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetImport
 import QuartetJSON
+import QuartetRights
 import QuartetTestSupport
 import QuartetTesting
 import Testing
@@ -16,7 +17,7 @@ struct SupplierLab {
   let store: EncounterStore<MemoryKeyspace>
   let ward: FHIRCaller
   let clinic: FHIRCaller
-  private let system = MemoryKeyspace("system")
+  private let system: PermissionCheckedKeyspace
 
   private final class File: ImportInput, ImportStream {
     let name = "history.ndjson"
@@ -28,7 +29,12 @@ struct SupplierLab {
     func next() -> [UInt8]? { content.take() }
   }
 
-  init() throws {
+  /// - Parameter role: of the person who imports and adopts.
+  init(role: String = "administrator") throws {
+    let pass = AuthenticatedCaller(
+      caller: Caller(try #require(Principal("a/person/admin"))), rules: AccessRules(grants: ["a/person/admin": [role]]))
+    system = PermissionCheckedKeyspace(
+      store: MemoryKeyspace("system"), ledger: ReadTracker(pass, pins: nil), contacts: nil)
     store = EncounterStore { MemoryKeyspace("\($0)") }
     ward = try .with(role: "records", named: "ward", on: store.erased)
     clinic = try .with(role: "records", named: "clinic", on: store.erased)
@@ -40,17 +46,19 @@ struct SupplierLab {
     if let source { options.sources = [source] } else { options.caller = "a/service/ward" }
     options.replaces = replacing
     options.timeout = .seconds(600)
-    var importer = Importer(encounters: store, system: system, options: options, agent: Self.agent, clock: { .now })
+    var importer = Importer(
+      encounters: store.erased, system: system, options: options, agent: Self.agent, clock: { .now })
     try await importer.run([File(lines.flatMap { $0.serialized() + [10] })])
     return importer.report.refusals.flatMap(\.issues).map(\.code)
   }
 
-  func adopt(_ source: String, by name: String = "ward", isPlan: Bool = false) async throws
+  func adopt(_ source: String, by name: String = "ward", isPlan: Bool = false, isUndo: Bool = false) async throws
     -> SourceAdoption<MemoryKeyspace>.Report
   {
     let sender = ResourceSender(software: "a/service/\(name)")
-    return try await SourceAdoption(of: source, by: sender, in: store, as: Self.agent, timeout: .seconds(600))
-      .run(system: system, isPlan: isPlan) { _ in }
+    var adoption = SourceAdoption(of: source, by: sender, in: store, as: Self.agent, timeout: .seconds(600))
+    adoption.isUndo = isUndo
+    return try await adoption.run(system: system, isPlan: isPlan) { _ in }
   }
 
   func faults() async throws -> [String] { try await store.check().faults.filter { !$0.isNote }.map { "\($0)" } }

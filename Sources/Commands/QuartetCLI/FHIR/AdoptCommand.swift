@@ -25,7 +25,10 @@ enum AdoptCommand {
       copy as entered in error.
       """,
     arguments: [ArgumentSpec("SOURCE", "The import's --source, or the base URL of its bundles' entries.")],
-    options: [callerOption, RetentionOptions.plan, RetentionOptions.user] + DeskWords.reading,
+    options: [
+      callerOption, OptionSpec("--undo", nil, "Take the ids from the caller again. What it has written stays."),
+      RetentionOptions.plan, RetentionOptions.user,
+    ] + DeskWords.reading,
     examples: [
       .init("quartet fhir adopt supplier-b --as b/service/feed", "Let this caller update supplier B's history.")
     ],
@@ -39,13 +42,14 @@ enum AdoptCommand {
     let sender: ResourceSender = try await desk.invocation.sender(named: desk.need("--as", "the caller"))
     guard let system = desk.system else { throw CommandFailure.internal("the keyspace 'system' is not connected") }
     let isPlan: Bool = desk.invocation.has("--plan")
-    let adoption: Adoption = try Adoption(
+    var adoption: Adoption = try Adoption(
       of: source, by: sender, in: desk.store, as: desk.retentionAgent(), timeout: desk.invocation.timeout())
+    adoption.isUndo = desk.invocation.has("--undo")
     let show: (@autoclosure () -> String) -> Void = desk.progressLine()
     let report: Adoption.Report
     do {
       defer { desk.console.clearProgress() }
-      report = try await adoption.run(system: system, isPlan: isPlan) { show("\($0.adopted + $0.adoptedBefore) ids") }
+      report = try await adoption.run(system: system, isPlan: isPlan) { show("\($0.changed + $0.unchanged) ids") }
     } catch {
       var failure: CommandFailure = CommandFailure(error)
       if [.unavailable, .unknown].contains(failure.exit) { failure.message += "; run the command again to finish" }
@@ -59,12 +63,12 @@ enum AdoptCommand {
     }
     let json: JSONValue = [
       "source": .string(source), "caller": .string(sender.caller), "plan": .bool(isPlan),
-      "adopted": .integer(report.adopted), "adopted_before": .integer(report.adoptedBefore),
+      "undo": .bool(adoption.isUndo), "changed": .integer(report.changed), "unchanged": .integer(report.unchanged),
       "conflicts": .array(conflicts),
     ]
     let summary: String =
-      "Ids \(isPlan ? "that would be given" : "given") to \(sender.caller): \(report.adopted). "
-      + "Given before: \(report.adoptedBefore). Conflicts: \(conflicts.count)."
+      "Ids \(isPlan ? "that would be " : "")\(adoption.isUndo ? "taken from" : "given to") \(sender.caller): "
+      + "\(report.changed). Unchanged: \(report.unchanged). Conflicts: \(conflicts.count)."
     _ = desk.invocation.report(json, [summary] + lines(of: report.conflicts))
     return conflicts.isEmpty ? .ok : .partly
   }

@@ -203,7 +203,7 @@ extension EncounterStore {
       return try await perform(AnnounceMerge(of: old.id, into: new.id), as: request).warnings
         + (doubt.map { [$0] } ?? [])
     }
-    if let text = new.identity.contradictions(with: old.identity).text {
+    if let text = new.identity.contradictions(withEarlier: old.identity).text {
       return left("they differ in \(text). If they are the same person, use 'quartet patient merge'")
     }
     return try await merge(MergePatients(old.id, into: to.id), as: request).warnings

@@ -85,7 +85,8 @@ extension EncounterWarning {
   /// Creates a warning that two records, which the caller treats as one person's, have contradicting details. Returns
   /// nil if they have none.
   init?(ifTwoPeople one: R4.Patient, _ other: R4.Patient, about ids: [ResourceID]) {
-    guard let text = PersonIdentity(patient: other.json).contradictions(with: PersonIdentity(patient: one.json)).text
+    guard
+      let text = PersonIdentity(patient: other.json).contradictions(withEarlier: PersonIdentity(patient: one.json)).text
     else { return nil }
     self.init(
       .contradiction, "the two records differ in \(text): check that they are the same person",

@@ -10,7 +10,8 @@ extension PatientsFound.Match {
   mutating func compare(with person: PersonIdentity) {
     guard let identity else { return }
     let sharesNumber = person.agreesInNumber(with: identity)
-    differences = (sharesNumber == false ? ["number"] : []) + person.contradictions(with: identity).map(\.rawValue)
+    differences =
+      (sharesNumber == false ? ["number"] : []) + person.contradictions(withEarlier: identity).map(\.rawValue)
     isSamePerson = sharesNumber == true && person.doubt(thatItIs: identity) == nil
   }
 }
@@ -73,7 +74,7 @@ extension EncounterStore {
       let record = try? await read(R4.Patient.self, holder.id, timeout: min(clock.rest, .seconds(1)))
     else { return refusal }
     let differences = PersonIdentity(patient: patient.json).contradictions(
-      with: PersonIdentity(patient: record.resource.json))
+      withEarlier: PersonIdentity(patient: record.resource.json))
     guard let text = differences.text else { return refusal }
     var explained = refusal
     explained.message =
@@ -87,7 +88,7 @@ extension EncounterWarning {
   static func sharedNumber(of person: PersonIdentity, with others: [PatientsFound.Match]) -> EncounterWarning {
     let identities = others.compactMap(\.identity)
     var advice = "merge the records if they are the same person, or correct the wrong number"
-    if let text = identities.lazy.compactMap({ person.contradictions(with: $0).text }).first {
+    if let text = identities.lazy.compactMap({ person.contradictions(withEarlier: $0).text }).first {
       advice = "it seems to be another person's, because the records differ in \(text). Correct the wrong number"
     } else if identities.allSatisfy({ person.doubt(thatItIs: $0) == nil }) {
       advice = "it seems to be the same person's, so merge the two records"

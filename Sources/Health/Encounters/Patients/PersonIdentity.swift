@@ -34,7 +34,9 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
     /// Words that do not identify anybody on their own. Newborns are recorded under names like "Twin One" or "Baby
     /// Girl".
-    private static let placeholders: Set<String> = ["baby", "infant", "twin", "triplet"]
+    static let placeholders: Set<String> = ["baby", "infant", "twin", "triplet"]
+
+    var isOfMultipleBirth: Bool { words.contains { $0.hasPrefix("twin") || $0.hasPrefix("triplet") } }
 
     /// Returns true if `other`'s given name matches this name. A middle name or an initial counts as a match, because
     /// people also go by those.
@@ -197,16 +199,23 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
 
   /// Returns the details in which the two records contradict each other. Given name, gender and birth order are
   /// compared to distinguish twins, who share a date of birth and a family name, and sometimes by mistake a number.
-  /// - Parameter other: the earlier record. If it has only temporary names, they do not contradict a real one.
   package func contradictions(with other: PersonIdentity) -> [ConflictingDetail] {
     var found: [ConflictingDetail] = []
     if agreesInBirthDate(with: other) == false { found.append(.birthDate) }
-    let replacesTemporaryName: Bool =
-      other.givenNames.allSatisfy(\.isTemporary) && !givenNames.allSatisfy(\.isTemporary)
-    if differsInGivenName(from: other), !replacesTemporaryName { found.append(.givenName) }
+    if differsInGivenName(from: other) { found.append(.givenName) }
     if let isFemale, let theirs = other.isFemale, isFemale != theirs { found.append(.gender) }
     if let birthOrder, let theirs = other.birthOrder, birthOrder != theirs { found.append(.birthOrder) }
     return found
+  }
+
+  /// Like ``contradictions(with:)``, but a real name does not contradict an earlier record's temporary one. A name such
+  /// as "Twin One" still counts, because it may be all that tells two records apart.
+  func contradictions(withEarlier earlier: PersonIdentity) -> [ConflictingDetail] {
+    let wasUnnamed: Bool = earlier.givenNames.allSatisfy { $0.isTemporary && !$0.isOfMultipleBirth }
+    let isNamed: Bool = givenNames.contains {
+      !$0.isTemporary && NormalisedName.placeholders.isDisjoint(with: $0.words)
+    }
+    return contradictions(with: earlier).filter { $0 != .givenName || !(wasUnnamed && isNamed) }
   }
 
   private var givenNames: [NormalisedName] { names.filter { $0.given != nil } + namesInText }
@@ -232,7 +241,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   /// For two records with the same national number, returns the reason not to treat them as one person, or nil if there
   /// is none.
   package func doubt(thatItIs other: PersonIdentity) -> String? {
-    if let text = contradictions(with: other).text { return "the two differ in \(text)" }
+    if let text = contradictions(withEarlier: other).text { return "the two differ in \(text)" }
     guard agreesInBirthDate(with: other) == nil, verified.isDisjoint(with: other.verified) else { return nil }
     return "there is no date of birth to confirm that it is the same person"
   }
@@ -253,7 +262,7 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   /// known and match.
   func canDescribe(_ patient: PersonIdentity) -> Bool {
     guard isKnown else { return true }
-    let wrong = patient.contradictions(with: self).count
+    let wrong = patient.contradictions(withEarlier: self).count
     if let agrees = agreesInNumber(with: patient) { return agrees && wrong <= 1 }
     return wrong == 0 && (numbers.isEmpty || agreesInBirthDate(with: patient) == true)
   }
@@ -269,8 +278,8 @@ public struct PersonIdentity: Hashable, Sendable, CustomStringConvertible {
   package func obstacle(toReplacing earlier: PersonIdentity) -> String? {
     if let difference = difference(from: earlier) { return difference.description }
     // Either the given name or the birth order may be corrected. If both differ, treat this as a twin's record.
-    let isTwin: Bool = differsInGivenName(from: earlier) && contradictions(with: earlier).contains(.birthOrder)
-    return isTwin ? "a different given name and birth order" : nil
+    let found = contradictions(with: earlier)
+    return found.contains(.givenName) && found.contains(.birthOrder) ? "a different given name and birth order" : nil
   }
 }
 

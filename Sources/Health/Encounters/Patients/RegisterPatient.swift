@@ -51,7 +51,7 @@ public struct AmendPatient: EncounterOperation {
     }
     try view.requireReferred(by: patient, before: loaded.resource)
     let differences = PersonIdentity(patient: patient.json).contradictions(
-      with: PersonIdentity(patient: loaded.resource.json))
+      withEarlier: PersonIdentity(patient: loaded.resource.json))
     if differences.count > 1, let text = differences.text {
       view.warnings.append(
         EncounterWarning(

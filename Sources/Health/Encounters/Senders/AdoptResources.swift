@@ -20,6 +20,8 @@ struct AdoptResources: EncounterOperation {
   let source: String
   let sender: ResourceSender
   let home: Nation?
+  /// If true, the rows are taken away again.
+  let isUndo: Bool
   var resources: [Resource] = []
 
   private enum CodingKeys: CodingKey { case source, sender }
@@ -27,6 +29,7 @@ struct AdoptResources: EncounterOperation {
   var rowCount: Int { resources.reduce(0) { $0 + $1.keys.count + 1 } }
 
   func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
+    guard !isUndo else { return try undo(&view) }
     view.expectNothing()
     try view.need(resources.flatMap(\.keys))
     for resource in resources {
@@ -42,6 +45,26 @@ struct AdoptResources: EncounterOperation {
       guard resource.isOwn else { continue }
       let key: Key = view.secrets.key(of: .adopter(of: resource.type, resource.record))
       view.put([:], at: key, of: sender.source, for: resource.type, resource.record)
+    }
+    return Written([])
+  }
+
+  private func undo(_ view: inout DecisionView) throws(DecisionStop) -> Written {
+    let adopterKeys: [Key] = resources.map { view.secrets.key(of: .adopter(of: $0.type, $0.record)) }
+    try view.need(resources.flatMap(\.keys) + adopterKeys)
+    for (resource, adopterKey) in zip(resources, adopterKeys) {
+      for key in resource.keys {
+        var row: SenderIDMappingRow = try view.senderRow(at: key)
+        row.targets.removeAll { $0.record == resource.record }
+        if let last = row.targets.last {
+          view.put(row.members(at: view.home), at: key, of: sender.source, for: resource.type, last.record)
+        } else {
+          view.put(key, nil)
+        }
+      }
+      if resource.isOwn, try view.adopter(of: resource.type, resource.record) == sender.source {
+        view.put(adopterKey, nil)
+      }
     }
     return Written([])
   }

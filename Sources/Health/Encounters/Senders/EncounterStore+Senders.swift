@@ -46,6 +46,19 @@ package struct ResourcesBySenderID: Sendable {
   package var isTruncated: Bool = false
 
   package init() {}
+
+  /// The lookup without the resources of operations, which a sender cannot replace.
+  package var ofPlainWrites: ResourcesBySenderID {
+    var lookup: ResourcesBySenderID = self
+    lookup.matches.removeAll(where: \.isFromOperation)
+    return lookup
+  }
+
+  /// Returns what a write's id or condition may match. An operation's patient would swallow an update, so it only meets a
+  /// conditional create. An operation's encounter is found in its patient's record instead.
+  package func forWrite(of type: String, isConditionalCreate: Bool) -> ResourcesBySenderID {
+    type == R4.Patient.type && isConditionalCreate ? self : ofPlainWrites
+  }
 }
 
 extension EncounterStore {

@@ -95,6 +95,10 @@ extension DecisionView {
     let systems: Set<Substring> = Set(names.map(\.system))
     for old in earlier where systems.contains(old.system) && !names.contains(old) {
       put(targets: try senderRow(of: old).targets.filter { $0.record != record }, under: old, for: record)
+      guard let name = old.inOperation, case let targets = try senderRow(of: name).targets,
+        targets.contains(where: { $0.record == record })
+      else { continue }
+      put(targets: targets.filter { $0.record != record }, under: name, for: record)
     }
     try link(names.map { ($0, SenderIDMappingRow.MappedResource(record: record, isOwn: false)) })
     let current: [SourceID] = names + earlier.filter { !systems.contains($0.system) }

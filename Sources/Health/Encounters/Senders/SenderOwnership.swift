@@ -85,7 +85,7 @@ extension DecisionView {
     return .changed(sent: Optional.none)
   }
 
-  private mutating func adopter(of type: String, _ id: ResourceID) throws(DecisionStop) -> String? {
+  mutating func adopter(of type: String, _ id: ResourceID) throws(DecisionStop) -> String? {
     try row(secrets.key(of: .adopter(of: type, id))).flatMap { SourceIDMappingRow($0) }?.source
   }
 

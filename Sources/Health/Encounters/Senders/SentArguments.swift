@@ -1,4 +1,5 @@
 import QuartetBase
+package import QuartetJSON
 
 /// The digests by which a retry of an operation is recognised.
 ///
@@ -9,6 +10,13 @@ package struct SentArguments: Hashable, Sendable {
   let digest: Digest
   /// The start of the digest with sorted fields, if the request ignores their order.
   let sorted: String?
+
+  /// For an operation that cannot be built without a lookup, because a parameter names a resource by its identifier.
+  package init(_ operation: String, parameters: JSONValue, secrets: IndexKeys) {
+    self.operation = operation
+    digest = secrets.digest(of: parameters.withSortedMembers.serialized())
+    sorted = nil
+  }
 
   package init<Work: EncounterOperation>(_ work: Work, as request: Request) {
     if let sent = request.sentArguments, sent.operation == Work.name {

@@ -17,9 +17,9 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
   }
 
   package struct Report: Sendable {
-    package var adopted: Int = 0
-    /// The ids that were the sender's before this run.
-    package var adoptedBefore: Int = 0
+    /// The number of ids that this run gives to the sender, or takes from it.
+    package var changed: Int = 0
+    package var unchanged: Int = 0
     package var conflicts: [Conflict] = []
   }
 
@@ -32,6 +32,8 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
   private let sender: ResourceSender
   private let agent: Agent
   private let timeout: Interval
+  /// If true, the sender loses the ids that an adoption of the source gave it.
+  package var isUndo: Bool = false
 
   package init(
     of source: String, by sender: ResourceSender, in store: EncounterStore<Store>, as agent: Agent, timeout: Interval
@@ -65,7 +67,7 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
         progress(report)
       }
     }
-    guard report.adopted + report.adoptedBefore + report.conflicts.count > 0 else {
+    guard report.changed + report.unchanged + report.conflicts.count > 0 else {
       throw EncounterError(.notFound, "nothing was imported from this source: give the name that --source had")
     }
     return report
@@ -112,6 +114,14 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
         rows[key, default: []].append(try SenderIDMappingRow(bytes))
       }
     }
+    if isUndo {
+      let adopted: [AdoptResources.Resource] = resources.filter { resource in
+        rows[resource.keys[0]]?.contains { $0.adoptedSource == source } == true
+      }
+      report.changed += adopted.count
+      report.unchanged += resources.count - adopted.count
+      return adopted
+    }
     let adopterKeys: [Key] = resources.map { store.secrets.key(of: .adopter(of: $0.type, $0.record)) }
     let adopters: [Key: [UInt8]] = try await read(adopterKeys, in: home)
     var pending: [AdoptResources.Resource] = []
@@ -130,9 +140,9 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
         rows[resource.keys[0]]?.contains { $0.targets.map(\.record).contains(resource.record) } == true
       let adopter: String? = adopters[adopterKey].flatMap { SourceIDMappingRow($0) }?.source
       if isMapped, !resource.isOwn || adopter == sender.source {
-        report.adoptedBefore += 1
+        report.unchanged += 1
       } else {
-        report.adopted += 1
+        report.changed += 1
         resource.keys = zip(resource.keys, rivals).filter { $1 == nil }.map(\.0)
         pending.append(resource)
       }
@@ -144,7 +154,7 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
     var operations: [AdoptResources] = []
     for resource in resources {
       if operations.last.map({ $0.rowCount + resource.keys.count >= Self.rowsPerTransaction }) ?? true {
-        operations.append(AdoptResources(source: source, sender: sender, home: nation))
+        operations.append(AdoptResources(source: source, sender: sender, home: nation, isUndo: isUndo))
       }
       operations[operations.count - 1].resources.append(resource)
     }

@@ -88,7 +88,8 @@ struct OwnReferences: Sendable {
     }
     return Set(types).sorted().map {
       EncounterWarning(
-        .unresolved, "a referenced \($0) is unknown, so other callers cannot read it: store it before you refer to it")
+        .unresolved,
+        "a referenced \($0) is not stored or could not be looked up, so other callers cannot follow the reference")
     }
   }
 }

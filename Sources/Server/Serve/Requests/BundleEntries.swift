@@ -40,10 +40,15 @@ extension RequestContext {
         return [entry["fullUrl"]?.string, name].compactMap(\.self).filter { !isOwnID || $0 != name }
       })
     let needsIDs: Bool = entries.contains { $0.references.contains(where: localNames.contains) }
-    return
-      "Nothing was stored. An administrator can store the bundle with 'quartet fhir import FILE --as \(sender.caller) --replace'. "
-      + (needsIDs
-        ? "Or make the entries PUTs that refer to each other as TYPE/ID, and send them" : "Or send the entries")
-      + " as a batch, \(Self.entriesMax) at a time and each after those that it refers to. Neither way is atomic"
+    let batch: String =
+      "Nothing was stored. "
+      + (needsIDs ? "Make the entries PUTs that refer to each other as TYPE/ID, and send them" : "Send the entries")
+      + " as a batch, which is not atomic: \(Self.entriesMax) at a time, and each after those that it refers to"
+    let isImportable: Bool = entries.allSatisfy { entry in
+      entry["resource"] != nil && ResourceID(entry["resource"]?["id"]?.string ?? "")?.isMadeHere != true
+        && ["ifMatch", "ifNoneMatch"].allSatisfy { entry["request"]?[$0] == nil }
+    }
+    guard isImportable else { return batch }
+    return batch + ". Or have an administrator run 'quartet fhir import FILE --as \(sender.caller) --replace'"
   }
 }

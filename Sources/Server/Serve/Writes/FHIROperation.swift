@@ -34,7 +34,13 @@ struct FHIROperation: Sendable {
       if let own = writer.call.sender.name(in: stated, to: type, base: writer.call.base), own.isIdentifier,
         own.type == type
       {
-        guard let match = try await writer.call.lookUp([own])[0].onlyMatch(of: type) else {
+        let lookup: ResourcesBySenderID = try await writer.call.lookUp([own])[0]
+        // A retry gets its first result even if the identifier has since been removed or become ambiguous.
+        if lookup.matches.count != 1, let earlier = lookup.seen.min(), try await writer.nationOfEarlierAttempt() != nil
+        {
+          return earlier
+        }
+        guard let match = try lookup.onlyMatch(of: type) else {
           throw Problem.invalid(
             name, "'\(name)' has an identifier that you have given to no \(type): store it first, or write \(type)/ID")
         }
@@ -118,6 +124,10 @@ struct FHIROperation: Sendable {
       (writer.request.at, writer.request.isFromPaper) = (time, true)
     }
     let subject: ResourceID? = if let id { try await writer.locate(type, id) } else { nil }
+    if given.hasReferenceByIdentifier {
+      let parameters: JSONValue = [.string(subject?.text ?? ""), given.json]
+      writer.request.sentArguments = SentArguments(name, parameters: parameters, secrets: writer.store.secrets)
+    }
     if let subject { writer = try await writer.expecting(type, subject) }
     return try await perform(OperationRequest(writer: writer, given: given, subject: subject))
   }

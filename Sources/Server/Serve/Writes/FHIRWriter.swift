@@ -61,9 +61,21 @@ struct FHIRWriter: Sendable {
   private func amended(_ type: String, _ id: ResourceID, by given: JSONValue) async throws -> ResourceID? {
     guard !id.isMadeHere else { return id }
     let matches = try await call.lookUp([call.sender.name(type, id: id.text)])[0].matches
-    // If the caller's id is the stored one too, only an expected version shows that the caller has read the resource.
-    if matches.first?.hasSendersID == true, call.request.headers["if-match"] == nil { return nil }
+    if let match = matches.first, match.hasSendersID, call.request.headers["if-match"] == nil {
+      return try await versionRead(in: given, of: match.record) == nil ? nil : match.record
+    }
     return matches.contains(where: \.isByStoreID) ? id : matches.first { $0.record.text == given["id"]?.string }?.record
+  }
+
+  /// Returns the version from which the caller edited the resource, or nil if its `meta` is from the caller's own system.
+  /// If an import kept the caller's id, only the exact time of a stored version tells the two apart.
+  func versionRead(in resource: JSONValue, of record: ResourceID) async throws -> UInt64? {
+    guard let type = resource["resourceType"]?.string,
+      let number = UInt64(resource["meta"]?["versionId"]?.string ?? ""),
+      let time = Instant(resource["meta"]?["lastUpdated"]?.string ?? ""),
+      let newest = try await store.current(type, record, timeout: call.timeout)
+    else { return nil }
+    return try await store.version(number, upTo: newest, timeout: call.timeout)?.storedAt == time ? number : nil
   }
 
   /// Checks the preconditions that are not a single expected version: `If-None-Match`, and `If-Match` with `*` or
@@ -141,7 +153,7 @@ struct FHIRWriter: Sendable {
     _ work: Work, sentAs sent: Work?, with resources: [JSONValue], _ own: OwnReferences, as request: Request
   ) async throws -> Performed<Work.Result> {
     var request: Request = request
-    request.sentArguments = sent.map { SentArguments($0, as: request) }
+    if let sent { request.sentArguments = SentArguments(sent, as: request) }
     var warnings: [EncounterWarning] = own.warnings(about: resources)
     let identifiers: [SourceID] = resources.flatMap(call.sender.names).filter {
       SourceID.searchedTypes.contains($0.type)

@@ -35,6 +35,15 @@ struct OperationArguments: Sendable {
   /// The values of all parameters that are resources.
   var allResources: [JSONValue] { inputs.filter { $0.member == "resource" }.flatMap { values[$0.name] ?? [] } }
 
+  var json: JSONValue { .object(values.map { JSONMember($0.key, .array($0.value)) }) }
+
+  /// True if a parameter refers to a resource by a search, or by an identifier other than a national number.
+  var hasReferenceByIdentifier: Bool {
+    inputs.filter { $0.type == "Reference" }.flatMap { values[$0.name] ?? [] }.contains {
+      $0["reference"]?.string?.contains("?") ?? ($0.patientNumber == nil)
+    }
+  }
+
   func resolving(by own: OwnReferences) throws -> OperationArguments {
     var resolved: OperationArguments = self
     for input in inputs where input.member == "resource" {

@@ -70,6 +70,10 @@ extension FHIRWriter {
     var entries: [FHIRTransactionEntry] = try Problem.forEach(of: writes) { write, place in
       try matching(given[place], write, given[place].name == nil ? nil : lookups.popFirst())
     }
+    for (place, write) in writes.enumerated() where write.isPut && write.ifMatch == nil {
+      guard let match = entries[place].match, match.hasSendersID else { continue }
+      entries[place].expectedVersion = try await versionRead(in: write.resource, of: match.record)
+    }
     return try await Self.refusingMissingReferences {
       var operation: ReceiveResources = try await plan(writes, entries)
       if try await matchInRecords(&entries, operation) { operation = try await plan(writes, entries) }
@@ -135,7 +139,7 @@ extension FHIRWriter {
       subjects[name, default: []].insert(record)
     }
     let names: [SourceID] = Array(subjects.keys)
-    for (name, lookup) in zip(names, try await call.lookUp(names)) where !lookup.matches.isEmpty {
+    for (name, lookup) in zip(names, try await call.lookUp(names).map(\.ofPlainWrites)) where !lookup.matches.isEmpty {
       for record in (subjects[name] ?? []).subtracting(lookup.matches.map(\.survivor)) {
         let survivor: ResourceID? = try await store.active(record, timeout: call.timeout)
         guard !lookup.matches.contains(where: { $0.survivor == survivor }) else { continue }
@@ -194,7 +198,9 @@ extension FHIRWriter {
     -> FHIRTransactionEntry
   {
     var entry: FHIRTransactionEntry = given
-    entry.match = try lookup?.onlyMatch(of: write.type)
+    entry.match = try lookup?.forWrite(of: write.type, isConditionalCreate: entry.isConditionalCreate).onlyMatch(
+      of: write.type)
+    entry.isIdentifierOfOperation = entry.match == nil && lookup?.searchResults.isEmpty == false
     entry.seen = lookup?.seen ?? []
     if write.id == nil, entry.match?.json?.isEnteredInError == true, !write.resource.isEnteredInError {
       entry.match = nil

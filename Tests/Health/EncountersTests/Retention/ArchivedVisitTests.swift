@@ -79,7 +79,10 @@ struct ArchivedVisitTests {
 
   // MARK: Requests
 
-  private func send(_ method: HTTPMethod, _ target: String, _ body: JSONValue? = .none, id: Identifier = .random())
+  private func send(
+    _ method: HTTPMethod, _ target: String, _ body: JSONValue? = .none, id: Identifier = .random(),
+    cached: String? = nil
+  )
     async throws -> Answer
   {
     let parts: [String] = ("/" + target).split(separator: "?").map(String.init)
@@ -87,6 +90,7 @@ struct ArchivedVisitTests {
       method: method, path: parts[0], query: parts.dropFirst().first,
       headers: ["content-type": "application/fhir+json"], body: body?.serialized() ?? [])
     request.headers.set("x-request-id", "\(id)")
+    if let cached { request.headers.set("if-none-match", cached) }
     let pass: AuthenticatedCaller = AuthenticatedCaller(
       caller: Caller(try #require(Principal("a/service/ward"))),
       rules: AccessRules(grants: ["a/service/ward": ["records"]]))
@@ -132,6 +136,21 @@ struct ArchivedVisitTests {
     try #require(Set(answer.statuses) == [201], "\(answer.json.text())")
     try #require(try await archive.run().calls > 0)
     return answer.names
+  }
+
+  @Test("A stub is not taken for a cached copy of the visit with the same version number")
+  func cachedVisit() async throws {
+    _ = try await archiveVisit()
+    #expect(try await send(.get, "Encounter/v", cached: "W/\"1\"").json.archiveTags.count == 1)
+  }
+
+  @Test("An import in the sender's name stores a new allergy of its archived visit, and nothing a second time")
+  func sendersImport() async throws {
+    _ = try await archiveVisit()
+    let source: String = SourceID.base + "sender/a/service/ward"
+    #expect(try await refusals(importing: original + [allergy], from: [source]) == ["archived", "archived"])
+    #expect(try await send(.get, "AllergyIntolerance/nuts").status == 200)
+    #expect(try await archive.faults() == [])
   }
 
   private func stored(_ type: String) -> [JSONValue] {
