@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetClient
 import QuartetJSON
 
 extension JSONValue {
@@ -14,7 +15,44 @@ extension JSONValue {
   }
 }
 
+extension StoredJSON {
+  /// The index ranges of the resources that may have this encounter as their `context`. They are filed under its
+  /// patient.
+  var contextRanges: [Nation: [KeyRange]] {
+    guard let patient = R4.Encounter(json: json)?.patient else { return [:] }
+    let ranges: [KeyRange] = JSONValue.typesWithContext.map { KeyRange(prefix: Key("\(Keys.filing(patient))\($0)/")) }
+    return Dictionary(uniqueKeysWithValues: Set([nation, patient.home ?? nation]).map { ($0, ranges) })
+  }
+}
+
 extension EncounterStore {
+  /// Returns the resources of the call's patient whose `context` is the call, and the types that may have more but
+  /// that the caller may not read. Those cause no error, because they may all belong to the patient's other calls.
+  func contextResources(of call: StoredJSON, without types: [String] = [], _ clock: Deadline)
+    async throws(EncounterError) -> (resources: [StoredJSON], withheld: [String])
+  {
+    guard !JSONValue.typesWithContext.allSatisfy(types.contains) else { return ([], []) }
+    var reader: RecordReader<Store> = RecordReader(self) { clock.rest }
+    let names: [ResourceName]
+    do { names = try await reader.names(in: call.contextRanges) } catch {
+      guard error.code == .unauthorised else { throw error }
+      return ([], JSONValue.typesWithContext)
+    }
+    var resources: [StoredJSON] = []
+    var withheld: [String] = []
+    for nation in Nation.allCases {
+      for type in JSONValue.typesWithContext where !types.contains(type) {
+        do {
+          resources += try await reader.load(names.filter { $0.type == type && $0.id.home == nation }, of: nation)
+        } catch {
+          guard error.code == .unauthorised else { throw error }
+          withheld.append(type)
+        }
+      }
+    }
+    return (resources.filter { $0.json.contextEncounters.contains(call.id) }, withheld)
+  }
+
   /// Returns a warning that lists the documents and medication records which are left unmarked when their encounter is
   /// entered in error.
   func warnings(ofUnmarkedContextPartsOf encounter: ResourceID, _ clock: Deadline) async -> [EncounterWarning] {

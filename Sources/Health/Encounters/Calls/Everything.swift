@@ -2,7 +2,8 @@ import QuartetClient
 
 extension EncounterStore {
   /// Returns an encounter and its resources from all nations. The order is: the encounter, its patient, the resources
-  /// that refer to it (by nation, type and id), and the patient's Locations.
+  /// that refer to it (by nation, type and id), the patient's documents and medication records that have it as their
+  /// `context` and that the caller may read, and the patient's Locations.
   /// - Throws: `unavailable` if a nation is unreachable; use ``despiteSilence(timeout:_:)`` to omit that nation
   ///   instead. `damaged` if a resource is corrupt; use ``reportingDamage(to:)`` to report and omit it instead.
   public func everything(
@@ -27,6 +28,10 @@ extension EncounterStore {
           if error.code == .unauthorised { withheld.insert(type) }
         }
       }
+    }
+    var reader: RecordReader<Store> = RecordReader(self) { clock.rest }
+    if let call = try await reader.find(R4.Encounter.type, encounter, near: nil) {
+      withheld.formUnion(try await contextResources(of: call, clock).withheld)
     }
     return withheld.sorted()
   }
@@ -84,6 +89,11 @@ extension EncounterStore {
         guard let body, let json = resource(type, in: body, of: nation) else { continue }
         found.append(StoredJSON(type: type, id: id, nation: nation, json: json))
       }
+    }
+    for part in try await contextResources(of: found[0], without: types, clock).resources
+    where !others.contains(part.nation) && part.json.encounterReferred != encounter {
+      names.append((part.type, part.id))
+      found.append(part)
     }
     let places: [StoredJSON] = try await places(namedBy: found, clock)
     return (names + places.map { ($0.type, $0.id) }, found + places)
