@@ -1,9 +1,12 @@
 """The example service applies each step once, whatever happens to its servers."""
 
 import collections
+import contextlib
+import datetime
 import http.server
 import json
 import socket
+import sqlite3
 import ssl
 import subprocess
 import sys
@@ -93,6 +96,23 @@ class Example(ClusterTest):
         threading.Thread(target=proxy.serve_forever, args=[0.02]).start()
         self.addCleanup(proxy.shutdown)
         return f"{'https' if tls else 'http'}://127.0.0.1:{proxy.server_port}"
+
+    def test_catching_up(self):
+        def open_call():
+            return self.quartet("encounter", "open", "--service", self.case["service"])["encounter"]["reference"]
+
+        def catch_up():
+            self.run_case(self.dead_server(), self.servers[0], "--catch-up", since)
+            with contextlib.closing(sqlite3.connect(f"{self.directory}/calls.db")) as database:
+                return {f"Encounter/{call}": json.loads(text) for call, text in database.execute("SELECT * FROM calls")}
+
+        open_call()
+        since = datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
+        mistaken = open_call()
+        taken = self.run_case(self.servers[0]).stdout.split("opened ")[1].split()[0]
+        self.assertEqual(catch_up(), {call: self.search(f"{call}/$everything") for call in (mistaken, taken)})
+        requests.delete(f"{self.servers[0]}/fhir/R4/{mistaken}", headers=self.headers).raise_for_status()
+        self.assertEqual(list(catch_up()), [taken])
 
     def test_a_dead_and_a_hung_server(self):
         done = self.run_case(self.dead_server(), self.dead_server(hangs=True), self.servers[0], "--timeout", "1")

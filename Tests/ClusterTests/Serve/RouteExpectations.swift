@@ -132,6 +132,7 @@ struct RouteExpectations {
       "_id": [names(search.type).joined(separator: ",")].filter { !$0.isEmpty }, "identifier": patients.map(\.number),
       "patient": people, "subject": people, "encounter": calls, "context": calls, "for-encounter": calls,
       "part-of": calls, "holds-slot": patients.map(\.slot), "open-at": ["england/X26", "england/X26&_sort=date"],
+      "service-provider": ["england/X26&_lastUpdated=ge2020"],
       "dispatch-queue": ["england/RX6"], "callback-queue": ["england/RX6"], "unit": ["england/RX6/A1"],
       "service": ["england/2000099999"], "pharmacy": ["FH542", "FH542&status=active"], "outbox": ["england/eps"],
       "group-identifier": try patients.map {

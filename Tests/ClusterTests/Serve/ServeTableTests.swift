@@ -124,6 +124,7 @@ private final class TableWalk {
     for query in ["patient=\(patient)", "subject=\(patient.dropFirst(8))", "open-at=england/RX6"] {
       try await expect("Encounter?\(query)", finds: [call])
     }
+    try await expect("Encounter?service-provider=england/RX6&_lastUpdated=ge2020", finds: [call])
     let allergy = try await run(
       "\(patient)/$recordAllergy",
       ["allergy": R4.AllergyIntolerance(to: nil, text: "nuts").json, "encounter": .string(call)]
@@ -291,8 +292,8 @@ extension ClusterScenarios {
           SearchRefinement.Filter.all(of: type).map { "\(type) \($0.name)" }
         }
         // OversightTests covers the search `AuditEvent purpose`, because break-glass access needs the confidentiality
-        // guard.
-        #expect(searches == tour.searches.union(filters + ["AuditEvent purpose"]))
+        // guard. ChangedCallTests covers `Encounter _cursor`, which needs several calls.
+        #expect(searches == tour.searches.union(filters + ["AuditEvent purpose", "Encounter _cursor"]))
         #expect(operations == tour.operations.union(["everything", "match", "safetySummary"]))
         for name in tour.operations {
           #expect(try await caller.get("OperationDefinition/\(name)")["code"]?.string == name)

@@ -165,7 +165,8 @@ import Testing
       ["open", "--service", "england/X26", "--class", "other"],
       ["open", "--service", "england/X26", "--request-id", "7"], ["list"],
       ["list", "--open", "england/X26", "--patient", "p"], ["list", "--slots", "1"], ["show", "no such id!"],
-      ["open", "--service", "england/X26", "--expect-version", "0"],
+      ["open", "--service", "england/X26", "--expect-version", "0"], ["list", "--changed", "england/X26"],
+      ["list", "--open", "england/X26", "--since", "2020-01-01T00:00:00Z"],
     ])
   func usage(words: [String]) async throws {
     let shift = Shift()

@@ -45,6 +45,19 @@ struct ListingTests {
     #expect(items?[0]?["issued"] == .null)
   }
 
+  @Test("--changed lists a service's calls of a period")
+  func changedCalls() async throws {
+    let call: String = try await shift.call(at: "england/X26")
+    _ = try await shift.call(at: "england/X26")
+    _ = try await shift.call(at: "england/RX6")
+    let words: [String] = ["encounter", "list", "--changed", "england/X26", "--since", "2020-01-01T00:00:00Z"]
+    #expect(try await shift.json(words: words)["encounters"]?.array?.count == 2)
+    #expect(try await shift.json(words: words + ["--before", "2021-01-01T00:00:00Z"])["encounters"] == [])
+    let recorder: Recorder = Recorder()
+    #expect(try await shift.run(words + ["--limit", "1"], recorder) == .ok)
+    #expect(recorder.output.contains(call) && recorder.errors.contains("raise --limit"))
+  }
+
   @Test("An ambulance of unknown urgency, waiting since an unknown time")
   func queue() async throws {
     try await store([

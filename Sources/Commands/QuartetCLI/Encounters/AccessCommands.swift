@@ -21,7 +21,8 @@ extension EncounterDesk {
   func noteList() throws(CommandFailure) {
     guard accesses.waitingCount == 0 else { return }
     let words =
-      invocation.command.arguments + ["--nation", "--open", "--dispatch", "--callbacks"].compactMap(invocation.text)
+      invocation.command.arguments
+      + ["--nation", "--open", "--changed", "--dispatch", "--callbacks"].compactMap(invocation.text)
     let nation = words.lazy.compactMap { Nation(String($0.prefix { $0 != "/" })) }.first
     accesses.note(try invocation.access(to: .everybody(nation ?? .england)))
   }

@@ -150,6 +150,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let archived = Code("archived")
     /// The result may be incomplete, because an erasure of the patient's record has begun.
     public static let beingErased = Code("being-erased")
+    /// The list of a period may lack calls, because history was compacted or the caller may not read some types.
+    public static let partialList = Code("partial-list")
     /// The steps after the request's transaction were not run. Callers see this only when an earlier release retries a
     /// request that this release began.
     public static let unfinished = Code("unfinished")

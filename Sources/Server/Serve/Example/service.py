@@ -4,20 +4,29 @@
     python3 service.py case.json http://localhost:7403 http://localhost:7413
 
 It keeps no state. After a crash, run the same case again: no step is applied twice.
+
+After an outage, --catch-up copies the service's new and changed calls into a SQLite database, instead of taking a call.
+It too can be repeated.
+
+    python3 service.py case.json http://localhost:7403 --catch-up 2026-01-10T09:30:00Z
 """
 
 import argparse
 import http.client
 import json
+import sqlite3
 import ssl
 import sys
 import time
 import urllib.error
+import urllib.parse
 import urllib.request
 import uuid
 from collections import deque
+from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
-from typing import Any
+from typing import Any, Optional
 
 JSON = dict[str, Any]
 
@@ -53,12 +62,29 @@ class Client:
         self.deadline = deadline
 
     def post(self, path: str, body: JSON, request_id: uuid.UUID) -> Any:
-        headers = {**self.headers, "X-Request-ID": str(request_id)}
+        return self.request(path, json.dumps(body).encode(), {**self.headers, "X-Request-ID": str(request_id)})
+
+    def entries(self, path: str, query: dict[str, str]) -> Iterator[JSON]:
+        """Yields the resources of all pages, and shows their warnings. An empty page need not be the last."""
+        queries = [urllib.parse.urlencode(query)]
+        while queries:
+            bundle = self.request(f"{path}?{queries[0]}", None, self.headers)
+            for tag in bundle.get("meta", {}).get("tag", []):
+                print("warning {code}: {display}".format_map(tag))
+            for entry in bundle.get("entry", []):
+                for issue in entry["resource"].get("issue", []):
+                    print("warning:", issue["details"]["text"])
+                yield entry["resource"]
+            # Only the link's query is used, so that any server can answer the next page.
+            links = [link["url"] for link in bundle["link"] if link["relation"] == "next"]
+            queries = [urllib.parse.urlsplit(link).query for link in links]
+
+    def request(self, path: str, body: Optional[bytes], headers: dict[str, str]) -> Any:
         end = time.monotonic() + self.deadline
         while time.monotonic() < end:
             server = self.servers[0]
             time.sleep(max(0.0, min(self.retry_at[server], end) - time.monotonic()))
-            request = urllib.request.Request(f"{server}/fhir/R4/{path}", json.dumps(body).encode(), headers)
+            request = urllib.request.Request(f"{server}/fhir/R4/{path}", body, headers)
             pause = 1
             try:
                 status, retry_after, answer = self.send(request)
@@ -150,6 +176,40 @@ def prescribe(client: Client, case: JSON, encounter: str) -> str:
     return reference(results["resource"])
 
 
+def copy_call(client: Client, database: sqlite3.Connection, call: str) -> bool:
+    """Replaces the local copy of a call. Returns False, and keeps that copy, if the answer is masked or incomplete."""
+    try:
+        entries = list(client.entries(f"Encounter/{call}/$everything", {"_count": "200"}))
+    except Refused as refusal:
+        if refusal.code != "entered-in-error":
+            print(f"warning: {refusal}")
+            return False
+        database.execute("DELETE FROM calls WHERE id = ?", [call])
+        return True
+    if any(issue["code"] in ("incomplete", "suppressed") for one in entries for issue in one.get("issue", [])):
+        return False
+    resources = [one for one in entries if one["resourceType"] != "OperationOutcome"]
+    database.execute("REPLACE INTO calls VALUES (?, ?)", [call, json.dumps(resources)])
+    return True
+
+
+def catch_up(client: Client, service: str, since: str, file: Path) -> None:
+    skipped = []
+    file.touch(mode=0o600)  # It holds patient data.
+    with closing(sqlite3.connect(file, isolation_level=None)) as database:
+        database.execute("CREATE TABLE IF NOT EXISTS calls (id TEXT PRIMARY KEY, resources TEXT NOT NULL)")
+        query = {"service-provider": service, "_lastUpdated": f"ge{since}", "_count": "200"}
+        for call in client.entries("Encounter", query):
+            if call["resourceType"] != "Encounter":
+                continue
+            if copy_call(client, database, call["id"]):
+                print(f"caught up Encounter/{call['id']}")
+            else:
+                skipped.append(call["id"])
+    if skipped:
+        sys.exit(f"these calls were not copied, so follow the warnings and catch up again: {', '.join(skipped)}")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("case", type=Path, help="a file like case.json, with an id that no other case will ever have")
@@ -159,6 +219,8 @@ def main() -> None:
     parser.add_argument("--ca", help="the CA of the servers' certificates (default: the system's)")
     parser.add_argument("--timeout", type=float, default=15, help="seconds to wait for one server (default: 15)")
     parser.add_argument("--deadline", type=float, default=120, help="seconds to keep retrying a step (default: 120)")
+    parser.add_argument("--catch-up", metavar="TIME", help="a time at least a minute before the outage began")
+    parser.add_argument("--into", type=Path, default="calls.db", help="the file of --catch-up (default: calls.db)")
     options = parser.parse_args()
 
     case = json.loads(options.case.read_bytes())
@@ -172,6 +234,9 @@ def main() -> None:
     client = Client(options.servers, headers, tls, options.timeout, options.deadline)
 
     try:
+        if options.catch_up is not None:
+            catch_up(client, case["service"], options.catch_up, options.into)
+            return
         encounter = take_call(client, case)
         print("opened", encounter)
         print("dispatched", dispatch(client, case, encounter))

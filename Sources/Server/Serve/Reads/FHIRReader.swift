@@ -188,7 +188,8 @@ struct FHIRReader: Sendable {
     var issues = others + ledger.damage.rows.map { JSONValue.warning("incomplete", code: "damaged", $0.warning) }
     issues += ledger.facts.withLock { $0.warnings }.map {
       JSONValue.warning(
-        [.archived, .beingErased].contains($0.code) ? "incomplete" : "business-rule", code: $0.code.name, "\($0)"
+        [.archived, .beingErased, .partialList].contains($0.code) ? "incomplete" : "business-rule",
+        code: $0.code.name, "\($0)"
       ).naming(
         substanceOf: $0)
     }

@@ -22,6 +22,7 @@ struct SearchDefinition: Sendable {
     fileprivate let criteria: [QueryItem]
     let reader: FHIRReader
     let limit: Int
+    let includes: SearchIncludes
 
     var store: GuardedStore { reader.store }
     var timeout: Interval { reader.timeout }
@@ -159,7 +160,10 @@ struct SearchDefinition: Sendable {
   /// `patient.identifier=NUMBER`.
   private static func plain(_ item: QueryItem) -> QueryItem {
     guard let name = ["patient", "subject"].first(where: item.name.hasPrefix) else {
-      let names = ["encounter:Encounter": "encounter", "agent:identifier": "agent", "agent.identifier": "agent"]
+      let names: [String: String] = [
+        "encounter:Encounter": "encounter", "agent:identifier": "agent", "agent.identifier": "agent",
+        "service-provider:identifier": "service-provider", "service-provider.identifier": "service-provider",
+      ]
       return (names[item.name] ?? item.name, item.value)
     }
     switch item.name.dropFirst(name.count).trimmingPrefix(":Patient") {
@@ -209,7 +213,7 @@ struct SearchDefinition: Sendable {
     }
     let refinement = try SearchRefinement(filters, of: type, base: reader.base)
     func question(limit: Int) -> SearchArguments {
-      SearchArguments(search: self, criteria: page.criteria, reader: reader, limit: limit)
+      SearchArguments(search: self, criteria: page.criteria, reader: reader, limit: limit, includes: includes)
     }
     reader.ledger.facts.withLock { $0.orderedAt = page.orderedAt }
     if let make { return try await make(question(limit: page.rowsNeeded), page) }

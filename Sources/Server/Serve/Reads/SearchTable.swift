@@ -86,7 +86,8 @@ extension SearchDefinition {
           at: try $0.value(ReferenceParser.service), limit: $0.limit, timeout: $0.timeout
         )
         .map(\.encounter)
-      }
+      },
+      ChangedCallSearch.search,
     ]
 
   private static let partsNamingEncounter: [String] = [

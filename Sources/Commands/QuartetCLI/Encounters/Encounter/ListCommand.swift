@@ -4,9 +4,11 @@ import QuartetJSON
 extension EncounterCommands {
   static let list = DeskCommand(
     "list", "List encounters, queues, slots or prescriptions",
-    discussion: "Choose what to list with one of --open, --patient, --dispatch, --callbacks, --slots and --pharmacy.",
+    discussion:
+      "Choose what to list with one of --open, --changed, --patient, --dispatch, --callbacks, --slots and --pharmacy.",
     options: [
       OptionSpec("--open", "NATION/ODS", "Encounters that a service has open, oldest first.", .service),
+      OptionSpec("--changed", "NATION/ODS", "A service's encounters that began or changed in a period.", .service),
       OptionSpec("--patient", "ID", "Encounters of a patient in all nations, latest first."),
       OptionSpec("--dispatch", "NATION/ODS", "Tasks waiting for a unit, most urgent first.", .service),
       OptionSpec("--callbacks", "NATION/ODS", "Waiting callbacks.", .service),
@@ -15,10 +17,15 @@ extension EncounterCommands {
       OptionSpec("--nation", "NATION", "With --slots: the keyspace. With --pharmacy: only this nation.", .nation),
       OptionSpec("--breaching-in", "TIME", "With --dispatch: tasks whose target falls within this time.", .duration),
       OptionSpec("--within", "TIME", "With --slots: how far from now (or --at). Default 7d.", .duration),
-      OptionSpec("--limit", "N", "Maximum results. Default 100.", .wholeNumber), DeskWords.at,
+      OptionSpec("--since", "TIME", "With --changed: the start of the period, by the time of recording.", .moment),
+      OptionSpec("--before", "TIME", "With --changed: the end of the period. Default now.", .moment),
+      OptionSpec("--limit", "N", "Maximum results. Default 100, or all with --changed.", .wholeNumber), DeskWords.at,
     ] + DeskWords.asking,
     examples: [
       .init("quartet encounter list --open england/X26", "List the open encounters of the service X26."),
+      .init(
+        "quartet encounter list --changed england/RX6 --since 2026-01-10T09:30:00Z",
+        "List the calls that the service RX6 must fetch after an outage."),
       .init(
         "quartet encounter list --dispatch wales/RT4 --breaching-in 5m",
         "List tasks due to miss their response target within five minutes."),
@@ -28,9 +35,12 @@ extension EncounterCommands {
 
 extension EncounterDesk {
   fileprivate func list() async throws -> ExitCode {
-    let ways = ["--open", "--patient", "--dispatch", "--callbacks", "--slots", "--pharmacy"]
+    let ways = ["--open", "--changed", "--patient", "--dispatch", "--callbacks", "--slots", "--pharmacy"]
     let given = ways.filter { invocation.text($0) != nil }
     guard given.count == 1 else { throw CommandFailure.usage("give one of \(ways.joined(separator: ", "))") }
+    for option in ["--since", "--before"] where invocation.has(option) && given[0] != "--changed" {
+      throw CommandFailure.usage("\(option) can be used only with --changed")
+    }
     let limit = try readLimit()
     let timeout = try invocation.timeout()
     switch given[0] {
@@ -47,6 +57,7 @@ extension EncounterDesk {
           "warning: '\(nation)' did not answer or you lack permission to read it, "
             + "so calls transferred from there may be missing or out of date")
       }
+    case "--changed": try await listChanged()
     case "--patient":
       let patient = try await resource(R4.Patient.type, try need("--patient", "the patient's id"), called: "--patient")
       let found: PartialAnswer<(calls: [EncounterFound], warnings: [EncounterWarning])> = try await despiteSilence {
@@ -74,6 +85,28 @@ extension EncounterDesk {
     return .ok
   }
 
+  private func listChanged() async throws {
+    let service: Service = try neededService("--changed", "the service whose encounters to list")
+    guard let start = try moment("--since") else {
+      throw CommandFailure.usage("--since is needed: specify the start of the period")
+    }
+    for option in ["--at", "--max-age"] where invocation.has(option) {
+      throw CommandFailure.usage("\(option) cannot be used with --changed: leave it out")
+    }
+    let limit: Int? = invocation.has("--limit") ? try readLimit() : nil
+    var calls: [EncounterFound] = []
+    var warnings: [EncounterWarning] = []
+    var cursor: String?
+    repeat {
+      let page: EncounterFound.Page = try await store.changedEncounters(
+        at: service, since: start, before: moment("--before"), after: cursor, timeout: invocation.timeout())
+      calls += page.encounters
+      warnings += page.warnings.filter { !warnings.contains($0) }
+      cursor = page.next
+    } while cursor != nil && calls.count < limit ?? .max
+    listEncounters(limit == nil ? calls : try limited(calls), silent: [], warnings: warnings)
+  }
+
   private func listEncounters(_ found: [EncounterFound], silent: [Nation], warnings: [EncounterWarning] = []) {
     if invocation.isJSON {
       print(
@@ -98,6 +131,7 @@ extension EncounterDesk {
     console.write(table.text)
     show(warnings)
     guard found.isEmpty, silent.isEmpty else { return }
+    if invocation.has("--changed") { return reportEmptyList(check: "the service's nation and code, and the period") }
     reportEmptyList(
       check: invocation.has("--patient")
         ? "the patient's id with 'quartet patient find NUMBER'"
