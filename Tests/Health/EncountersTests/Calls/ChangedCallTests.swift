@@ -238,6 +238,21 @@ final class ChangedCallTests {
     #expect(try await list(Ward.service111, since: start) == [])
   }
 
+  @Test("Rewriting every row, as a key rotation does, changes no call. After a compaction the list warns")
+  func rewrittenRows() async throws {
+    let start: Instant = now
+    let call: ResourceID = try await ward.openIncident().encounter
+    let later: Instant = advance()
+    try await ward.openCall(at: service(.england, "Y99"))
+    for row in ward.keyspace(.england).rows {
+      ward.keyspace(.england).damage([.put(key: row.key, value: row.value ?? "", wantsPrevious: false)])
+    }
+    #expect(try await list(Ward.service111, since: start) == [call])
+    #expect(try await list(Ward.service111, since: later) == [])
+    try await TestArchive(ward).compact()
+    #expect(try await warnings(since: start) == [.partialList])
+  }
+
   @Test("Each desk role can search, and is told which types it could not follow")
   func roles() async throws {
     _ = try await ward.fullCall(of: newPatient())
