@@ -65,6 +65,21 @@ extension ClusterScenarios {
       }
     }
 
+    @Test("The commands give a caller a source, and list an id that it already has", .timeLimit(.minutes(2)))
+    func adoption() async throws {
+      try await LabCluster.shared { lab in
+        let file = "\(lab.directory)/staff.ndjson"
+        let staff = ["d1", "d2"].map { #"{"resourceType":"Practitioner","id":"\#($0)"}"# }
+        try LabFiles.write(staff.joined(separator: "\n"), to: file)
+        try await lab.does("fhir", "import", file, "--source", "staff")
+        try LabFiles.write(staff[0], to: file)
+        try await lab.does("fhir", "import", file, "--as", "anonymous")
+        #expect(try await lab.quartet("fhir", "import", file, "--as", "b/service/feed").errors.contains("--as anonymous"))
+        let adopted = try await lab.quartet("fhir", "adopt", "staff", "--as", "anonymous")
+        #expect(adopted.code == 75 && adopted.text.contains("anonymous: 1. Unchanged: 0. Conflicts: 1."), "\(adopted.text)")
+      }
+    }
+
     /// Over HTTP to one node after the other, some by the command.
     private func put(_ resources: [Resource], _ lab: LabCluster) async throws {
       for (position, resource) in resources.enumerated() {

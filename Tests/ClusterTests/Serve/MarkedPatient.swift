@@ -25,12 +25,16 @@ struct MarkedPatient {
 
   init(isRestricted: Bool, by desk: FHIRCaller) async throws {
     self.isRestricted = isRestricted
+    let identifier = Own.identifier("\(serial)")
     let patient = try await desk.create(
-      details.with("address", [["text": .string(self[.home])]])
-        .with("meta", ["security": [["code": isRestricted ? "R" : "N"]]]))
+      details.with("identifier", .array(details.elements("identifier") + [identifier])).with(
+        "address", [["text": .string(self[.home])]]
+      )
+      .with("meta", ["security": [["code": isRestricted ? "R" : "N"]]]))
     try await desk.does(
       "\(patient)/$recordAllergy", ["allergy": R4.AllergyIntolerance(to: nil, text: self[.allergy]).json])
     let opening = Sample.opening().with("newPatient", nil).with("patient", .string(patient))
+      .with("encounter", Sample.encounter.with("identifier", [identifier]))
     let call = try await desk.does("Encounter/$openEncounter", opening).reference("encounter")
     try await desk.does("\(call)/$recordTriage", ["response": R4.QuestionnaireResponse([("Why?", self[.answer])]).json])
     try await desk.does(

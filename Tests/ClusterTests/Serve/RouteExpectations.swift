@@ -128,8 +128,13 @@ struct RouteExpectations {
   private func probes(of search: SearchDefinition) throws -> [RouteProbe] {
     let name = search.parameters[0].name
     let (people, calls) = (names("Patient"), names("Encounter"))
+    // One code path serves all types by patient, so skip the rarer types of which nothing is stored.
+    let isRare = SearchDefinition.typesInRecord.contains(search.type) && !SaveResources.types.contains(search.type)
+    if isRare, ["patient", "subject"].contains(name), names(search.type).isEmpty { return [] }
+    let identifiers =
+      patients.map { "urn:ward%7C\($0.serial)" } + (search.type == "Patient" ? patients.map(\.number) : [])
     let table: [String: [String]] = [
-      "_id": [names(search.type).joined(separator: ",")].filter { !$0.isEmpty }, "identifier": patients.map(\.number),
+      "_id": [names(search.type).joined(separator: ",")].filter { !$0.isEmpty }, "identifier": identifiers,
       "patient": people, "subject": people, "encounter": calls, "context": calls, "for-encounter": calls,
       "part-of": calls, "holds-slot": patients.map(\.slot), "open-at": ["england/X26", "england/X26&_sort=date"],
       "service-provider": ["england/X26&_lastUpdated=ge2020"],

@@ -75,6 +75,21 @@ private final class TableWalk {
     for item in parts[1].split(separator: "&") { searches.insert("\(parts[0]) \(item.prefix { $0 != "=" })") }
   }
 
+  /// Stores a bare resource of every type that is searched by patient, and finds each.
+  func typesInRecord(in store: EncounterStore<some KeyValueStore>) async throws {
+    let patient = try await caller.create(R4.Patient(unknown: nil).json)
+    let agent = Agent(user: "u", role: "", organisation: "", software: "s")
+    for type in SearchDefinition.typesInRecord {
+      let resource: JSONValue = [
+        "resourceType": .string(type), "id": "bare", "subject": ["reference": .string(patient)],
+      ]
+      try await store.perform(StoreResources(at: .england, [resource]), as: Request(by: agent, at: .now))
+      for name in SearchDefinition.all(of: type).map(\.parameters[0].name) where ["patient", "subject"].contains(name) {
+        try await expect("\(type)?\(name)=\(patient)", finds: ["\(type)/bare"])
+      }
+    }
+  }
+
   func patients() async throws -> String {
     let patient = try await run(
       "Patient/$registerPatient", ["nation": "england", "patient": Sample.patient("9434765919")]
@@ -273,6 +288,7 @@ extension ClusterScenarios {
         try await tour.prescriptions(for: call)
         try await tour.ends(of: call)
         try await tour.accessLog()
+        try await tour.typesInRecord(in: EncounterStore(store.client))
         var (searches, operations) = (Set<String>(), Set<String>())
         for resource in try #require(try await caller.get("metadata")["rest"]?[0]?["resource"]?.array) {
           let type = try #require(resource["type"]?.string)
