@@ -83,7 +83,9 @@ enum Own {
 
   static func allergy(_ status: JSONValue = "active", id: String = "a1") -> JSONValue {
     resource("AllergyIntolerance", id).with("code", ["text": "nuts"]).with("patient", link("Patient/p1"))
-      .with("clinicalStatus", ["coding": [["system": .string(Vocabulary.allergyStatus), "code": status]]])
+      .with(
+        "clinicalStatus",
+        ["coding": [["system": "http://terminology.hl7.org/CodeSystem/allergyintolerance-clinical", "code": status]]])
   }
 
   static func entry(_ resource: JSONValue, _ request: JSONValue? = .none) -> JSONValue {
