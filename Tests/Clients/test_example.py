@@ -106,13 +106,20 @@ class Example(ClusterTest):
             with contextlib.closing(sqlite3.connect(f"{self.directory}/calls.db")) as database:
                 return {f"Encounter/{call}": json.loads(text) for call, text in database.execute("SELECT * FROM calls")}
 
-        open_call()
+        untouched = open_call()
         since = datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
         mistaken = open_call()
         taken = self.run_case(self.servers[0]).stdout.split("opened ")[1].split()[0]
         self.assertEqual(catch_up(), {call: self.search(f"{call}/$everything") for call in (mistaken, taken)})
         requests.delete(f"{self.servers[0]}/fhir/R4/{mistaken}", headers=self.headers).raise_for_status()
+        patient = self.search(f"{untouched}/$everything")[1]["id"]
+        allergy = {"resourceType": "AllergyIntolerance", "code": {"text": "latex"}, "patient": {"reference": f"Patient/{patient}"}}
+        requests.post(f"{self.servers[0]}/fhir/R4/AllergyIntolerance", json=allergy, headers=self.headers).raise_for_status()
         self.assertEqual(list(catch_up()), [taken])
+        with contextlib.closing(sqlite3.connect(f"{self.directory}/calls.db")) as database:
+            self.assertIn("latex", dict(database.execute("SELECT * FROM patients"))[patient])
+        future = self.run_case(self.servers[0], "--catch-up", "2999-01-01T00:00:00Z", status=1)
+        self.assertIn("the period begins in the future", future.stdout)
 
     def test_a_dead_and_a_hung_server(self):
         done = self.run_case(self.dead_server(), self.dead_server(hangs=True), self.servers[0], "--timeout", "1")

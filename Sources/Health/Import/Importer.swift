@@ -87,6 +87,9 @@ public struct Importer<Store: KeyValueStore> {
     survey.reportEmptyInputs()
     report = survey.report
     var catalogue = survey.end()
+    if options.sender == nil {
+      try await requireUnadopted(Set(catalogue.nodes.map(\.source)).map { catalogue.sources[$0] })
+    }
     catalogue.markAmbiguousNames()
     let order = catalogue.setLevels()
     var finder = RecordFinder(writer.encounters, options, catalogue, at: writer.clock())
@@ -135,6 +138,16 @@ public struct Importer<Store: KeyValueStore> {
     do { try await system.requireAdministrator(to: "import in a caller's name", timeout: options.timeout) } catch {
       throw .encounters(error)
     }
+  }
+
+  /// Refuses an adopted source, whose new ids would miss the resources that its caller has sent since.
+  private func requireUnadopted(_ sources: [String]) async throws(ImportError) {
+    let adopted: [(source: String, caller: String)] = try await ImportError.asking { () async throws(QuartetError) in
+      try await system.adopters(of: sources.filter { !$0.isEmpty }, timeout: options.timeout)
+    }
+    guard let (source, caller) = adopted.first else { return }
+    throw .encounters(
+      EncounterError(.conflict, "the source '\(source)' belongs to a caller: import with --as \(caller)"))
   }
 
   // MARK: Reporting

@@ -80,6 +80,34 @@ extension RecordFinder {
     }
   }
 
+  /// Rejects patients whom an earlier import stored with the same id under a source's name, because their whole history
+  /// would be stored twice. An id that is the patient's number proves nothing, since many suppliers use it.
+  mutating func refuseUnadopted(_ patients: [Int]) async throws(ImportError) {
+    let new: [(node: Int, name: SourceID, record: ResourceID, person: PersonIdentity)] = patients.compactMap { node in
+      let patient: ImportCatalogue.ResourceNode = catalogue.nodes[node]
+      guard !patient.isMapped, !patient.isPlaceholder, catalogue.conditions[node] == nil,
+        ResourceID(patient.id)?.holdsPatientNumber == false, let record = patient.record, let person = identity(node)
+      else { return nil }
+      return (node, catalogue.sourceID(of: patient), record, person)
+    }
+    let store: EncounterStore<Store> = encounters
+    let timeout: Interval = options.timeout
+    let sources: [String?] = try await queryInChunks(new, size: 1) { (chunk) async throws(EncounterError) in
+      let source: String? = try await store.importSource(
+        using: chunk[0].name, in: chunk[0].record.home ?? .england, timeout: timeout
+      ) {
+        $0 == chunk[0].record || chunk[0].person.isCertainly(PersonIdentity(patient: $1))
+      }
+      return [source]
+    }
+    for case (let patient, let source?) in zip(new, sources) {
+      refuse(
+        patient.node, "importedBefore",
+        "this patient was imported from '\(source)' with the same id. If that is the caller's history, run "
+          + "'quartet fhir adopt' first. Otherwise have the caller PUT the patient first")
+    }
+  }
+
   private struct RecordPart: Hashable, Sendable {
     let patient: ResourceID
     let type: String

@@ -75,6 +75,7 @@ struct RecordFinder<Store: KeyValueStore> {
     // Match active patients first, so that they create the record which inactive copies of the same person then share.
     try await find(
       patients.filter { identity($0)?.isActive != false } + patients.filter { identity($0)?.isActive == false })
+    if options.sender != nil { try await refuseUnadopted(patients) }
     skipSelfMerges(among: patients)
     try await findItems(in: order)
     try await find(order.filter { catalogue.nodes[$0].type != R4.Patient.type })

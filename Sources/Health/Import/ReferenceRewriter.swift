@@ -147,6 +147,11 @@ struct ReferenceRewriter {
     if stored.hasPrefix("urn:") {
       noteOnce(
         "danglingReference", "a 'urn:' reference does not match exactly one imported entry, so it is stored unresolved")
+    } else if catalogue.sender != nil, stored != given, stored.hasPrefix(SourceID.base) {
+      noteOnce(
+        "danglingReference",
+        "a reference matches none of the caller's resources: store its target, and import this one again with --replace"
+      )
     } else if stored != given, ParsedFHIRReference.withoutVersion(given) != given {
       // The version is dropped because the cluster numbers versions itself, so the source's number would be wrong.
       noteOnce(

@@ -84,12 +84,18 @@ package struct TransactionPlanner<Store: KeyValueStore> {
         switch issue.code {
         case "unknownRecord": (.notFound, "the referenced \(unknownType(referredToBy: node)) is unknown")
         case "ambiguous": (.invalid, "a reference matches several resources: use the fullUrl or id of the intended one")
+        case "anothersRecord" where entries[node].match.map { !$0.isOwn && !$0.isByStoreID } == true:
+          (
+            .anothersRecord,
+            "your id leads to a shared record, which seems to be another person's. If you chose the wrong person, send "
+              + "this patient under a new id, and move your visits with $linkPatient"
+          )
         case "anothersRecord":
           (
             .anothersRecord,
             "the stored patient seems to be another person. If the stored number is wrong, use $correctNumber. "
               + "Correct a name and a date of birth in two requests. "
-              + "Otherwise send this patient under a new id, and use $mergePatients"
+              + "Otherwise send this patient under a new id, and use $mergePatients if both are one person"
           )
         case "anotherPerson": (.anothersRecord, issue.reason)
         default: (.invalid, issue.reason)

@@ -54,7 +54,7 @@ struct SentResourceTests {
     "\(try #require(Instant(milliseconds: Int64(time(nil)) * 1_000 - hours * 3_600_000)))"
   }
 
-  @Test("References to what other systems keep stay as they are, and a missing finding or patient gets 422")
+  @Test("References to what other systems keep stay the caller's, and a missing finding or patient gets 422")
   func outsideReferences() async throws {
     let practice: JSONValue = ["reference": "Organization/Y99901"]
     let patient = try await caller.create(Sample.patient(number).with("managingOrganization", practice))
@@ -62,7 +62,11 @@ struct SentResourceTests {
       .with("device", ["reference": "Device/monitor"]).with("basedOn", [["reference": "ServiceRequest/order-1"]])
       .with("encounter", ["reference": "https://ward.example/fhir/Encounter/7"])
     let name = try await caller.create(pulse)
-    #expect(try await caller.get(name).with("id", nil).with("meta", nil) == pulse)
+    let unknown = ["Practitioner/crew-7", "Device/monitor", "ServiceRequest/order-1"].map {
+      ($0, "https://quartet.example/source/sender/a/service/desk/\($0)")
+    }
+    let expected = pulse.replacingReferences(Dictionary(uniqueKeysWithValues: unknown))
+    #expect(try await caller.get(name).with("id", nil).with("meta", nil) == expected)
     #expect(try await caller.find("Observation?patient=\(patient)") == [name])
     for wrong in [
       pulse.with("hasMember", [["reference": "Observation/none"]]),
@@ -130,7 +134,8 @@ struct SentResourceTests {
     #expect(try await caller.send("POST", "Encounter", backwards).status == 422)
     #expect(try await caller.send("POST", "Encounter", encounter(of: patient, "triaged", "2099")).status == 422)
     let unlisted = encounter(of: patient, "arrived", nil).with("serviceProvider", ["reference": "Organization/1"])
-    #expect(try await caller.send("POST", "Encounter", unlisted).headers["x-warning"] == "not-listed")
+    let issues = try await caller.send("POST", "Encounter", unlisted, "prefer: return=minimal").json?.elements("issue")
+    #expect(issues?.compactMap { $0["details"]?["coding"]?[0]?["code"]?.string } == ["not-listed", "unresolved"])
     try await expectSoundStore()
   }
 

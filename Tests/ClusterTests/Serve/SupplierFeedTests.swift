@@ -5,6 +5,8 @@ import QuartetTestSupport
 import QuartetTesting
 import Testing
 
+@testable import QuartetServe
+
 @Suite("A supplier's references, corrections and searches")
 struct SupplierFeedTests {
   private let lab: SupplierLab
@@ -100,7 +102,10 @@ struct SupplierFeedTests {
     let opened = try await ward.does(
       "Encounter/$openEncounter", Sample.opening().with("newPatient", Own.patient.with("id", nil)))
     let search = "Patient?identifier=urn:ward|p1"
-    #expect(try await ward.send("POST", search, Own.patient).json?.name == opened.reference("patient"))
+    #expect(try await ward.find(search) == [opened.reference("patient")])
+    let registered = try await lab.clinic.does(
+      "Patient/$registerPatient", ["nation": "england", "patient": Own.patient.with("id", nil)])
+    #expect(try await lab.clinic.send("POST", search, Own.patient).json?.name == registered.reference("resource"))
     let opening = Sample.opening().with("newPatient", nil).with("patient", .string(search))
     let id = Identifier.random()
     #expect(try await ward.call("Encounter/$openEncounter", opening, as: id).status == 200)
@@ -115,6 +120,28 @@ struct SupplierFeedTests {
     #expect(try await ward.find("Patient?identifier=urn:ward|p7").count == 1)
     #expect(try await ward.put(Own.numbered) == "200 facts-left-out")
     #expect(try await ward.find("Patient?identifier=urn:ward|p7") == [])
+  }
+
+  @Test("A late or repeated message does not undo the sender's own amendment")
+  func lateMessage() async throws {
+    func dead(in year: Int) -> JSONValue {
+      Own.patient.with("deceasedBoolean", true).with("meta", ["lastUpdated": .string("\(year)-01-01T00:00:00Z")])
+    }
+    #expect(try await ward.put(dead(in: 2021)) == "201")
+    #expect(try await ward.put(ward.get("Patient/p1").with("deceasedBoolean", false)) == "200 alert-changed")
+    for year in [2020, 2021] { #expect(try await ward.put(dead(in: year)) == "200 older-version") }
+    #expect(try await lab.load([dead(in: 2020)], replacing: true) == [])
+    #expect(try await ward.get("Patient/p1")["deceasedBoolean"] == false)
+    #expect(try await ward.put(dead(in: 2022)) == "200")
+  }
+
+  @Test("A batch files nothing under a patient whom it has refused as another person")
+  func strangerInBatch() async throws {
+    #expect(try await ward.put(Own.patient) == "201")
+    let stranger = Own.patient.with("name", [["family": "Bell"]]).with("birthDate", "1990-01-01")
+    let batch = Own.bundle([stranger, Own.allergy(), Own.doctor].map { Own.entry($0) }, type: "batch")
+    let entries = try await ward.send("POST", "", batch).json?.elements("entry")
+    #expect(entries?.map { $0["response"]?["status"]?.string?.prefix(3) } == ["409", "409", "201"])
   }
 
   @Test("An omitted number stays with a warning, whose advice removes it")
@@ -178,7 +205,8 @@ struct SupplierFeedTests {
     let item = try await ward.does("\(call)/$issuePrescription", Sample.prescription(1)).reference(
       "resource", to: "MedicationRequest")
     #expect(try await ward.send("GET", item, nil, "if-none-match: W/\"1\"").status == 304)
-    try await ward.does("\(call)/$markEnteredInError", ["reason": "wrong"])
+    try await FHIRCaller.with(role: "call-handling", on: lab.store.erased).does(
+      "\(call)/$markEnteredInError", ["reason": "wrong"])
     let answer = try await ward.send("GET", item, nil, "if-none-match: W/\"1\"")
     #expect(answer.status == 200 && answer.text.contains("order-stands"))
     let tag = try #require(answer.headers["etag"])

@@ -137,13 +137,40 @@ struct SupplierHistoryTests {
   func ownership() async throws {
     #expect(try await lab.load([Own.numbered], from: "first") == [])
     #expect(try await lab.load(history, from: "old") == [])
-    for name in ["clinic", "ward"] { #expect(try await lab.adopt("old", by: name).changed == 4) }
-    #expect(try await ward.put(Own.numbered.with("maritalStatus", ["text": "single"])) == "200 facts-left-out")
-    #expect(try await lab.clinic.put(Own.allergy("resolved")) == "409 not-owner")
+    #expect(try await lab.adopt("old", by: "clinic").changed == 4)
+    await #expect(throws: EncounterError.self) { try await lab.adopt("old") }
     #expect(try await lab.adopt("old", by: "clinic", isUndo: true).changed == 4)
+    #expect(try await lab.adopt("old").matchedPatients == 1)
+    #expect(try await lab.load([Own.numbered]) == [])
+    #expect(try await ward.find("Patient?identifier=urn:ward|p1").count == 1)
+    #expect(try await ward.put(Own.numbered.with("maritalStatus", ["text": "single"])) == "200 facts-left-out")
     #expect(try await lab.clinic.send("GET", "Patient/p1").status == 404)
     #expect(try await lab.clinic.find("Encounter?identifier=urn:ward|v1") == [])
     #expect(try await ward.put(Own.allergy("resolved")) == "200")
+  }
+
+  @Test(
+    "A history cannot be stored both under a source and in the caller's name", arguments: [Own.patient, Own.numbered])
+  func mixedImports(patient: JSONValue) async throws {
+    #expect(try await lab.load([patient, Own.allergy()], from: "old") == [])
+    #expect(try await lab.load([patient, Own.allergy()]) == ["importedBefore", "referred"])
+    _ = try await lab.adopt("old")
+    await #expect(throws: ImportError.self) { try await lab.load([Own.allergy(id: "a2")], from: "old") }
+    #expect(try await lab.load([patient, Own.allergy()]) == [])
+    #expect(try await allergies() == ["active"])
+  }
+
+  @Test("An import warns of an unknown visit, and neither withdraws a visit nor undoes its link to another patient")
+  func visits() async throws {
+    let pulse = Sample.observation(of: "Patient/p1", in: "Encounter/v1").with("id", "o1")
+    #expect(try await lab.load([Own.patient, pulse]) == ["danglingReference"])
+    #expect(try await lab.load([Own.visit, pulse], replacing: true) == [])
+    #expect(try await lab.load([Own.visit.with("status", "entered-in-error")], replacing: true) == ["invalid"])
+    let other = try await lab.clinic.create(Sample.patient("9434765870", family: "Bell", born: "1990-01-01"))
+    try await ward.does("Encounter/v1/$linkPatient", ["patient": .string(other), "reason": "wrong patient"])
+    _ = try await lab.load([pulse.with("status", "amended")], replacing: true)
+    #expect(try await ward.find("Observation?patient=\(other)").count == 1)
+    #expect(try await ward.send("PUT", "Encounter/v1", Own.visit).text.contains("staff may have corrected"))
   }
 
   @Test("An edit of a resource that kept the caller's id still has its version checked")

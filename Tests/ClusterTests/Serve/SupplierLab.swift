@@ -40,7 +40,7 @@ struct SupplierLab {
     clinic = try .with(role: "records", named: "clinic", on: store.erased)
   }
 
-  /// Imports the lines as the ward, or from `source`. Returns the codes of the refusals.
+  /// Imports the lines as the ward, or from `source`. Returns the codes of refusals and of unresolved references.
   func load(_ lines: [JSONValue], from source: String? = nil, replacing: Bool = false) async throws -> [String] {
     var options = ImportOptions()
     if let source { options.sources = [source] } else { options.caller = "a/service/ward" }
@@ -49,7 +49,8 @@ struct SupplierLab {
     var importer = Importer(
       encounters: store.erased, system: system, options: options, agent: Self.agent, clock: { .now })
     try await importer.run([File(lines.flatMap { $0.serialized() + [10] })])
-    return importer.report.refusals.flatMap(\.issues).map(\.code)
+    let unresolved = importer.report.warned.flatMap(\.issues).filter { $0.code == "danglingReference" }
+    return (importer.report.refusals.flatMap(\.issues) + unresolved).map(\.code)
   }
 
   func adopt(_ source: String, by name: String = "ward", isPlan: Bool = false, isUndo: Bool = false) async throws

@@ -18,7 +18,7 @@ enum AdoptCommand {
     "adopt", "Give a caller of the FHIR server the ids of an earlier import",
     discussion: """
       The caller can then update what was imported from SOURCE, as if it had been imported with --as. No resource \
-      changes. Repeat the command if it is interrupted, or after another import from that source.
+      changes. Repeat the command if it is interrupted. Later imports need --as.
 
       An id or identifier that the caller already uses for another resource keeps that meaning. Both resources are \
       listed, and the exit code is 75. They are usually duplicates: merge the patients, and mark any other imported \
@@ -64,12 +64,16 @@ enum AdoptCommand {
     let json: JSONValue = [
       "source": .string(source), "caller": .string(sender.caller), "plan": .bool(isPlan),
       "undo": .bool(adoption.isUndo), "changed": .integer(report.changed), "unchanged": .integer(report.unchanged),
-      "conflicts": .array(conflicts),
+      "matched_patients": .integer(report.matchedPatients), "conflicts": .array(conflicts),
     ]
     let summary: String =
       "Ids \(isPlan ? "that would be " : "")\(adoption.isUndo ? "taken from" : "given to") \(sender.caller): "
       + "\(report.changed). Unchanged: \(report.unchanged). Conflicts: \(conflicts.count)."
-    _ = desk.invocation.report(json, [summary] + lines(of: report.conflicts))
+    let matched: String =
+      "Patients who share somebody else's record: \(report.matchedPatients). Import the patients again with --as, so that "
+      + "the caller's identifiers find them."
+    _ = desk.invocation.report(
+      json, [summary] + (report.matchedPatients > 0 ? [matched] : []) + lines(of: report.conflicts))
     return conflicts.isEmpty ? .ok : .partly
   }
 
@@ -81,7 +85,7 @@ enum AdoptCommand {
     }
     return table.lines + [
       "What each pair shares still names the caller's resource. Merge duplicate patients, and mark other imported "
-        + "duplicates as entered in error."
+        + "duplicates as entered in error. The pairs stay in this list afterwards."
     ]
   }
 }

@@ -15,7 +15,7 @@ enum FHIRCommands {
       .init("quartet fhir import day.ndjson", "Report invalid resources and import the rest."),
       .init("quartet fhir export --out all.ndjson", "One resource per line, as stored."),
     ],
-    children: [importSpec, AdoptCommand.command.spec, exportSpec])
+    children: [importSpec, exportSpec, AdoptCommand.command.spec])
 
   private static let importSpec = CommandSpec(
     "import", "Import bundles, single resources or NDJSON files",
@@ -153,7 +153,8 @@ enum FHIRCommands {
       } catch {
         meter.end()
         let stopped = importer.report.stored + importer.report.storedBefore
-        if !invocation.isJSON {
+        let isRefused = [EncounterError.Code.conflict, .unauthorised].map(\.name).contains(CommandFailure(error).code)
+        if !invocation.isJSON, stopped > 0 || !isRefused {
           console.say("stopped after importing \(stopped) resources: repeat the command to resume")
         }
         throw error

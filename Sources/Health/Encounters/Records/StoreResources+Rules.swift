@@ -75,7 +75,10 @@ extension StoreResources {
         false
       }
     guard goesBack else { return }
-    throw .refused(.broken(rule: 6, "the stored resource has ended, and cannot return to an open status", [about]))
+    throw .refused(
+      .broken(
+        rule: 6, "the stored resource has ended, and cannot return to an open status: continue it under a new id",
+        [about]))
   }
 
   /// Refuses an item whose `identifier` has the number of a prescription that Quartet issued. Other systems put the

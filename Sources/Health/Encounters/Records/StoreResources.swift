@@ -292,5 +292,5 @@ public struct StoreResources: EncounterOperation {
 }
 
 extension JSONValue {
-  fileprivate var lastUpdated: Instant? { self["meta"]?["lastUpdated"]?.instant }
+  var lastUpdated: Instant? { self["meta"]?["lastUpdated"]?.instant }
 }

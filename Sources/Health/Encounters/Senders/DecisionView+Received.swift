@@ -76,11 +76,13 @@ extension DecisionView {
     {
       return
     }
-    throw .refused(
-      EncounterError(
-        .anothersRecord,
-        "the stored resource is about another patient: mark it as entered in error, and send this one under a new id",
-        about: [entry.reference]))
+    let correction: String =
+      entry.type == R4.Encounter.type
+      ? "use $linkPatient" : "mark it as entered in error, and send this one under a new id"
+    let message: String =
+      "the stored resource is about another patient. Read it first, because staff may have corrected its call. "
+      + "If its patient is wrong, \(correction)"
+    throw .refused(EncounterError(.anothersRecord, message, about: [entry.reference]))
   }
 
   private mutating func isSamePatient(_ new: PatientReference, in resource: JSONValue, as old: PatientReference)

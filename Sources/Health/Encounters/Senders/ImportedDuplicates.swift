@@ -1,6 +1,6 @@
 package import QuartetBase
 import QuartetClient
-import QuartetJSON
+package import QuartetJSON
 import QuartetModel
 
 extension EncounterStore {
@@ -26,7 +26,23 @@ extension EncounterStore {
   private func warning(ofDuplicate entry: ReceiveResources.Entry, called name: SourceID, timeout: Interval) async throws
     -> EncounterWarning?
   {
-    guard let nation = entry.record.home else { return nil }
+    let source: String? = try await importSource(using: name, in: entry.record.home ?? .england, timeout: timeout) {
+      _, imported in
+      name.type == R4.Patient.type
+        ? PersonIdentity(patient: entry.json).isCertainly(PersonIdentity(patient: imported))
+        : PatientReference(in: imported)?.record == PatientReference(in: entry.json)?.record
+    }
+    guard let source else { return nil }
+    let text: String =
+      "this may duplicate a resource that was imported from '\(source)' with the same id and patient. If that "
+      + "import is your history, stop sending until an administrator has run 'quartet fhir adopt'"
+    return EncounterWarning(.importedBefore, text, about: [entry.reference])
+  }
+
+  /// Returns the source of an import that gave a sender's id to a resource for which `isSame` holds.
+  package func importSource(
+    using name: SourceID, in nation: Nation, timeout: Interval, where isSame: (ResourceID, JSONValue) -> Bool
+  ) async throws(EncounterError) -> String? {
     var imports: [(source: String, record: ResourceID)] = []
     try await scan(Keys.records(of: secrets.code(ofID: name.id, type: name.type)), of: nation, timeout, limit: 64) {
       row in
@@ -39,16 +55,8 @@ extension EncounterStore {
     guard !imports.isEmpty else { return nil }
     let resources: [CurrentAndFirstVersion?] = try await stored(
       imports.map { (name.type, $0.record) }, at: nation, timeout: timeout)
-    for case (let source, let resource?) in zip(imports.map(\.source), resources) {
-      let isOfSamePatient: Bool =
-        name.type == R4.Patient.type
-        ? PersonIdentity(patient: entry.json).isCertainly(PersonIdentity(patient: resource.body))
-        : PatientReference(in: resource.body)?.record == PatientReference(in: entry.json)?.record
-      guard isOfSamePatient else { continue }
-      let text: String =
-        "this may duplicate a resource that was imported from '\(source)' with the same id and patient. If that "
-        + "import is your history, stop sending until an administrator has run 'quartet fhir adopt'"
-      return EncounterWarning(.importedBefore, text, about: [entry.reference])
+    for case (let mapping, let resource?) in zip(imports, resources) where isSame(mapping.record, resource.body) {
+      return mapping.source
     }
     return nil
   }

@@ -156,6 +156,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
 
   private func keep(patient entry: Entry, _ stored: JSONValue, _ view: inout DecisionView) throws(DecisionStop) {
     guard let sent = R4.Patient(json: entry.json), let record = R4.Patient(json: stored) else { return }
+    guard !view.hasSkippedAsOlder(entry.reference) else { return }
     // The stored patient is not being replaced, so a death or restriction in the submitted version would be lost. If
     // the request is a single PUT, refuse it, because standard FHIR clients do not show warnings. In a larger
     // transaction only warn, because a refusal would block the other entries.

@@ -23,14 +23,18 @@ package struct SenderImport: Sendable, Encodable {
         changed.append((type, id, json))
         continue
       }
-      let entry: ReceiveResources.Entry = ReceiveResources.Entry(.replace, id, json)
+      // As a kept entry it cannot change its patient, not even within its encounter, which an import does not check.
+      let entry: ReceiveResources.Entry = ReceiveResources.Entry(.keep, id, json)
       try view.requireSamePatient(entry, as: before.body)
       if conditionalCreates.contains(entry.reference) { continue }
       if !operation.replaces, before.body.hasSameContent(as: json) { continue }
       try R4.Encounter(json: before.body)?.requireNotArchived()
+      try view.require(
+        type != R4.Encounter.type || !json.isEnteredInError || before.head.isHidden, "Encounter.status",
+        "an import would leave the encounter's resources valid: withdraw it with DELETE over FHIR")
       if let next = try view.replacement(of: before, by: entry, from: sender) {
         changed.append((type, id, next))
-      } else if type == R4.Patient.type {
+      } else if type == R4.Patient.type, !view.hasSkippedAsOlder(entry.reference) {
         additions.append(AdditionalPatientDetails(to: id, json))
       }
     }

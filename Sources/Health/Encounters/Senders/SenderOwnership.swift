@@ -3,7 +3,8 @@ import QuartetJSON
 
 /// Whether a sender may replace a stored resource, as determined from who wrote its versions.
 enum SenderOwnership {
-  case replaceable
+  /// `amended` is the sender's last version, if the sender has amended the resource since.
+  case replaceable(amended: JSONValue?)
   /// The sender created the resource, but replacing it would lose somebody else's later change. `sent` is the sender's
   /// last version, if known.
   case changed(sent: JSONValue?)
@@ -38,6 +39,11 @@ extension DecisionView {
       "omit this entry, or " + (isAmendable ? ReceiveResources.amendingAdvice : "use a FHIR $operation")
     let cause: String
     switch try ownership(of: entry.type, entry.record, before.head, by: sender) {
+    // An amendment drops the sender's time from the resource, so compare with the version before it.
+    case .replaceable(let amended?) where entry.json.isNoNewer(than: amended):
+      let text: String = "this version was skipped, because it is older than your amendment of the resource"
+      warnings.append(EncounterWarning(.olderVersion, text, about: [entry.reference]))
+      return Optional.none
     case .replaceable: return try version(received: entry, after: before.body)
     // Keep the stored patient and only warn, so that somebody else's correction of the record does not block the rest
     // of the transaction.
@@ -61,6 +67,11 @@ extension DecisionView {
       EncounterError(.notOwner, "the resource was not replaced, because \(cause)", about: [entry.reference]))
   }
 
+  /// Returns true if the sender's version was skipped as outdated, so that its alerts and identifiers do not count.
+  func hasSkippedAsOlder(_ reference: String) -> Bool {
+    warnings.contains { $0.code == .olderVersion && $0.about == [reference] }
+  }
+
   private mutating func ownership(of type: String, _ id: ResourceID, _ current: ResourceHead, by sender: ResourceSender)
     throws(DecisionStop) -> SenderOwnership
   {
@@ -69,6 +80,7 @@ extension DecisionView {
     if isAdopted, try adopter(of: type, id) != sender.source { return .foreign }
     if type == R4.Encounter.type, !current.isImported { return .call }
     var isChanged: Bool = false
+    var isAmended: Bool = false
     for version in (1...current.version).suffix(Int(Self.versionsMax)).reversed() {
       guard let record = try writer(ofVersion: version, type, id, current) else { break }
       if sender.hasSent(record) || isAdopted && record.operation == StoreResources.name {
@@ -76,10 +88,12 @@ extension DecisionView {
         // copy, so it must not hide an earlier change by somebody else.
         let stored: [VersionedID]? = Written(recorded: record.result, home: home)?.resources
         if type == R4.Patient.type, version > 1, stored?.contains(where: { $0.id == id }) == false { continue }
-        guard isChanged else { return .replaceable }
-        return .changed(sent: try row(Keys.oldBody(type, id, version)).flatMap { try? JSONValue(parsing: $0) })
+        guard isChanged || isAmended else { return .replaceable(amended: Optional.none) }
+        let sent: JSONValue? = try row(Keys.oldBody(type, id, version)).flatMap { try? JSONValue(parsing: $0) }
+        return isChanged ? .changed(sent: sent) : .replaceable(amended: sent)
       }
       let isOwnAmendment: Bool = sender.hasMade(record) && Self.amendments.contains(record.operation)
+      if isOwnAmendment { isAmended = true }
       if !isOwnAmendment, !Self.preserved.contains(record.operation) { isChanged = true }
     }
     return .changed(sent: Optional.none)
@@ -96,5 +110,13 @@ extension DecisionView {
     if version != current.version { head = try row(Keys.oldHead(type, id, version)).flatMap { ResourceHead($0) } }
     guard let request = head?.request, let bytes = try row(Keys.request(request)) else { return nil }
     return RequestRecord(bytes, request: request, home: home)
+  }
+}
+
+extension JSONValue {
+  /// Returns true if the sender's times show that this version came before `other`, or is `other` sent again.
+  fileprivate func isNoNewer(than other: JSONValue) -> Bool {
+    guard let time = lastUpdated, let othersTime = other.lastUpdated else { return false }
+    return time < othersTime || time == othersTime && hasSameContent(as: other)
   }
 }

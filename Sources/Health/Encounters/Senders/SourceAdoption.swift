@@ -20,6 +20,8 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
     /// The number of ids that this run gives to the sender, or takes from it.
     package var changed: Int = 0
     package var unchanged: Int = 0
+    /// The number of patients whom the import only matched to a record. Their identifiers were not stored.
+    package var matchedPatients: Int = 0
     package var conflicts: [Conflict] = []
   }
 
@@ -50,6 +52,10 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
   package func run(system: some KeyValueStore, isPlan: Bool, progress: (Report) -> Void) async throws -> Report {
     try await system.requireAdministrator(to: "give a source to a caller", timeout: timeout)
     try await store.chooseKeys(timeout: timeout)
+    let adopter: String? = try await system.adopters(of: [source], timeout: timeout).first?.caller
+    if let adopter, adopter != sender.caller, !isUndo {
+      throw EncounterError(.conflict, "this source belongs to \(adopter): first take it from that caller with --undo")
+    }
     let sourceCode: String = store.secrets.code(ofSource: source)
     var report: Report = Report()
     for nation in Nation.allCases {
@@ -68,7 +74,14 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
       }
     }
     guard report.changed + report.unchanged + report.conflicts.count > 0 else {
-      throw EncounterError(.notFound, "nothing was imported from this source: give the name that --source had")
+      throw EncounterError(
+        .notFound, "no ids were imported from this source: check its name. A bundle's POST entries have none")
+    }
+    guard !isPlan else { return report }
+    if !isUndo {
+      _ = try await system.put(.adopter(of: source), Array(sender.caller.utf8), options: WriteOptions(timeout: timeout))
+    } else if adopter == sender.caller {
+      _ = try await system.delete(Key.adopter(of: source), options: WriteOptions(timeout: timeout))
     }
     return report
   }
@@ -143,6 +156,7 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
         report.unchanged += 1
       } else {
         report.changed += 1
+        if !resource.isOwn, resource.type == R4.Patient.type { report.matchedPatients += 1 }
         resource.keys = zip(resource.keys, rivals).filter { $1 == nil }.map(\.0)
         pending.append(resource)
       }
@@ -165,6 +179,24 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
         }
       }
       try await group.waitForAll()
+    }
+  }
+}
+
+extension Key {
+  /// The row in `system` that names the caller who has adopted a source. Every importer may read this prefix.
+  fileprivate static func adopter(of source: String) -> Key { Key("import/adopted/\(Digest(of: Array(source.utf8)))") }
+}
+
+extension KeyValueStore {
+  /// Returns those of the sources that a caller has adopted. Call it on the keyspace `system`.
+  package func adopters(of sources: [String], timeout: Interval) async throws(QuartetError) -> [(
+    source: String, caller: String
+  )] {
+    guard !sources.isEmpty else { return [] }
+    let rows: [KeyValue?] = try await get(sources.map(Key.adopter), options: ReadOptions(timeout: timeout)).value
+    return zip(sources, rows).compactMap { source, row in
+      row?.value.map { (source, String(decoding: $0.bytes, as: UTF8.self)) }
     }
   }
 }

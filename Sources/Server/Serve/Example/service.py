@@ -5,8 +5,8 @@
 
 It keeps no state. After a crash, run the same case again: no step is applied twice.
 
-After an outage, --catch-up copies the service's new and changed calls into a SQLite database, instead of taking a call.
-It too can be repeated.
+After an outage, --catch-up copies the service's new and changed calls into a SQLite database, with the patients of these
+and of its open calls. It takes no call, and can be repeated. Use a token with the role records.
 
     python3 service.py case.json http://localhost:7403 --catch-up 2026-01-10T09:30:00Z
 """
@@ -23,7 +23,6 @@ import urllib.parse
 import urllib.request
 import uuid
 from collections import deque
-from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 from typing import Any, Optional
@@ -48,6 +47,10 @@ class Refused(Exception):
         super().__init__(f"{status} {self.code}: {details['text']}")
 
 
+class Incomplete(Exception):
+    """An answer lacks something, so it must not replace a local copy."""
+
+
 class Client:
     """Stays with a server until it fails, and then moves to the next."""
 
@@ -64,20 +67,32 @@ class Client:
     def post(self, path: str, body: JSON, request_id: uuid.UUID) -> Any:
         return self.request(path, json.dumps(body).encode(), {**self.headers, "X-Request-ID": str(request_id)})
 
-    def entries(self, path: str, query: dict[str, str]) -> Iterator[JSON]:
-        """Yields the resources of all pages, and shows their warnings. An empty page need not be the last."""
-        queries = [urllib.parse.urlencode(query)]
+    def search(self, path: str, query: dict[str, str]) -> tuple[list[JSON], bool]:
+        """Returns the resources of all pages, and whether they are complete. An empty page need not be the last."""
+        resources, is_complete = [], True
+        queries = [urllib.parse.urlencode({**query, "_count": "200"})]
         while queries:
             bundle = self.request(f"{path}?{queries[0]}", None, self.headers)
             for tag in bundle.get("meta", {}).get("tag", []):
                 print("warning {code}: {display}".format_map(tag))
+                is_complete &= tag["code"] != "withheld"
             for entry in bundle.get("entry", []):
-                for issue in entry["resource"].get("issue", []):
+                if entry["resource"]["resourceType"] != "OperationOutcome":
+                    resources.append(entry["resource"])
+                    continue
+                for issue in entry["resource"]["issue"]:
                     print("warning:", issue["details"]["text"])
-                yield entry["resource"]
+                    is_complete &= issue["code"] not in ("incomplete", "suppressed")
             # Only the link's query is used, so that any server can answer the next page.
             links = [link["url"] for link in bundle["link"] if link["relation"] == "next"]
             queries = [urllib.parse.urlsplit(link).query for link in links]
+        return resources, is_complete
+
+    def complete(self, path: str, **query: str) -> list[JSON]:
+        resources, is_complete = self.search(path, query)
+        if not is_complete:
+            raise Incomplete("the answer is masked or incomplete")
+        return resources
 
     def request(self, path: str, body: Optional[bytes], headers: dict[str, str]) -> Any:
         end = time.monotonic() + self.deadline
@@ -176,38 +191,53 @@ def prescribe(client: Client, case: JSON, encounter: str) -> str:
     return reference(results["resource"])
 
 
-def copy_call(client: Client, database: sqlite3.Connection, call: str) -> bool:
-    """Replaces the local copy of a call. Returns False, and keeps that copy, if the answer is masked or incomplete."""
+def copy_call(client: Client, database: sqlite3.Connection, call: str) -> None:
     try:
-        entries = list(client.entries(f"Encounter/{call}/$everything", {"_count": "200"}))
+        resources = client.complete(f"Encounter/{call}/$everything")
     except Refused as refusal:
         if refusal.code != "entered-in-error":
-            print(f"warning: {refusal}")
-            return False
+            raise
+        for item in client.complete("MedicationRequest", encounter=call, status="active"):
+            print(f"warning: MedicationRequest/{item['id']} is active, but its call was entered in error")
         database.execute("DELETE FROM calls WHERE id = ?", [call])
-        return True
-    if any(issue["code"] in ("incomplete", "suppressed") for one in entries for issue in one.get("issue", [])):
-        return False
-    resources = [one for one in entries if one["resourceType"] != "OperationOutcome"]
-    database.execute("REPLACE INTO calls VALUES (?, ?)", [call, json.dumps(resources)])
-    return True
+    else:
+        database.execute("REPLACE INTO calls VALUES (?, ?)", [call, json.dumps(resources)])
+
+
+def copy_patient(client: Client, database: sqlite3.Connection, patient: str) -> None:
+    """Copies what belongs to no call: the records that the patient was merged into, allergies and flags."""
+    resources = client.complete("Patient", _id=patient)
+    for record in resources:  # The list grows by each surviving record.
+        for link in record.get("link", []):
+            if link["type"] == "replaced-by" and "reference" in link["other"]:
+                resources += client.complete("Patient", _id=link["other"]["reference"])
+    for kind in ("AllergyIntolerance", "Flag"):
+        resources += client.complete(kind, patient=patient)
+    database.execute("REPLACE INTO patients VALUES (?, ?)", [patient, json.dumps(resources)])
 
 
 def catch_up(client: Client, service: str, since: str, file: Path) -> None:
-    skipped = []
+    changed, has_all_changed = client.search("Encounter", {"service-provider": service, "_lastUpdated": f"ge{since}"})
+    open_calls, has_all_open = client.search("Encounter", {"open-at": service})
+    subjects = {call.get("subject", {}).get("reference", "") for call in changed + open_calls}
+    work = [(copy_call, f"Encounter/{call['id']}") for call in changed]
+    work += [(copy_patient, name) for name in sorted(subjects) if name.startswith("Patient/")]
+    is_complete = has_all_changed and has_all_open
     file.touch(mode=0o600)  # It holds patient data.
     with closing(sqlite3.connect(file, isolation_level=None)) as database:
-        database.execute("CREATE TABLE IF NOT EXISTS calls (id TEXT PRIMARY KEY, resources TEXT NOT NULL)")
-        query = {"service-provider": service, "_lastUpdated": f"ge{since}", "_count": "200"}
-        for call in client.entries("Encounter", query):
-            if call["resourceType"] != "Encounter":
-                continue
-            if copy_call(client, database, call["id"]):
-                print(f"caught up Encounter/{call['id']}")
-            else:
-                skipped.append(call["id"])
-    if skipped:
-        sys.exit(f"these calls were not copied, so follow the warnings and catch up again: {', '.join(skipped)}")
+        for table in ("calls", "patients"):
+            database.execute(f"CREATE TABLE IF NOT EXISTS {table} (id TEXT PRIMARY KEY, resources TEXT NOT NULL)")
+        for copy, name in work:
+            try:
+                copy(client, database, name.split("/")[1])
+                print("caught up", name)
+            except (Refused, Incomplete) as error:
+                print(f"warning: {name} was not copied: {error}")
+                is_complete = False
+    if not changed:
+        print(f"warning: no call of {service} was listed: check the service and the time")
+    if not is_complete:
+        sys.exit("the copy is incomplete: follow the warnings, and catch up again. Restricted patients need --break-glass")
 
 
 def main() -> None:
@@ -221,11 +251,15 @@ def main() -> None:
     parser.add_argument("--deadline", type=float, default=120, help="seconds to keep retrying a step (default: 120)")
     parser.add_argument("--catch-up", metavar="TIME", help="a time at least a minute before the outage began")
     parser.add_argument("--into", type=Path, default="calls.db", help="the file of --catch-up (default: calls.db)")
+    parser.add_argument("--break-glass", metavar="REASON", help="lets --catch-up copy restricted patients, and is logged")
     options = parser.parse_args()
 
     case = json.loads(options.case.read_bytes())
+    texts = {"X-Actor": case["user"]}
+    if options.catch_up is not None:
+        texts = {"X-Purpose": "catching up after an outage", "X-Break-Glass": options.break_glass}
     # urllib sends headers as Latin-1, and the server reads them as UTF-8.
-    headers = {"X-Actor": case["user"].encode().decode("latin-1")}
+    headers = {name: text.encode().decode("latin-1") for name, text in texts.items() if text is not None}
     if options.token_file:
         headers["Authorization"] = f"Bearer {options.token_file.read_text().strip()}"
     tls = ssl.create_default_context(cafile=options.ca)

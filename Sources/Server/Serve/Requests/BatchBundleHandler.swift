@@ -25,13 +25,19 @@ struct BatchBundleHandler: Sendable {
     let end = Clock.now() + call.timeout + call.timeout
     var bytes: Int = 0
     var answers: [JSONValue] = []
+    // The ids that earlier entries have shown to lead to another person's record.
+    var strangers: Set<String> = []
     for (place, entry) in entries.enumerated() {
       let response: HTTPResponse
       var asked: HTTPRequest?
       do {
         let request = try request(of: entry, named: name.map { "batch \($0) \(place)" })
         asked = request
-        if bytes < Self.answerBytesMax, Clock.now() < end {
+        if !strangers.isEmpty, entry.references.contains(where: strangers.contains) {
+          let message: String =
+            "this entry refers to one that was refused as another person's, so it would join the wrong record: correct that entry first"
+          response = Problem(EncounterError(.anothersRecord, message)).response(to: request)
+        } else if bytes < Self.answerBytesMax, Clock.now() < end {
           response = await answer(request)
         } else {
           response = Problem.unavailable(
@@ -45,6 +51,10 @@ struct BatchBundleHandler: Sendable {
       call.oversight?.noteRefusal(in: response, to: asked, of: call.pass?.caller.principal)
       bytes += response.body.count
       answers.append(Self.entry(of: response))
+      let code: JSONValue? = answers[place]["response"]?["outcome"]?["issue"]?[0]?["details"]?["coding"]?[0]?["code"]
+      if let asked, asked.method == .put, code?.string == EncounterError.Code.anothersRecord.name {
+        strangers.insert([String(asked.path.dropFirst()), asked.query].compactMap(\.self).joined(separator: "?"))
+      }
     }
     return .fhir(.ok, .object(present: ["resourceType": "Bundle", "type": "batch-response", "entry": .list(answers)]))
   }

@@ -113,10 +113,13 @@ extension FHIRWriter {
       wish == "representation" ? try? await store.version(name.version, name.type, name.id, timeout: call.timeout) : nil
     var resource = stored?.served
     if let stored, !isNew { resource = await call.disclosing(stored) }
+    let isSkipped: Bool = warnings.contains { $0.code == .olderVersion }
     let hasOutcome = !warnings.isEmpty || wish == "operationoutcome"
     let response = JSONValue.object(present: [
       "status": isNew ? "201 Created" : "200 OK", "location": .string(name.location), "etag": .string(name.entityTag),
-      "outcome": hasOutcome ? .success("The resource was stored.", warnings: warnings) : Optional.none,
+      "outcome": hasOutcome
+        ? .success(isSkipped ? "The resource was left as it is." : "The resource was stored.", warnings: warnings)
+        : Optional.none,
     ])
     return .object(present: [
       "fullUrl": stored.map { .string("\(call.base)/\($0.name.reference)") }, "resource": resource,

@@ -285,6 +285,12 @@ final class ChangedCallTests {
     #expect(resources("OperationOutcome", in: partial).first?["issue"]?[0]?["diagnostics"] == "wales")
   }
 
+  @Test("A period that begins in the future is warned of")
+  func future() async throws {
+    #expect(try await warnings(since: now) == [])
+    #expect(try await warnings(since: now.hours(1)) == [.partialList])
+  }
+
   @Test("A corrupt request record is never skipped silently")
   func corruptRecord() async throws {
     try await ward.openCall()

@@ -81,6 +81,7 @@ private struct ChangedCallPager<Store: ChangeSource> {
   private var calls: [EncounterFound] = []
   private var stubs: [ResourceID] = []
   private var isCompacted: Bool = false
+  private var beginsInFuture: Bool = false
 
   init(_ store: EncounterStore<Store>, _ query: ChangedCallQuery, limit: Int, timeout: Interval) {
     self.store = store
@@ -119,6 +120,9 @@ private struct ChangedCallPager<Store: ChangeSource> {
       if let before = query.before { span.through = try await log.lastRevision(before: before, in: span) }
       if span.after < state.compacted { isCompacted = true }
       if span.after < span.through { cursor.spans.append(span) }
+      if let from = query.from, let now = state.origin.clusterTime {
+        beginsInFuture = from.milliseconds - now.milliseconds > DecisionView.clockSlackSeconds * 1_000
+      }
       cursor.cluster = state.origin.cluster
     }
     return cursor
@@ -149,6 +153,9 @@ private struct ChangedCallPager<Store: ChangeSource> {
   private func warnings() async throws(EncounterError) -> [EncounterWarning] {
     var warnings: [EncounterWarning] = try await store.archiveWarnings(in: nations, since: query.from, timeout: timeout)
     warnings += EncounterWarning.archived(stubs)
+    if beginsInFuture {
+      warnings.append(EncounterWarning(.partialList, "the period begins in the future: check its date and time zone"))
+    }
     if isCompacted {
       let message: String =
         "the period begins in compacted history, so calls may be missing if a key rotation, an erasure or archiving "
