@@ -129,19 +129,23 @@ struct SupplierFeedTests {
     }
     #expect(try await ward.put(dead(in: 2021)) == "201")
     #expect(try await ward.put(ward.get("Patient/p1").with("deceasedBoolean", false)) == "200 alert-changed")
-    for year in [2020, 2021] { #expect(try await ward.put(dead(in: year)) == "200 older-version") }
+    for year in [2020, 2021, 2022] { #expect(try await ward.put(dead(in: year)) == "200 older-version") }
     #expect(try await lab.load([dead(in: 2020)], replacing: true) == [])
     #expect(try await ward.get("Patient/p1")["deceasedBoolean"] == false)
-    #expect(try await ward.put(dead(in: 2022)) == "200")
+    #expect(try await ward.put(dead(in: 2022).with("meta", ["lastUpdated": .string("\(Instant.now)")])) == "200")
   }
 
   @Test("A batch files nothing under a patient whom it has refused as another person")
   func strangerInBatch() async throws {
     #expect(try await ward.put(Own.patient) == "201")
     let stranger = Own.patient.with("name", [["family": "Bell"]]).with("birthDate", "1990-01-01")
-    let batch = Own.bundle([stranger, Own.allergy(), Own.doctor].map { Own.entry($0) }, type: "batch")
+    let subjects = [
+      Own.link("Patient/p1"), Own.link("Patient?identifier=urn:ward|p1"), ["identifier": Own.identifier("p1")],
+    ]
+    let allergies = subjects.map { Own.allergy().with("patient", $0) }
+    let batch = Own.bundle(([stranger] + allergies + [Own.doctor]).map { Own.entry($0) }, type: "batch")
     let entries = try await ward.send("POST", "", batch).json?.elements("entry")
-    #expect(entries?.map { $0["response"]?["status"]?.string?.prefix(3) } == ["409", "409", "201"])
+    #expect(entries?.map { $0["response"]?["status"]?.string?.prefix(3) } == ["409", "409", "409", "409", "201"])
   }
 
   @Test("An omitted number stays with a warning, whose advice removes it")

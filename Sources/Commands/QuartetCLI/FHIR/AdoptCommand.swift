@@ -70,8 +70,8 @@ enum AdoptCommand {
       "Ids \(isPlan ? "that would be " : "")\(adoption.isUndo ? "taken from" : "given to") \(sender.caller): "
       + "\(report.changed). Unchanged: \(report.unchanged). Conflicts: \(conflicts.count)."
     let matched: String =
-      "Patients who share somebody else's record: \(report.matchedPatients). Import the patients again with --as, so that "
-      + "the caller's identifiers find them."
+      "Patients who share somebody else's record: \(report.matchedPatients). "
+      + "Import the patients again with --as, so that the caller's identifiers find them."
     _ = desk.invocation.report(
       json, [summary] + (report.matchedPatients > 0 ? [matched] : []) + lines(of: report.conflicts))
     return conflicts.isEmpty ? .ok : .partly

@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetClient
 import QuartetJSON
+import QuartetModel
 
 extension JSONValue {
   /// Resource types that refer to their encounter through `context`. They are not indexed by encounter, so they are not
@@ -15,13 +16,38 @@ extension JSONValue {
   }
 }
 
-extension StoredJSON {
-  /// The index ranges of the resources that may have this encounter as their `context`. They are filed under its
-  /// patient.
-  var contextRanges: [Nation: [KeyRange]] {
-    guard let patient = R4.Encounter(json: json)?.patient else { return [:] }
-    let ranges: [KeyRange] = JSONValue.typesWithContext.map { KeyRange(prefix: Key("\(Keys.filing(patient))\($0)/")) }
-    return Dictionary(uniqueKeysWithValues: Set([nation, patient.home ?? nation]).map { ($0, ranges) })
+extension RecordReader {
+  /// Returns the index ranges of the resources that may have one of these encounters as their `context`.
+  ///
+  /// They are filed under the Patient that they name, which no link or merge changes. So the ranges cover the call's
+  /// patient, the records merged with that one, and the record that was made for an unidentified caller.
+  mutating func contextRanges(of calls: [StoredJSON]) async throws(EncounterError) -> [Nation: [KeyRange]] {
+    var ranges: [Nation: [KeyRange]] = [:]
+    for (nation, calls) in Dictionary(grouping: calls, by: \.nation) {
+      let firstVersions: [KeyValue?] = try await rows(calls.map { Keys.oldBody($0.type, $0.id, 1) }, of: nation)
+      let firstPatients: [ResourceID?] = firstVersions.map { $0?.json.flatMap { R4.Encounter(json: $0)?.patient } }
+      let patients: [ResourceID?] = calls.map { R4.Encounter(json: $0.json)?.patient }
+      try await preload(
+        (patients + firstPatients).compactMap(\.self).map { ResourceName(type: R4.Patient.type, id: $0) })
+      for (place, call) in calls.enumerated() {
+        var records: [ResourceID] = [patients[place], R4.Encounter(json: call.json)?.callerRecord].compactMap(\.self)
+        if let id = patients[place], let record = try await patient(id, near: nation) {
+          let survivor: Record = try await person(of: record)
+          records += [survivor.id] + record.resource.replaced + survivor.resource.replaced
+          if let first = firstPatients[place], try await person(first, near: nation) == survivor.key {
+            records.append(first)
+          }
+        }
+        for id in Set(records).sorted() {
+          for home in Set([nation, id.home ?? nation]) {
+            ranges[home, default: []] += JSONValue.typesWithContext.map {
+              KeyRange(prefix: Key("\(Keys.filing(id))\($0)/"))
+            }
+          }
+        }
+      }
+    }
+    return ranges
   }
 }
 
@@ -34,7 +60,10 @@ extension EncounterStore {
     guard !JSONValue.typesWithContext.allSatisfy(types.contains) else { return ([], []) }
     var reader: RecordReader<Store> = RecordReader(self) { clock.rest }
     let names: [ResourceName]
-    do { names = try await reader.names(in: call.contextRanges) } catch {
+    do {
+      let ranges: [Nation: [KeyRange]] = try await reader.contextRanges(of: [call])
+      names = try await reader.names(in: ranges)
+    } catch {
       guard error.code == .unauthorised else { throw error }
       return ([], JSONValue.typesWithContext)
     }

@@ -21,7 +21,8 @@ extension DecisionView {
       patient.keepNumbers(of: earlier)
       if patient.numbers.count > sentNumbers {
         let text: String =
-          "an NHS, CHI or H&C number that this version omits was kept. If it is wrong, \(ReceiveResources.amendingAdvice)"
+          "an NHS, CHI or H&C number that this version omits was kept. If it is wrong, "
+          + ReceiveResources.amendingAdvice
         warnings.append(EncounterWarning(.numberKept, text, about: [entry.reference]))
       }
       json = patient.json

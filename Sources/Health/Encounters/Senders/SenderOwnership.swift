@@ -3,8 +3,9 @@ import QuartetJSON
 
 /// Whether a sender may replace a stored resource, as determined from who wrote its versions.
 enum SenderOwnership {
-  /// `amended` is the sender's last version, if the sender has amended the resource since.
-  case replaceable(amended: JSONValue?)
+  case replaceable
+  /// The sender may replace the resource, but amended it at this time. `sent` is its last version before that.
+  case amended(at: Instant, sent: JSONValue?)
   /// The sender created the resource, but replacing it would lose somebody else's later change. `sent` is the sender's
   /// last version, if known.
   case changed(sent: JSONValue?)
@@ -39,12 +40,11 @@ extension DecisionView {
       "omit this entry, or " + (isAmendable ? ReceiveResources.amendingAdvice : "use a FHIR $operation")
     let cause: String
     switch try ownership(of: entry.type, entry.record, before.head, by: sender) {
-    // An amendment drops the sender's time from the resource, so compare with the version before it.
-    case .replaceable(let amended?) where entry.json.isNoNewer(than: amended):
+    case .amended(let time, let sent) where entry.json.predates(amendmentAt: time, of: sent):
       let text: String = "this version was skipped, because it is older than your amendment of the resource"
       warnings.append(EncounterWarning(.olderVersion, text, about: [entry.reference]))
       return Optional.none
-    case .replaceable: return try version(received: entry, after: before.body)
+    case .replaceable, .amended: return try version(received: entry, after: before.body)
     // Keep the stored patient and only warn, so that somebody else's correction of the record does not block the rest
     // of the transaction.
     case _ where entry.type == R4.Patient.type && entry.expectedVersion == nil:
@@ -80,7 +80,7 @@ extension DecisionView {
     if isAdopted, try adopter(of: type, id) != sender.source { return .foreign }
     if type == R4.Encounter.type, !current.isImported { return .call }
     var isChanged: Bool = false
-    var isAmended: Bool = false
+    var amendedAt: Instant?
     for version in (1...current.version).suffix(Int(Self.versionsMax)).reversed() {
       guard let record = try writer(ofVersion: version, type, id, current) else { break }
       if sender.hasSent(record) || isAdopted && record.operation == StoreResources.name {
@@ -88,12 +88,13 @@ extension DecisionView {
         // copy, so it must not hide an earlier change by somebody else.
         let stored: [VersionedID]? = Written(recorded: record.result, home: home)?.resources
         if type == R4.Patient.type, version > 1, stored?.contains(where: { $0.id == id }) == false { continue }
-        guard isChanged || isAmended else { return .replaceable(amended: Optional.none) }
+        guard isChanged || amendedAt != nil else { return .replaceable }
         let sent: JSONValue? = try row(Keys.oldBody(type, id, version)).flatMap { try? JSONValue(parsing: $0) }
-        return isChanged ? .changed(sent: sent) : .replaceable(amended: sent)
+        guard !isChanged, let amendedAt else { return .changed(sent: sent) }
+        return .amended(at: amendedAt, sent: sent)
       }
       let isOwnAmendment: Bool = sender.hasMade(record) && Self.amendments.contains(record.operation)
-      if isOwnAmendment { isAmended = true }
+      if isOwnAmendment { amendedAt = amendedAt ?? record.at }
       if !isOwnAmendment, !Self.preserved.contains(record.operation) { isChanged = true }
     }
     return .changed(sent: Optional.none)
@@ -114,9 +115,12 @@ extension DecisionView {
 }
 
 extension JSONValue {
-  /// Returns true if the sender's times show that this version came before `other`, or is `other` sent again.
-  fileprivate func isNoNewer(than other: JSONValue) -> Bool {
-    guard let time = lastUpdated, let othersTime = other.lastUpdated else { return false }
-    return time < othersTime || time == othersTime && hasSameContent(as: other)
+  /// Returns true if this version's `meta.lastUpdated` shows that it was made before an amendment of `sent`. The sender's
+  /// clock may be a little behind the cluster's, so within that margin the sender's own times decide.
+  fileprivate func predates(amendmentAt amendment: Instant, of sent: JSONValue?) -> Bool {
+    guard let time = lastUpdated else { return false }
+    if amendment.seconds(since: time) > DecisionView.clockSlackSeconds { return true }
+    guard let sent, let sentTime = sent.lastUpdated else { return false }
+    return time < sentTime || time == sentTime && hasSameContent(as: sent)
   }
 }

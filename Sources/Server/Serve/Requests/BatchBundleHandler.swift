@@ -25,17 +25,18 @@ struct BatchBundleHandler: Sendable {
     let end = Clock.now() + call.timeout + call.timeout
     var bytes: Int = 0
     var answers: [JSONValue] = []
-    // The ids that earlier entries have shown to lead to another person's record.
-    var strangers: Set<String> = []
+    // The ids and identifiers that earlier entries have shown to lead to another person's record.
+    var strangers: Set<SourceID> = []
     for (place, entry) in entries.enumerated() {
       let response: HTTPResponse
       var asked: HTTPRequest?
       do {
         let request = try request(of: entry, named: name.map { "batch \($0) \(place)" })
         asked = request
-        if !strangers.isEmpty, entry.references.contains(where: strangers.contains) {
+        if !strangers.isEmpty, !strangers.isDisjoint(with: ownNames(referredToBy: entry["resource"] ?? [:])) {
           let message: String =
-            "this entry refers to one that was refused as another person's, so it would join the wrong record: correct that entry first"
+            "this entry refers to one that was refused as another person's, so it would join the wrong record: "
+            + "correct that entry first"
           response = Problem(EncounterError(.anothersRecord, message)).response(to: request)
         } else if bytes < Self.answerBytesMax, Clock.now() < end {
           response = await answer(request)
@@ -53,10 +54,17 @@ struct BatchBundleHandler: Sendable {
       answers.append(Self.entry(of: response))
       let code: JSONValue? = answers[place]["response"]?["outcome"]?["issue"]?[0]?["details"]?["coding"]?[0]?["code"]
       if let asked, asked.method == .put, code?.string == EncounterError.Code.anothersRecord.name {
-        strangers.insert([String(asked.path.dropFirst()), asked.query].compactMap(\.self).joined(separator: "?"))
+        strangers.formUnion(ownNames(referredToBy: ["reference": .string(String(asked.path.dropFirst()))]))
+        strangers.formUnion(call.sender.names(ofIdentifiersIn: entry["resource"] ?? [:]))
       }
     }
     return .fhir(.ok, .object(present: ["resourceType": "Bundle", "type": "batch-response", "entry": .list(answers)]))
+  }
+
+  private func ownNames(referredToBy resource: JSONValue) -> [SourceID] {
+    let references: [JSONValue] =
+      resource.references.map { ["reference": .string($0)] } + [PatientReference(in: resource)?.json ?? [:]]
+    return references.compactMap { call.sender.name(in: $0, base: call.base) }
   }
 
   private func request(of entry: JSONValue, named name: String?) throws(Problem) -> HTTPRequest {

@@ -228,6 +228,8 @@ final class ChangedCallTests {
     try await archive.run()
     #expect(try await list(Ward.service111, since: start) == [])
     #expect(try await warnings(since: start).contains(.archived))
+    try await ward.run(AmendPatient(patient, to: R4.Patient(unknown: nil).with(["gender": "female"])))
+    #expect(try await pages(Ward.service111, since: start)[0].warnings.flatMap(\.about) == [])
 
     try await ward.run(RecordAllergy(Ward.allergy, of: patient, in: call))
     let page: EncounterFound.Page = try await pages(Ward.service111, since: start)[0]
@@ -300,6 +302,19 @@ final class ChangedCallTests {
     #expect(resources("Encounter", in: bundle).count == 2)
     #expect(resources("OperationOutcome", in: bundle).first?["issue"]?[0]?["details"]?.codes == ["damaged"])
     await #expect(throws: EncounterError.self) { try await self.list(Ward.service111, since: self.now) }
+  }
+
+  @Test("A call keeps its documents when its unidentified patient is linked, and then merged")
+  func documentsAfterLink() async throws {
+    let call: ResourceID = try await ward.openCall().encounter.id
+    try await ward.run(document("before", of: #require(try await ward.encounter(call).patient), in: call))
+    let patient: ResourceID = try await newPatient()
+    let survivor: ResourceID = try await newPatient()
+    try await ward.run(LinkPatient(encounter: call, patient: patient))
+    try await ward.run(MergePatients(patient, into: survivor))
+    try await ward.run(document("after", of: survivor, in: call))
+    let found: [JSONValue] = resources("DocumentReference", in: try await get("/Encounter/\(call)/$everything").json)
+    #expect(Set(found.map { $0["id"] }) == ["before", "after"])
   }
 
   @Test("$everything has the documents whose context is the call, or says that it withholds them")

@@ -30,6 +30,7 @@ struct ChangedCallReader<Store: KeyValueStore> {
   }
   /// A higher version number is treated as corrupt, so that one row cannot cause unbounded reads.
   private static var versionsMax: UInt64 { 10_000 }
+  private static var versionsAtOnce: Int { 64 }
 
   private let query: ChangedCallQuery
   private var reader: RecordReader<Store>
@@ -73,6 +74,8 @@ struct ChangedCallReader<Store: KeyValueStore> {
       guard let nation = resource.id.home else { continue }
       for id in references[RowAddress(nation, Keys.body(resource.type, resource.id))] ?? [] {
         guard let call = try await reader.find(R4.Encounter.type, id, near: nation) else { continue }
+        // A change to its patient leaves an archived call as it is, so the list lacks nothing.
+        if resource.type == R4.Patient.type, R4.Encounter(json: call.json)?.archiveFile != nil { continue }
         let order: UInt64 = reader.store.secrets.digest(of: Array("\(call.nation)/\(call.id)".utf8)).word0
         changed[call.row] = ChangedCall(call: call, revision: revision, order: order)
       }
@@ -139,13 +142,18 @@ struct ChangedCallReader<Store: KeyValueStore> {
         owners[old] = RowAddress(address.nation, Keys.body(name.type, name.id))
       }
     }
-    let bodies: [RowAddress: KeyValue] = try await rows(Array(owners.keys))
-    for (old, owner) in owners {
-      guard let json = bodies[old]?.json else {
-        reader.store.reportDamage(old.key, of: old.nation)
-        continue
+    // Read in slices, so that another service's long history cannot make one read time out.
+    let versions: [(key: RowAddress, value: RowAddress)] = Array(owners)
+    for start in stride(from: 0, to: versions.count, by: Self.versionsAtOnce) {
+      let slice: [(key: RowAddress, value: RowAddress)] = Array(versions[start...].prefix(Self.versionsAtOnce))
+      let bodies: [RowAddress: KeyValue] = try await rows(slice.map(\.key))
+      for (old, owner) in slice {
+        guard let json = bodies[old]?.json else {
+          reader.store.reportDamage(old.key, of: old.nation)
+          continue
+        }
+        if namesService(json) { found.insert(owner) }
       }
-      if namesService(json) { found.insert(owner) }
     }
     return found
   }
@@ -161,8 +169,9 @@ struct ChangedCallReader<Store: KeyValueStore> {
     -> [RowAddress: KeyValue]
   {
     var records: [RowAddress] = []
+    let context: [Nation: [KeyRange]] = rest.spans.isEmpty ? [:] : try await reader.contextRanges(of: calls)
     for span in rest.spans {
-      var heads: [KeyValue] = try await currentHeads(ofContentsOf: calls, in: span.nation)
+      var heads: [KeyValue] = try await currentHeads(ofContentsOf: calls, context[span.nation] ?? [], in: span.nation)
       heads.removeAll { $0.modRevision <= span.after }
       // A resource that was written after the period may have an earlier version within it.
       let newer: [KeyValue] = heads.filter { $0.modRevision > span.through }
@@ -173,10 +182,11 @@ struct ChangedCallReader<Store: KeyValueStore> {
     return try await rows(records).filter { rest.span(of: $0.nation)?.contains($1.createRevision) == true }
   }
 
-  private mutating func currentHeads(ofContentsOf calls: [StoredJSON], in nation: Nation) async throws(EncounterError)
+  private mutating func currentHeads(ofContentsOf calls: [StoredJSON], _ context: [KeyRange], in nation: Nation)
+    async throws(EncounterError)
     -> [KeyValue]
   {
-    let ranges: [KeyRange] = calls.flatMap { [Keys.ofEncounter($0.id)] + ($0.contextRanges[nation] ?? []) }
+    let ranges: [KeyRange] = calls.map { Keys.ofEncounter($0.id) } + context
     var names: [ResourceName] = try await reader.names(in: [nation: ranges])
     names += calls.map { ResourceName(type: $0.type, id: $0.id) }
     names += calls.compactMap { R4.Encounter(json: $0.json)?.patient }.map {
