@@ -151,7 +151,7 @@ extension ClusterScenarios {
         let cases: [(method: String, path: String, body: String, header: String, verdict: String)] = [
           ("GET", "Patient?name=\(number)", "", "prefer: handling=lenient", "400 not-served"),
           ("GET", "Patient?\(number)", "", "", "400 not-served"), ("GET", "Patient", "", "", "400 not-served"),
-          ("GET", "Patient?identifier=urn:other|\(number)", "", "", "400 bad-request"),
+          ("GET", "Patient?identifier=urn:other|\(number),urn:other|2", "", "", "400 bad-request"),
           ("GET", "Encounter?patient=a,b", "", "", "400 bad-request"),
           ("GET", "Patient?_id=a&_sort=name", "", "", "400 not-served"),
           ("GET", "Patient?_id=a&_page=1.2", "", "", "400 bad-request"),

@@ -135,6 +135,15 @@ struct SupplierFeedTests {
     #expect(try await ward.put(dead(in: 2022).with("meta", ["lastUpdated": .string("\(Instant.now)")])) == "200")
   }
 
+  @Test("A delayed message with a new death is stored despite an amendment")
+  func delayedAlert() async throws {
+    #expect(try await ward.put(Own.patient) == "201")
+    #expect(try await ward.put(ward.get("Patient/p1").with("gender", "other")) == "200")
+    let dead = Own.patient.with("deceasedBoolean", true).with("meta", ["lastUpdated": "2021-01-01T00:00:00Z"])
+    #expect(try await ward.put(dead) == "200")
+    #expect(try await ward.get("Patient/p1")["deceasedBoolean"] == true)
+  }
+
   @Test("A batch files nothing under a patient whom it has refused as another person")
   func strangerInBatch() async throws {
     #expect(try await ward.put(Own.patient) == "201")

@@ -119,7 +119,10 @@ extension JSONValue {
   /// clock may be a little behind the cluster's, so within that margin the sender's own times decide.
   fileprivate func predates(amendmentAt amendment: Instant, of sent: JSONValue?) -> Bool {
     guard let time = lastUpdated else { return false }
-    if amendment.seconds(since: time) > DecisionView.clockSlackSeconds { return true }
+    // A delayed message may be the only one that reports a death or a restriction, which matters more than the amendment.
+    let known: R4.Patient? = sent.flatMap { R4.Patient(json: $0) }
+    let bringsAlert: Bool = known.flatMap { R4.Patient(json: self)?.alerts(missingIn: $0).first } != nil
+    if !bringsAlert, amendment.seconds(since: time) > DecisionView.clockSlackSeconds { return true }
     guard let sent, let sentTime = sent.lastUpdated else { return false }
     return time < sentTime || time == sentTime && hasSameContent(as: sent)
   }
