@@ -111,6 +111,10 @@ struct SupplierFeedTests {
     #expect(try await ward.call("Encounter/$openEncounter", opening, as: id).status == 200)
     #expect(try await ward.put(Own.patient, at: search) == "201 possible-record")
     #expect(try await ward.call("Encounter/$openEncounter", opening, as: id).headers["x-repeat"] == "true")
+    #expect(try await ward.put(Own.patient.with("id", "namesake")) == "201")
+    #expect(try await ward.call("Encounter/$openEncounter", opening).status == 412)
+    #expect(try await ward.call("Encounter/$openEncounter", opening, as: id).headers["x-repeat"] == "true")
+    #expect(try await ward.call("Encounter/$openEncounter", opening.with("service", "wales/RT4"), as: id).status == 404)
   }
 
   @Test("An identifier that was mistyped in an operation stops naming the patient once it is corrected")

@@ -35,10 +35,10 @@ struct FHIROperation: Sendable {
         own.type == type
       {
         let lookup: ResourcesBySenderID = try await writer.call.lookUp([own])[0]
-        // A retry gets its first result even if the identifier has since been removed or become ambiguous.
-        if lookup.matches.count != 1, let earlier = lookup.seen.min(), try await writer.nationOfEarlierAttempt() != nil
-        {
-          return earlier
+        // A retry gets its first result even if the identifier has since been removed or become ambiguous. It runs with
+        // an id that no resource has, so that any other request under the same request id fails.
+        if lookup.matches.count != 1, let nation = try await writer.nationOfEarlierAttempt() {
+          return writer.store.secrets.recordID(for: own, home: nation)
         }
         guard let match = try lookup.onlyMatch(of: type) else {
           throw Problem.invalid(
