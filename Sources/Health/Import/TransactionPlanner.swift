@@ -94,7 +94,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
           (
             .anothersRecord,
             "the stored patient seems to be another person. If the stored number is wrong, use $correctNumber. "
-              + "Correct a name and a date of birth in two requests. "
+              + "If it is certainly the same person, correct the name and the date of birth in two requests. "
               + "Otherwise send this patient under a new id, and use $mergePatients if both are one person"
           )
         case "anotherPerson": (.anothersRecord, issue.reason)

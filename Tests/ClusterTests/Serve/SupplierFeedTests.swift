@@ -191,6 +191,19 @@ struct SupplierFeedTests {
     #expect(try await lab.faults() == [])
   }
 
+  @Test("An identifier that a call's record shares with the sender's own blocks no allergy, and hides none")
+  func sharedIdentifier() async throws {
+    #expect(try await ward.put(Own.patient) == "201")
+    let opening = Sample.opening().with("newPatient", Own.nameless.with("id", nil))
+    let record = try await ward.does("Encounter/$openEncounter", opening).reference("patient")
+    let allergy = Own.allergy().with("id", nil).with("patient", ["identifier": Own.identifier("p1")])
+    #expect(try await ward.call("\(record)/$recordAllergy", ["allergy": allergy]).status == 200)
+    let search = "AllergyIntolerance?patient=urn:ward|p1"
+    #expect(try await ward.send("GET", search).verdict == "412 duplicate")
+    try await ward.does("\(record)/$mergePatients", ["survivor": "Patient/p1"])
+    #expect(try await ward.find(search).count == 1)
+  }
+
   @Test("Any clinical type is found by its patient")
   func byPatient() async throws {
     #expect(try await ward.put(Own.patient) == "201")

@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetEncounters
 import QuartetImport
 import QuartetJSON
+import QuartetModel
 import QuartetTestSupport
 import QuartetTesting
 import Testing
@@ -171,6 +172,21 @@ struct SupplierHistoryTests {
     _ = try await lab.load([pulse.with("status", "amended")], replacing: true)
     #expect(try await ward.find("Observation?patient=\(other)").count == 1)
     #expect(try await ward.send("PUT", "Encounter/v1", Own.visit).text.contains("staff may have corrected"))
+  }
+
+  @Test("An interrupted adoption must be undone before another caller gets the source")
+  func interruptedAdoption() async throws {
+    let welsh = Own.doctor.with("meta", ["tag": [["system": .string(Vocabulary.homeTag), "code": "wales"]]])
+    #expect(try await lab.load([Own.patient, welsh], from: "old") == [])
+    let wales = try #require(lab.store.stores.first { $0.name == "wales" })
+    let mapping = try #require(wales.rows.first { $0.key.isOfSourceID })
+    wales.damage([.put(key: mapping.key, value: Value([0]), wantsPrevious: false)])
+    await #expect(throws: EncounterError.self) { try await lab.adopt("old", by: "clinic") }
+    #expect(try await lab.clinic.send("GET", "Patient/p1").status == 200)
+    wales.damage([.put(key: mapping.key, value: try #require(mapping.value), wantsPrevious: false)])
+    await #expect(throws: EncounterError.self) { try await lab.adopt("old") }
+    #expect(try await lab.adopt("old", by: "clinic", isUndo: true).changed == 1)
+    #expect(try await lab.adopt("old").changed == 2)
   }
 
   @Test("An edit of a resource that kept the caller's id still has its version checked")

@@ -102,7 +102,8 @@ extension Invocation {
           ? "--as takes SUPPLIER/service/NAME or SUPPLIER/token/NAME, as 'quartet grant' and 'quartet token list' show"
           : "without TLS all callers share one name: use --as anonymous")
     }
-    guard let principal = Principal(name) else { return sender }
+    // A caller whose token was revoked has no role, but its adoption must still be undone.
+    guard !has("--undo"), let principal = Principal(name) else { return sender }
     let rules: AccessRules
     do { rules = try await controlRows().accessAtServe } catch let error as QuartetError
       where error.code == .unauthorised

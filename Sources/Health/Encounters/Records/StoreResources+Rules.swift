@@ -75,10 +75,9 @@ extension StoreResources {
         false
       }
     guard goesBack else { return }
+    let advice: String = json.resourceType == R4.Encounter.type ? ": continue the visit under a new id" : ""
     throw .refused(
-      .broken(
-        rule: 6, "the stored resource has ended, and cannot return to an open status: continue it under a new id",
-        [about]))
+      .broken(rule: 6, "the stored resource has ended, and cannot return to an open status" + advice, [about]))
   }
 
   /// Refuses an item whose `identifier` has the number of a prescription that Quartet issued. Other systems put the

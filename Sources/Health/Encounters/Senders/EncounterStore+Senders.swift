@@ -54,8 +54,8 @@ package struct ResourcesBySenderID: Sendable {
     return lookup
   }
 
-  /// Returns what a write's id or condition may match. An operation's patient would swallow an update, so it only meets a
-  /// conditional create. An operation's encounter is found in its patient's record instead.
+  /// Returns the matches that apply to a write. A patient from an operation matches only a conditional create, because
+  /// an update could not replace it. An encounter from an operation is found in its patient's record instead.
   package func forWrite(of type: String, isConditionalCreate: Bool) -> ResourcesBySenderID {
     type == R4.Patient.type && isConditionalCreate ? self : ofPlainWrites
   }

@@ -23,7 +23,7 @@ package struct SenderImport: Sendable, Encodable {
         changed.append((type, id, json))
         continue
       }
-      // As a kept entry it cannot change its patient, not even within its encounter, which an import does not check.
+      // Use `.keep` to forbid any change of patient. `.replace` relies on a check of the encounter that imports skip.
       let entry: ReceiveResources.Entry = ReceiveResources.Entry(.keep, id, json)
       try view.requireSamePatient(entry, as: before.body)
       if conditionalCreates.contains(entry.reference) { continue }

@@ -52,7 +52,7 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
   package func run(system: some KeyValueStore, isPlan: Bool, progress: (Report) -> Void) async throws -> Report {
     try await system.requireAdministrator(to: "give a source to a caller", timeout: timeout)
     try await store.chooseKeys(timeout: timeout)
-    let adopter: String? = try await system.adopters(of: [source], timeout: timeout).first?.caller
+    var adopter: String? = try await system.adopters(of: [source], timeout: timeout).first?.caller
     if let adopter, adopter != sender.caller, !isUndo {
       throw EncounterError(.conflict, "this source belongs to \(adopter): first take it from that caller with --undo")
     }
@@ -69,6 +69,12 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
         let own: [KeyValue] = rows.filter { $0.key.isOfSourceID && $0.key.lastPart == sourceCode }
         let pending: [AdoptResources.Resource] = try await pending(
           resources(mappedBy: own, in: nation), in: nation, &report)
+        // Record the adopter before the first id, so that an interrupted run cannot leave the source with two callers.
+        if !isPlan, !isUndo, adopter == nil, !own.isEmpty {
+          _ = try await system.put(
+            .adopter(of: source), Array(sender.caller.utf8), options: WriteOptions(timeout: timeout))
+          adopter = sender.caller
+        }
         if !isPlan { try await write(pending, in: nation) }
         progress(report)
       }
@@ -77,10 +83,7 @@ package struct SourceAdoption<Store: KeyValueStore>: Sendable {
       throw EncounterError(
         .notFound, "no ids were imported from this source: check its name. A bundle's POST entries have none")
     }
-    guard !isPlan else { return report }
-    if !isUndo {
-      _ = try await system.put(.adopter(of: source), Array(sender.caller.utf8), options: WriteOptions(timeout: timeout))
-    } else if adopter == sender.caller {
+    if !isPlan, isUndo, adopter == sender.caller {
       _ = try await system.delete(Key.adopter(of: source), options: WriteOptions(timeout: timeout))
     }
     return report

@@ -85,8 +85,8 @@ extension EncounterStore {
     return found
   }
 
-  /// Returns a patient's resources of one type by their identifiers, whoever stored them. A condition that matches
-  /// nothing of the sender's own is looked up here.
+  /// Returns a patient's resources of one type from all callers, keyed by identifier. A conditional write searches these
+  /// if the sender's own index has no match.
   package func lookUp(_ type: String, inRecordOf patient: ResourceID, for sender: ResourceSender, timeout: Interval)
     async throws(EncounterError) -> [SourceID: ResourcesBySenderID]
   {

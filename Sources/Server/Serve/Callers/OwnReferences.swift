@@ -14,7 +14,7 @@ struct OwnReferences: Sendable {
   private var lookups: [SourceID: ResourcesBySenderID] = [:]
 
   /// Looks up the references of these resources. It reads nothing if they use only ids that Quartet generated.
-  /// - Parameter isForOperation: if true, a failed lookup counts as no match, so that it cannot hold up urgent work.
+  /// - Parameter isForOperation: if true, a failed lookup of optional targets, such as staff, does not fail urgent work.
   init(
     in resources: [JSONValue], besidesThoseOf stored: JSONValue? = .none, for call: RequestContext,
     isForOperation: Bool = false
@@ -28,7 +28,9 @@ struct OwnReferences: Sendable {
     let names: [SourceID] = Array(Set(references.compactMap { name(in: $0) }))
     guard names.count <= ResourcesBySenderID.namesMax else { throw ResourcesBySenderID.tooMany }
     do { lookups = Dictionary(uniqueKeysWithValues: zip(names, try await call.lookUp(names))) } catch {
-      guard isForOperation else { throw error }
+      // The operation would call a required target missing, although a retry may find it.
+      let isRequired: Bool = names.contains { !$0.isIdentifier && SaveResources.requiredTargets.contains($0.type) }
+      guard isForOperation, !isRequired else { throw error }
     }
   }
 
@@ -66,12 +68,7 @@ struct OwnReferences: Sendable {
   private var namespace: String { "\(SourceID.base)\(sender.source)/" }
 
   func resolving(_ resource: JSONValue) throws(Problem) -> JSONValue {
-    var resolved: JSONValue = try resolving(Self.links(in: resource), in: resource)
-    if var subject = resource[resource.patientMember], subject["reference"] == nil, let own = try? target(of: subject) {
-      subject.setMember("reference", to: .string(own))
-      resolved.setMember(resource.patientMember, to: subject)
-    }
-    return resolved
+    try resolving(Self.links(in: resource), in: resource)
   }
 
   func resolving(_ links: [String], in resource: JSONValue) throws(Problem) -> JSONValue {
@@ -80,7 +77,7 @@ struct OwnReferences: Sendable {
     return targets.isEmpty ? resource : resource.replacingReferences(targets)
   }
 
-  /// Warns once for each type that these resolved resources refer to in vain.
+  /// Warns once for each resource type to which a reference stayed unresolved.
   func warnings(about resources: [JSONValue]) -> [EncounterWarning] {
     let unknown: [String] = resources.flatMap(\.references).filter { $0.hasPrefix(namespace) && !kept.contains($0) }
     let types: [String] = unknown.compactMap {

@@ -86,7 +86,10 @@ struct SearchDefinition: Sendable {
         return try await reader.ask(about: type, holder.record.name.id)
       }
       if type == R4.Patient.type, let name = ownIdentifier(of: type) {
-        guard let match = try await lookUp(name).onlyMatch(of: type) else {
+        // Count every record with the identifier, because one that a write would pass over may hold an allergy.
+        var lookup: ResourcesBySenderID = try await lookUp(name)
+        lookup.matches = lookup.searchResults
+        guard let match = try lookup.onlyMatch(of: type) else {
           throw EncounterError(.notFound, "you have given this identifier to no patient")
         }
         return try await reader.ask(about: type, match.survivor)
@@ -104,7 +107,7 @@ struct SearchDefinition: Sendable {
       return reader.call.sender.name(type, system: system, value: value)
     }
 
-    /// Looks up one of the caller's identifiers, and warns if others' resources or older ones may have it unnoticed.
+    /// Looks up one of the caller's identifiers, and warns if the result is empty or may be incomplete.
     func lookUp(_ name: SourceID) async throws -> ResourcesBySenderID {
       let found: ResourcesBySenderID = try await store.lookUp(
         [name], of: reader.call.sender, needsAllNations: true, timeout: timeout)[0]

@@ -51,7 +51,7 @@ extension HTTPRequest {
 }
 
 extension HTTPResponse {
-  /// Marks the answer as more or less than the stored version, such as a stale read, an order with a warning or a stub.
+  /// Marks an answer that differs from the stored version, such as a stale read, an order with a warning or a stub.
   ///
   /// The version in the ETag gets a leading zero. It still works in `If-Match`, but `If-None-Match` compares text, so the
   /// answer is never taken for the version itself.
