@@ -26,7 +26,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .compaction: "Old revisions are compacted all the time."
     case .overload: "Clients offer three times the highest throughput that was measured."
     case .largeStore: "The cluster holds --keys keys instead of none."
-    case .upkeep: "With --keys keys, replace a node, verify, back up and restore."
+    case .upkeep: "With --keys uncached keys, replace a node, verify, back up and restore."
     case .oldQueue: "A dispatcher lists a queue that 100,000 items have passed through."
     case .watchers: "1,000 clients watch one key each. Also times how fast changes reach them."
     case .backup: "Two nodes write backups, which are then restored."

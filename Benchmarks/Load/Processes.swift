@@ -160,6 +160,8 @@ enum ProcessTree {
     return uses
   }
 
+  static func bytesRead(by pid: Int32) -> Int64 { field("read_bytes:", of: "/proc/\(pid)/io") }
+
   static func peakMemory(of pid: Int32) -> Int64 { field("VmHWM:", of: "/proc/\(pid)/status") * 1_024 }
 
   private static func field(_ name: String, of path: String) -> Int64 {

@@ -229,9 +229,8 @@ struct StrainRun {
     defer { calls.close() }
     try await cluster.waitUntilSettled(client, keyspaces: calls.keyspaceNames)
     _ = try await calls.fill(since: Clock.now())
-    let call = try await client.keyspace(keyspace).range(RangeQuery(range: .all)).value.items
     var upkeep = Upkeep(cluster, client, keyspace: keyspace)
-    try await upkeep.fill { [options] in try await calls.add(options.keys, copiesOf: call) }
+    try await upkeep.fill { [options] in try await calls.runCalls(untilKeyCount: options.keys) }
     report.quiet.append(try await window("before", report.options, calls))
     try await upkeep.replaceNode()
     try cluster.readAgain()

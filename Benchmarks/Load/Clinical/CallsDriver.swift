@@ -70,6 +70,29 @@ final class CallsDriver: ClinicalWorkload {
     }
   }
 
+  /// Runs whole calls until the keyspace has `target` keys, so that its rows and indexes are laid out as in production.
+  func runCalls(untilKeyCount target: Int) async throws {
+    let keyspace = clients[0].keyspace(keyspaceNames[0])
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      for number in 0..<options.clients {
+        let desk = desk(number) { _ in }
+        group.addTask {
+          var lastReported: Moment = Clock.now()
+          while case let count = try await keyspace.range(RangeQuery(range: .all, countOnly: true)).value.count,
+            count < target
+          {
+            if number == 0, Clock.now() - lastReported >= .seconds(30) {
+              lastReported = Clock.now()
+              System.say("filling: \(count) of \(target) keys")
+            }
+            try await desk.workOnCall(sendsMessage: true)
+          }
+        }
+      }
+      try await group.waitForAll()
+    }
+  }
+
   /// Fills the keyspace with about `count` rows, by copying the rows of one ambulance call under new ids. Running each
   /// call's real operations would take ten times as long.
   ///

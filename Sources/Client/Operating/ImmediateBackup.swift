@@ -32,9 +32,15 @@ package struct ImmediateBackup: Sendable {
     }
     progress("waiting for \(WriteProblem.list(view.writers.map(\.node.name)))")
     let waits = view.writers.map { [self] node, _ in
-      (node.name, Task { try await wait(for: node.file.client, client, wantsBase: wantsBase, patience: patience) })
+      let (lines, output) = AsyncStream.makeStream(of: String.self, bufferingPolicy: .bufferingNewest(1))
+      let task = Task {
+        defer { output.finish() }
+        try await wait(for: node.file.client, client, wantsBase: wantsBase, patience: patience) { output.yield($0) }
+      }
+      return (node.name, task, lines)
     }
-    for (name, task) in waits {
+    for (name, task, lines) in waits {
+      for await line in lines { progress("\(name) is copying \(line)") }
       do {
         try await task.value
         done.append(name)
@@ -46,14 +52,38 @@ package struct ImmediateBackup: Sendable {
     }
   }
 
-  private func wait(for address: String, _ client: QuartetClient, wantsBase: Bool, patience: Interval) async throws {
+  /// Describes the full copy that has the most revisions left, or returns nil if there is none.
+  static func copyText(of status: NodeStatus, _ meters: inout [String: ProgressMeter], at now: Moment) -> String? {
+    let copies = status.groups.compactMap { group -> (group: NodeStatus.Group, done: Double)? in
+      guard let backup = status.facts.backup?[group.keyspace], backup.isCopying else { return nil }
+      return (group, Double(backup.copied.rawValue) - Double(group.base))
+    }
+    guard
+      let (group, done) = copies.max(by: { Double($0.group.applied) - $0.done < Double($1.group.applied) - $1.done })
+    else { return nil }
+    // A restore skips an unknown number of revisions, so the time for those before it cannot be estimated.
+    guard done >= 0 else {
+      return "\(group.keyspace): revision \(status.facts.backup?[group.keyspace]?.copied ?? .zero)"
+    }
+    var meter: ProgressMeter = meters[group.keyspace] ?? ProgressMeter()
+    meter.record(done / Double(max(group.applied, 1)), at: now)
+    meters[group.keyspace] = meter
+    return "\(group.keyspace): \(meter.reading.text)"
+  }
+
+  private func wait(
+    for address: String, _ client: QuartetClient, wantsBase: Bool, patience: Interval, progress: (String) -> Void
+  ) async throws {
+    var meters: [String: ProgressMeter] = [:]
     var (seen, deadline): ([Revision], Moment) = ([], Clock.now() + patience)
     var lastAsked = Clock.now()
     var first: BackupStatus?
     while true {
       try await Task.sleep(nanoseconds: 200_000_000)
       let waited = Clock.now() - begun
-      let backup = try await client.status(at: address).facts.backup ?? BackupStatus()
+      let status = try await client.status(at: address)
+      let backup = status.facts.backup ?? BackupStatus()
+      if let text = Self.copyText(of: status, &meters, at: Clock.now()) { progress(text) }
       // The revision that the writer reports is not enough, because its files may have been lost since it wrote them.
       // So also require that it has checked its storage since this command began. That is so if its lag is no longer
       // than the time waited here, or if its revision has advanced, because it checks the storage before writing each

@@ -81,6 +81,7 @@ final class UsageGauge: Sendable {
     var used: UInt64 = 0
     var files: [String: UInt64] = [:]
     var fullIn: Interval?
+    var snapshotProgress: [String: Double] = [:]
   }
   private let usage = Mutex(Usage())
 

@@ -15,6 +15,7 @@ extension NodeLoop {
     case .status:
       var status = status(at: now)
       status.detail?.facts?.certificates = certificateReport(for: token)
+      if clients.version(token.connection) >= 6 { status.detail?.facts?.snapshots = replicas.snapshotStatus }
       answer(token, .status(status))
     case .identity: answer(token, .identity(identity))
     case .genesis(let bytes): found(token, bytes)
@@ -187,6 +188,8 @@ extension NodeLoop {
     if context.gauge.isSlow { warnings.append("the node's disk is slow: fsyncs keep taking over \(DiskGauge.slowWrite). Check it; \(drain)") }
     if context.gauge.lacksReserve { warnings.append(NodeWarnings.reserve(context.configuration.storage.reserveBytes)) }
     warnings += replicas.snapshotShortages.map(NodeWarnings.snapshot)
+    warnings += replicas.abandonedCatchUps.map(NodeWarnings.abandonedCatchUp)
+    warnings += replicas.suspectKeyspaces.map(NodeWarnings.indexMismatch)
     if let warning = backups?.lossWarning { warnings.append(warning) }
     if !retentionProblem.isEmpty { warnings.append("[retention] cannot compact old revisions: \(retentionProblem)") }
     if let lack = replicas.clockLack { warnings.append(NodeWarnings.clock(lack)) }

@@ -377,8 +377,9 @@ final class NodeLoop: ReactorHandler {
     guard now - lastDisk >= Self.diskInterval else { return }
     lastDisk = now
     let usage = context.usage.latest()
-    let report = DiskReport(
+    var report = DiskReport(
       fsyncAge: context.gauge.age(at: now), isFull: context.gauge.isFull, free: usage.free, files: usage.files)
+    report.snapshotProgress = usage.snapshotProgress
     replicas.handle(.disk(report), at: now, into: &effects)
   }
 

@@ -249,6 +249,7 @@ public final class NodeServer: Sendable {
             latest.files = disk.files
             latest.fullIn = forecast.timeLeft(free: disk.free, at: Clock.now())
           }
+          latest.snapshotProgress = stores.value.snapshotProgress
           usage.store(latest)
           // Where nothing is written the log's thread would not look for room.
           if gauge.lacksReserve, !gauge.isFull { logQueue.put(.takeReserve) }

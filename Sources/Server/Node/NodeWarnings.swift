@@ -67,6 +67,16 @@ enum NodeWarnings {
     return "the node's disk has \(free) free, and \(room) for \(snapshot), which a new or lagging node needs. \(advice)"
   }
 
+  static func abandonedCatchUp(of node: NodeID, keyspace: String) -> String {
+    "\(node) needs another snapshot of '\(keyspace)', because this node ran low on disk space while it kept the log for "
+      + "the last one. Enlarge this node's disk, or see 'No room for a snapshot' in RECOVERY.md"
+  }
+
+  static func indexMismatch(in keyspace: String) -> String {
+    "the index of '\(keyspace)' does not match its rows, so the scrub is checking each key, which can take days. "
+      + "Reads from this node may be wrong: drain and replace it"
+  }
+
   /// - Parameter lack: how far the node's clock is behind the others'.
   static func clock(_ lack: Interval) -> String {
     let seconds = (abs(lack.nanoseconds) + 500_000_000) / 1_000_000_000

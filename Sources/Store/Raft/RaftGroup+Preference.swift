@@ -28,6 +28,8 @@ public enum WayHome: Hashable, Sendable {
   case waiting(ReplicaID, since: Moment)
   /// Leadership was lost there, or not taken, a short while ago.
   case resting(until: Moment)
+  /// This follower is catching up from a snapshot.
+  case deferred(for: ReplicaID)
 }
 
 /// Why a peer should not be handed leadership.
@@ -96,7 +98,7 @@ extension RaftGroup {
 
   private mutating func comeHome() {
     guard let preference, transferTarget == nil, !isHome(replica), !isSuspended, !diskHangs, commit >= lead.termStart,
-      !configurations.latest.configuration.isJoint, quorum.contains(replica)
+      !configurations.latest.configuration.isJoint, quorum.contains(replica), snapshotReceiver == nil
     else { return }
     let isUntouched = !homecoming.wasTried && isUntouched
     guard isUntouched || clock >= homecoming.notBefore else { return }
@@ -151,6 +153,7 @@ extension RaftGroup {
     guard let longest = well.min(by: { $0.wellSince ?? clock < $1.wellSince ?? clock }) else {
       return .unwell(first.replica, ailment(of: first) ?? .silent)
     }
+    if let snapshotReceiver { return .deferred(for: snapshotReceiver) }
     if now < homecoming.notBefore { return .resting(until: homecoming.notBefore) }
     return .waiting(longest.replica, since: longest.wellSince ?? clock)
   }

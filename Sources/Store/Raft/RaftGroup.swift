@@ -62,6 +62,9 @@ public struct RaftGroup: Sendable {
   public var wrongClocks: [ReplicaID] = []
   /// Voters that a change of members will remove. They would transfer leadership again, and each transfer restarts snapshots.
   public var leaving: [ReplicaID] = []
+  /// A follower that is catching up from this leader's snapshot. Leadership does not return to the preferred nation
+  /// meanwhile, because another leader has neither that snapshot nor the log that follows it.
+  package var snapshotReceiver: ReplicaID?
   /// The members that are less than ``Fitness/fit``.
   public var fitness: [ReplicaID: Fitness] = [:]
   var stepDownPace = StepDownPace()

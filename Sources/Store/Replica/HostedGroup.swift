@@ -65,6 +65,7 @@ struct HostedGroup {
   /// another try under the same name, and the file's removal may yet come.
   var givenUp: [UInt64] = []
   var holds = LogHolds()
+  var snapshotWork: (phase: SnapshotStatus.Phase, meter: ProgressMeter)?
   var receiving: SnapshotReceiving?
   var digests = DigestLedger()
   /// What stands beside the state file, or is on its way there.

@@ -73,6 +73,8 @@ public struct DiskReport: Hashable, Sendable {
   public var free: UInt64?
   /// The sizes of the files in the data directory, by name.
   public var files: [String: UInt64]
+  /// See ``NodeStore/snapshotProgress``.
+  package var snapshotProgress: [String: Double] = [:]
   public init(fsyncAge: Interval, isFull: Bool, free: UInt64? = nil, files: [String: UInt64] = [:]) {
     self.fsyncAge = fsyncAge
     self.isFull = isFull

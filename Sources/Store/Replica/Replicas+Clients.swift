@@ -29,7 +29,8 @@ extension Replicas {
       read(token, keyspace, request, by: caller, changes: query, at: now, into: &effects)
     case .cluster: answer("", token, .cluster(clusterMap), into: &effects)
     case .digest(let keyspace, let query):
-      guard allows(.read(.range(RangeQuery(range: query.range))), in: keyspace) else { return }
+      let covered: KeyRange = ScrubCursor(query.range.start).isTableScan ? .all : query.range
+      guard allows(.read(.range(RangeQuery(range: covered))), in: keyspace) else { return }
       digest(token, keyspace, query, into: &effects)
     case .transfer(let keyspace, let target):
       if allows(.transferLeadership, in: keyspace) { transfer(token, keyspace, target, at: now, into: &effects) }

@@ -163,6 +163,7 @@ extension Replicas {
     case .waiting(let replica, let since):
       return "\(name(replica)) has been healthy for \((max(now - since, .zero)).milliseconds / 1_000) s of the required "
         + "\(seconds(raft.preference?.patience ?? .zero)) s"
+    case .deferred(let replica): return "leadership stays until \(name(replica)) has caught up from its snapshot"
     case .resting(let until): return "the preferred nation lost leadership recently; the next attempt to move it back is in \(seconds(until - now)) s"
     }
   }

@@ -363,6 +363,7 @@ public struct Replicas: Sendable {
       expireLeases(slot, at: now)
       tendHolders(slot, at: now)
       pressSnapshots(slot, at: now, into: &effects)
+      measureSnapshot(slot, at: now)
       noteAcknowledgements(slot)
       tellReplaced(slot, into: &effects)
       weighDoubt(slot, at: now, into: &effects)

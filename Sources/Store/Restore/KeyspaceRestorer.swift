@@ -35,8 +35,6 @@ final class KeyspaceRestorer {
   /// The last revision that has been read.
   private var position = Revision.zero
   private var floor = Revision.zero
-  /// The digests that are still to be compared, ascending by revision.
-  private var witnesses: ArraySlice<RestoreSourceSelector.RecordedDigest> = []
 
   private var control: MetadataHistory
   /// The number of rows that distrusted principals wrote up to the recovery point, and the time of the last. Cluster
@@ -97,6 +95,7 @@ final class KeyspaceRestorer {
       }
     }
 
+    try indexAndCompare(choice, through: position)
     if position < sources.known { warnOfGap(through: sources.known) }
   }
 
@@ -118,8 +117,6 @@ final class KeyspaceRestorer {
       position = sources.start(of: choice)
       return
     }
-    witnesses = sources.witnesses(for: choice.source).filter { $0.digest.revision <= point }[...]
-
     floor = outline.floor
     file.header.compacted = outline.floor
     file.header.skipped = (outline.header?.skipped ?? []).filter { $0.upperBound < point }
@@ -130,11 +127,14 @@ final class KeyspaceRestorer {
     let point = choice.revision
     if batch.after > position { warnOfGap(through: batch.after) }
 
-    if position < point { try keep(batch.part(after: position, through: point), from: choice.source) }
+    if position < point { try keep(batch.part(after: position, through: point)) }
     if let file, header.revision <= point {
       file.header.compacted = max(file.header.compacted, header.compacted)
     }
-    if batch.through > point { try undo(batch.part(after: point, through: batch.through)) }
+    if batch.through > point {
+      try indexAndCompare(choice, through: point)
+      try undo(batch.part(after: point, through: batch.through))
+    }
 
     position = batch.through
   }
@@ -150,19 +150,14 @@ final class KeyspaceRestorer {
 
   // MARK: Up to the recovery point
 
-  private func keep(_ batch: RowBatch, from source: any RestoreSource) throws {
+  private func keep(_ batch: RowBatch) throws {
     report.rows += batch.rows.count
     if let stamp = batch.rows.last?.stamp { report.time = stamp.time }
     if isSystem { control.takeThroughPoint(batch.rows) }
     if !restoring.distrusted.isEmpty { countDistrusted(batch.rows) }
     guard let file else { return }
 
-    for row in batch.rows {
-      // The digest of an earlier revision must be compared before this row changes the state.
-      try compare(file, from: source, through: Revision(row.revision.rawValue - 1))
-      try keep(row, in: file)
-    }
-    try compare(file, from: source, through: batch.through)
+    for row in batch.rows { try keep(row, in: file) }
 
     for (id, remembered) in batch.requests where isWorthKeeping(remembered) {
       try file.remember(id, remembered)
@@ -198,16 +193,22 @@ final class KeyspaceRestorer {
     return remembered.keepUntil >= logTime
   }
 
-  private func compare(_ file: RestoredStateFile, from source: any RestoreSource, through revision: Revision) throws {
-    while let witness = witnesses.first, witness.digest.revision <= revision {
+  /// Builds the index once all rows up to the recovery point are copied, and compares the sources' digests with them.
+  private func indexAndCompare(_ choice: RestoreSourceSelector.SelectedSource, through revision: Revision) throws {
+    guard let file, !file.isIndexed else { return }
+    let witnesses = sources.witnesses(for: choice.source).filter { $0.digest.revision <= revision }
+    let hashes: [Digest] = try file.buildIndex(hashingAt: witnesses.map(\.digest.revision)) {
+      [progress = restoring.progress, keyspace = sources.keyspace] in progress("index of \(keyspace)", $0, $1)
+    }
+    for (witness, hash) in zip(witnesses, hashes) {
       let digest = witness.digest
-      guard digest.setHash == file.header.setHash else {
+      guard digest.setHash == hash else {
         file.abandon()
         let differing = [witness.series].compactMap(\.self)
-        throw sources.disagreement(of: differing, andSurvivors: differing.isEmpty, with: source, at: digest.revision)
+        throw sources.disagreement(
+          of: differing, andSurvivors: differing.isEmpty, with: choice.source, at: digest.revision)
       }
       report.confirmed[witness.name] = digest.revision
-      witnesses.removeFirst()
     }
   }
 
@@ -269,6 +270,7 @@ final class KeyspaceRestorer {
           + "\(UTCText.time(distrustedRows.last))): restore to an earlier time, or revert them in the new cluster")
     }
     guard let file else { return }
+    if !file.isIndexed { _ = try file.buildIndex(hashingAt: []) { _, _ in } }
 
     // Delete the leased keys. Backups hold no leases, so these keys would otherwise never expire.
     for key in leasedKeys.sorted() { try write(key, nil, in: file) }

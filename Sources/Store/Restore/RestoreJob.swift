@@ -87,7 +87,7 @@ package struct RestoreJob {
   package var isPlan = false
   package var now = Clock.wall()
   package var files: any Files = PosixFiles()
-  /// Receives the keyspace, the number of rows read so far, and their total if that is known.
+  /// Receives the name of a keyspace or its index, the number of rows read so far, and their total if that is known.
   package var progress: (String, Int, Int?) -> Void = { _, _, _ in }
   /// Called with the keyspace and the rows of each revision that the restore discards because it is after the recovery
   /// point. It can return a row to add to the restored state, which stops a retry of the discarded request from running

@@ -1,5 +1,6 @@
 package import QuartetBase
 package import QuartetModel
+import QuartetReplica
 import QuartetSQLite
 import QuartetStorage
 
@@ -25,18 +26,18 @@ package final class RestoredStateReader {
     try states[keyspace]?.row(key)?.value
   }
 
-  /// Returns one sample row for each data encryption key that live rows use. It scans the whole keyspace.
+  /// Returns one sample row for each data encryption key that live rows use. It reads all rows in their stored order.
   package func rowsByDataKey(in keyspace: String) throws -> [(key: Key, value: Value)] {
     var found: [UInt32: (key: Key, value: Value)] = [:]
-    var range = KeyRange.all
-    while let rows = try states[keyspace]?.rows(
-      range, asOf: nil, limit: Self.rowsAtOnce, keysOnly: false, reverse: false),
-      let last = rows.last
-    {
+    guard let state = states[keyspace] else { return [] }
+    let reader = try state.makeReader()
+    var position: Revision = .zero
+    while case let rows = try reader.changes(after: position, limit: Self.rowsAtOnce), let last = rows.last {
       for row in rows {
-        if let value = row.value, value.isEncrypted, found[value.keyID] == nil { found[value.keyID] = (row.key, value) }
+        guard let value = row.value, value.isEncrypted, found[value.keyID] == nil else { continue }
+        if try state.head(row.key) == row.head { found[value.keyID] = (row.key, value) }
       }
-      range.start = last.key.successor
+      position = last.revision
     }
     return found.sorted { $0.key < $1.key }.map(\.value)
   }

@@ -19,6 +19,12 @@ public final class Backup {
 
   deinit { sqlite3_backup_finish(handle) }
 
+  /// The progress as of the last step.
+  package var pages: (copied: Int, total: Int) {
+    let total: Int = Int(sqlite3_backup_pagecount(handle))
+    return (total - Int(sqlite3_backup_remaining(handle)), total)
+  }
+
   /// Copies up to `pages` pages (-1: all that are left); true once the copy is whole and committed.
   /// - Throws: busy when a lock stood in the way, after which another step may be tried.
   public func step(pages: Int32) throws(SQLiteError) -> Bool {

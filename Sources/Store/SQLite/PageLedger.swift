@@ -8,8 +8,7 @@ final class PageLedger: Sendable {
   private struct State {
     /// nil until the database's header was seen.
     var isSealed: Bool?
-    /// Checksums by page number less one; 0: not known.
-    var pages: [UInt64] = []
+    var pages = PageChecksumCache()
     /// Checksums by frame number less one; 0: not known.
     var frames: [UInt64] = []
     /// Put on the pages that the checkpoint under way brings home.
@@ -38,7 +37,7 @@ final class PageLedger: Sendable {
   func seal(_ page: UnsafeMutableRawBufferPointer, number: UInt32) {
     state.withLock { state in
       let checksum = state.seal.put(on: page, number: number)
-      Self.set(&state.pages, number, checksum)
+      state.pages.recordWrite(of: number, checksum: checksum)
     }
   }
 
@@ -46,19 +45,14 @@ final class PageLedger: Sendable {
   func accepts(_ page: UnsafeRawBufferPointer, number: UInt32) -> Bool {
     let stored = PageSeal.stored(page)
     let isWhole = stored == PageSeal.checksum(page, number)
-    return state.withLock { state in
-      let known = Self.get(state.pages, number)
-      guard isWhole else { return false }
-      if known == 0 { Self.set(&state.pages, number, stored) }
-      return known == 0 || known == stored
-    }
+    return isWhole && state.withLock { $0.pages.acceptsRead(of: number, checksum: stored) }
   }
 
   /// What stands there is not known any more.
-  func forgetPage(_ number: UInt32) { state.withLock { Self.set(&$0.pages, number, 0) } }
+  func forgetPage(_ number: UInt32) { state.withLock { $0.pages.forget(number) } }
 
   func truncatePages(to count: Int) {
-    state.withLock { $0.pages.removeLast(max(0, $0.pages.count - count)) }
+    state.withLock { $0.pages.truncate(toPages: count) }
   }
 
   /// Where the database's file ends, as far as this process has brought it: nobody else changes it meanwhile.

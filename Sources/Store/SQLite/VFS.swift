@@ -7,7 +7,7 @@ internal import Synchronization
 ///
 /// Locks and the WAL's shared memory live inside the process, keyed by path: register one VFS for one `Files` in one
 /// process, and keep other processes out by the data directory's lock and ``FileUse/database``. Anonymous files
-/// (sorters, temporary tables) are in memory and never reach a disk.
+/// (sorters, temporary tables) are in memory, unless ``keepTemporaryFiles(in:)`` names a directory.
 ///
 /// A connection keeps its VFS alive; when the last reference goes it is unregistered and freed, so tests may make
 /// thousands.
@@ -89,6 +89,9 @@ public final class VFS: Sendable {
     structure.initialize(to: methods)
   }
 
+  /// Lets SQLite sort more than fits in memory. The caller removes what a crash leaves in the directory.
+  package func keepTemporaryFiles(in directory: String) { core.temporaryFiles.withLock { $0.directory = directory } }
+
   /// Takes the name back. Connections that are open go on.
   public func unregister() {
     registered.withLock {
@@ -111,6 +114,7 @@ final class VFSCore: Sendable {
   let clock: VFS.Clock
   let syncsDirectories: Bool
   let sealsPages: Bool
+  let temporaryFiles = Mutex<(directory: String?, count: Int)>((nil, 0))
   private let generator: Mutex<SplitMix64?>
   /// Database files that are open, by path.
   private let shared = Mutex<[String: SharedDatabase]>([:])
@@ -208,8 +212,15 @@ final class VFSCore: Sendable {
   /// Milliseconds from noon of 24 November 4714 BC, where SQLite's days begin, to 1970.
   private static let julianEpoch: Int64 = 210_866_760_000_000
 
+  private func nextTemporaryPath() -> String? {
+    temporaryFiles.withLock { files in
+      files.count += 1
+      return files.directory.map { "\($0)/temporary-\(files.count)" }
+    }
+  }
+
   private func open(_ name: String?, _ flags: Int32) throws(StorageError) -> OpenFile {
-    guard let name else { return OpenFile(core: self, file: ScratchFile(), path: nil, flags: flags, isNew: false) }
+    guard let name = name ?? nextTemporaryPath() else { return OpenFile(core: self, file: ScratchFile(), path: nil, flags: flags, isNew: false) }
     let mode: FileMode =
       if flags & SQLITE_OPEN_READONLY != 0 { .readOnly } else if flags & SQLITE_OPEN_CREATE != 0 { .create } else {
         .readWrite

@@ -47,6 +47,7 @@ public final class SQLiteNodeStore: NodeStore {
   /// The snapshot file whose chunks were read or written last, kept open.
   private let chunks: ChunkFile
   private let verifying = SnapshotCheck()
+  private let snapshotGauge: SnapshotGauge = SnapshotGauge()
   private let aside: AsideDirectory
 
   public var log: any LogStore { raftLog }
@@ -152,7 +153,9 @@ public final class SQLiteNodeStore: NodeStore {
     let frames = max(options.walCapBytes / StatePages.frameBytes, 16)
     // No entry is applied during a checkpoint, so a leader must not let more than 16 MB gather.
     let stateOptions = SQLiteStateStore.Options(checkpointFrames: min(max(frames / 2, 4), 4_000), walFramesMax: frames)
-    return try SQLiteStateStore.open(path: path(file), files: files, vfs: vfs, options: stateOptions)
+    let state = try SQLiteStateStore.open(path: path(file), files: files, vfs: vfs, options: stateOptions)
+    state.snapshotGauge = snapshotGauge
+    return state
   }
 
   /// A read transaction on a state file that lasts until the connection is closed, for simulations: no checkpoint gets
@@ -219,13 +222,22 @@ public final class SQLiteNodeStore: NodeStore {
 
   public func verifySnapshot(_ name: String, _ description: SnapshotDescription) throws(StorageError) {
     chunks.close()
-    try StateSnapshotVerifier.verify(path: path(name), description: description, files: files, vfs: vfs, unless: verifying)
+    snapshotGauge.begin(name)
+    defer { snapshotGauge.end(name) }
+    try StateSnapshotVerifier.verify(path: path(name), description: description, files: files, vfs: vfs, unless: verifying) {
+      (done) throws(StorageError) in
+      // Stop if the file was removed, or the next snapshot would wait for this check.
+      guard snapshotGauge.update(name, done: done) else { throw .missing }
+    }
   }
+
+  public var snapshotProgress: [String: Double] { snapshotGauge.readings }
 
   public func stopVerifying() { verifying.breakOff() }
 
   public func remove(_ name: String) throws(StorageError) {
     chunks.close()
+    snapshotGauge.end(name)
     guard StateFileName.isOutgoingSnapshot(name) else { return try StateFile.remove(path(name), files: files) }
     try removed.remove(path(name), from: files)
   }

@@ -4,7 +4,7 @@ import QuartetModel
 /// | bytes | what |
 /// |---|---|
 /// | 1 | 1 hello, 2 applied, 3 read, 4 cluster, 5 status, 6 identity, 7 done, 8 digest, 9 failed, 10 changes, 11 cut |
-/// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds, 3 to 5 for a status with facts, or 6 for a map |
+/// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds, 3 to 6 for a status with facts, or 6 for a map |
 /// | 8 | number of the request |
 /// | … | header: keyspace, revision (8), node, nation, cluster (16), term (8) |
 /// | … | ``fullVersion``: the cluster's time (optional, 8) |
@@ -13,6 +13,7 @@ import QuartetModel
 /// | … | version 3: the same, and then the facts |
 /// | … | version 4: the same, and then the callers (a list) |
 /// | … | version 5: the same, and then the certificates |
+/// | … | version 6 of a status: as version 4, and then the certificates (optional) and the snapshots (a list) |
 /// | … | version 6: the map, and then the busy nodes (names) |
 extension ClientReply: WireForm {
   /// Without anything that protocol 2 adds.
@@ -23,6 +24,7 @@ extension ClientReply: WireForm {
   fileprivate static let factsVersion: UInt16 = 3
   fileprivate static let callersVersion: UInt16 = 4
   fileprivate static let certificatesVersion: UInt16 = 5
+  fileprivate static let snapshotsVersion: UInt16 = 6
   private static let busyNodesVersion: UInt16 = 6
 
   /// The lowest version that holds all of this reply.
@@ -30,6 +32,7 @@ extension ClientReply: WireForm {
     if case .status(let status) = body, let detail = status.detail {
       guard let facts = detail.facts else { return Self.fullVersion }
       guard facts.callers != nil else { return Self.factsVersion }
+      guard facts.snapshots.isEmpty else { return Self.snapshotsVersion }
       return facts.certificates == nil ? Self.callersVersion : Self.certificatesVersion
     }
     if case .cluster = body, !busyNodes.isEmpty { return Self.busyNodesVersion }
@@ -63,7 +66,9 @@ extension ClientReply: WireForm {
         status.detail?.write(to: &writer)
         status.detail?.facts?.write(to: &writer)
         if let callers = status.detail?.facts?.callers { writer.list(callers) }
+        if version >= Self.snapshotsVersion { writer.bool(status.facts.certificates != nil) }
         if version >= Self.certificatesVersion { status.detail?.facts?.certificates?.write(to: &writer) }
+        if version >= Self.snapshotsVersion { writer.list(status.facts.snapshots) }
       }
     case .identity(let identity): identity.write(to: &writer)
     case .done: break
@@ -90,7 +95,7 @@ extension ClientReply: WireForm {
       header.time = WallTime(milliseconds: try reader.i64("reply's time"))
     }
     body = try Body(tag: tag, version: version, from: &reader)
-    if version == Self.busyNodesVersion {
+    if version == Self.busyNodesVersion, case .cluster = body {
       for _ in 0..<(try reader.count("busy nodes", limit: Bounds.nodesMax, each: 4)) {
         busyNodes.append(try reader.name("busy node"))
       }
@@ -136,9 +141,11 @@ extension ClientReply.Body {
           let limit = 2 * Bounds.groupsMax * CallerUse.namesMax
           detail.facts?.callers = try reader.list("status' callers", limit: limit, each: CallerUse.byteCountMin)
         }
-        if version >= ClientReply.certificatesVersion {
+        let hasSnapshots: Bool = version >= ClientReply.snapshotsVersion
+        if hasSnapshots ? try reader.bool("whether the status has certificates") : version == ClientReply.certificatesVersion {
           detail.facts?.certificates = try CertificateReport(from: &reader)
         }
+        if hasSnapshots { detail.facts?.snapshots = try reader.list("status' snapshots", limit: Bounds.groupsMax, each: 7) }
         status.detail = detail
       }
       self = .status(status)

@@ -26,6 +26,7 @@ extension NodeStatus {
     /// The certificates that the node has seen. Sent only by a node with TLS, to callers on protocol 5 or later that
     /// may see credentials.
     package var certificates: CertificateReport?
+    package var snapshots: [SnapshotStatus] = []
 
     package init() {}
   }

@@ -14,6 +14,13 @@ package enum ScrubCursor: Hashable {
   case results(session: Int64, sequence: Int64)
   /// Resume in the table of idempotency keys, after this row number.
   case requests(after: Int64)
+  /// Resume the sequential check that the node keeps under this number, or start one if there is none. It covers all
+  /// keys whatever the range's end, and its last slice has the totals. If the node must check by key instead, it
+  /// answers with the empty key as the next cursor. `done` is a fraction from 0 to 1.
+  case tableScan(number: Int64, done: Double)
+
+  package static let newTableScan: ScrubCursor = .tableScan(number: 0, done: 0)
+  private static let doneScale: Double = 1e9
 
   private static let byteCount = Limits.keyBytesMax + 1
   private static let mark: UInt8 = 1
@@ -33,18 +40,21 @@ package enum ScrubCursor: Hashable {
     case 1: self = .rows(after: number(1))
     case 2: self = .results(session: number(1), sequence: number(9))
     case 3: self = .requests(after: number(1))
+    case 4: self = .tableScan(number: number(1), done: min(max(Double(number(9)) / Self.doneScale, 0), 1))
     default: self = .key(start)
     }
   }
 
-  /// The revision up to which the scrub has checked the table of rows. Nil while it is still scanning by key, and
-  /// `Revision(.max)` once it has moved on to the later tables.
-  package var checkedRevision: Revision? {
+  package var isTableScan: Bool { if case .tableScan = self { true } else { false } }
+
+  /// Estimates the progress of a whole check. In a check by key, the keys and the table of rows count as half each.
+  package func fractionDone(keysRead: UInt64, of keys: UInt64, at revision: Revision) -> Double {
     switch self {
-    case .key: nil
+    case .tableScan(_, let done): done
+    case .key: 0.5 * min(1, Double(keysRead) / Double(max(keys, 1)))
     // A row id holds its revision above the lowest 15 bits.
-    case .rows(let after): Revision(UInt64(max(after, 0) >> 15))
-    case .results, .requests: Revision(.max)
+    case .rows(let after): 0.5 + 0.5 * min(1, Double(max(after, 0) >> 15) / Double(max(revision.rawValue, 1)))
+    case .results, .requests: 1
     }
   }
 
@@ -54,6 +64,7 @@ package enum ScrubCursor: Hashable {
     case .rows(let after): Self.key(1, after, 0)
     case .results(let session, let sequence): Self.key(2, session, sequence)
     case .requests(let after): Self.key(3, after, 0)
+    case .tableScan(let number, let done): Self.key(4, number, Int64(done * Self.doneScale))
     }
   }
 
@@ -66,4 +77,15 @@ package enum ScrubCursor: Hashable {
     bytes.append(mark)
     return Key(bytes)
   }
+}
+
+extension DigestQuery {
+  /// Asks for the next slice of a check of the whole state.
+  package init(from cursor: Key, at revision: Revision = .zero) {
+    self.init(revision: revision, range: KeyRange(start: cursor, end: nil), limit: 0, perRow: false)
+  }
+}
+
+extension DigestResult {
+  package static let empty = DigestResult(setHash: .zero, rows: 0, next: nil, members: [], damaged: [], error: "")
 }

@@ -110,6 +110,8 @@ final class MemoryStateReader: StateReader {
   }
 
   func digest(_ query: DigestQuery) throws(ReadError) -> DigestResult {
+    var query = query
+    if ScrubCursor(query.range.start).isTableScan { query.range = .all }
     let state = try state(asOf: query.revision)
     let revision = query.revision > .zero ? query.revision : state.header.revision
     let limit = query.limit > 0 ? min(query.limit, Self.digestKeysMax) : Self.digestKeysMax

@@ -157,6 +157,28 @@ struct MadeUpCluster {
     #expect(view.warnings == ["wales-1 is low on disk space: 50 GiB are free"])
   }
 
+  @Test("A snapshot and a full backup show their progress and the time left")
+  func longPhases() throws {
+    var nodes = MadeUpCluster(refusals: [:]).view.nodes
+    var facts = try #require(nodes[3].status).facts
+    facts.snapshots = [.init(group: GroupID(2), phase: .verifying, progress: .init(percent: 42, timeLeft: .seconds(600)))]
+    nodes[3].status?.detail?.facts = facts
+    let view = ClusterView(nodes: nodes)
+    let line = "england: wales-1 is verifying a snapshot: 42 %, about 10m left"
+    #expect(view.text.contains(line) && view.snapshotsFirst(["system: waits", line]).first == line)
+    #expect(view.json.text(.pretty).contains("\"time_left_ms\": 600000"))
+
+    var meters: [String: ProgressMeter] = [:]
+    let lines = try [(0, 30_000), (20, 60_000)].map { (seconds: Int64, copied: UInt64) in
+      var backup = BackupStatus()
+      backup.keyspaces = [.init(name: "england")]
+      backup.keyspaces[0].copied = Revision(copied)
+      nodes[3].status?.detail?.facts?.backup = backup
+      return ImmediateBackup.copyText(of: try #require(nodes[3].status), &meters, at: .zero + .seconds(seconds))
+    }
+    #expect(lines == ["england: 25 %", "england: 50 %, about 40s left"])
+  }
+
   @Test("A cluster of which no node answers is shown, not an error")
   func allDown() {
     let view = MadeUpCluster(down: Set(MadeUpCluster.names)).view

@@ -24,6 +24,7 @@ struct FakeSource: DigestSource {
   static func key(_ number: Int) -> Key { Key("k" + String(String(100_000 + number).dropFirst())) }
 
   func digest(of keyspace: String, _ query: DigestQuery) async throws(QuartetError) -> DigestResult {
+    if !isUnreachable, query.range.isEmpty { return .empty }
     if isUnreachable || query.range.start >= Self.key(min(failsFrom, 99_999)) {
       throw QuartetError(code: .deadlineExceeded, outcome: .notApplied, message: "no answer")
     }
@@ -67,6 +68,31 @@ private struct TableCheckingSource: DigestSource {
   }
 }
 
+/// A node that scans its tables in four slices, and counts how often it is asked by key.
+private final class ScanningSource: DigestSource {
+  let byKey: FakeSource
+  let lastSlice: DigestResult?
+  let keyQueries = Atomic(0)
+  var name: String { byKey.name }
+
+  init(_ byKey: FakeSource, endingWith lastSlice: DigestResult? = nil) {
+    self.byKey = byKey
+    self.lastSlice = lastSlice
+  }
+
+  func digest(of keyspace: String, _ query: DigestQuery) async throws(QuartetError) -> DigestResult {
+    guard case .tableScan(_, let done) = ScrubCursor(query.range.start) else {
+      keyQueries.add(1, ordering: .relaxed)
+      return try await byKey.digest(of: keyspace, query)
+    }
+    var result = DigestResult.empty
+    result.next = ScrubCursor.tableScan(number: 1, done: done + 0.25).key
+    if done < 0.75 { return result }
+    if let lastSlice { return lastSlice }
+    return try await FakeSource(name: name, rows: byKey.rows, slice: .max).digest(of: keyspace, DigestQuery(from: Key([])))
+  }
+}
+
 @Suite struct VerifyTests {
   private static let rows = (0..<45).map { ($0, "content") }
 
@@ -100,27 +126,53 @@ private struct TableCheckingSource: DigestSource {
     #expect(report.nodes.map(\.damaged) == sources.map(\.damaged))
   }
 
-  @Test("It tells how many keys are compared, and then how far the history is checked")
-  func progress() async {
-    let steps = Mutex<[DigestComparison.Step]>([])
-    let tables = (0..<3).map { TableCheckingSource(name: "node-\($0)", key: "k") }
-    for sources in [sources(), tables] as [[any DigestSource]] {
-      var comparison = DigestComparison(keyspace: "wales", revision: Revision(9), sources: sources)
-      comparison.tell = { step in steps.withLock { $0.append(step) } }
-      _ = await comparison.run()
-    }
-    #expect(steps.withLock { $0 } == [10, 20, 30, 40].map { .keysCompared($0) } + [.historyChecked(Revision(7))])
+  @Test("Nodes that scan their tables agree with older nodes, and with one that falls back to checking by key")
+  func mixedVersions() async {
+    var fallback = DigestResult.empty
+    fallback.next = Key([])
+    let scanning = ScanningSource(sources()[0])
+    let nodes: [any DigestSource] = [scanning, sources()[1], ScanningSource(sources()[2], endingWith: fallback)]
+    let report = await DigestComparison(keyspace: "wales", revision: Revision(9), sources: nodes).run()
+    #expect(report.nodes.map(\.rows) == [45, 45, 45] && VerifyReport(keyspaces: [report]).exit == .ok)
+    let keyQueries = scanning.keyQueries.load(ordering: .relaxed)
+    #expect(keyQueries == 0)
   }
 
-  @Test("The history counts as checked only as far as the slowest node has come")
-  func slowestNode() {
-    let told = Mutex<[UInt64]>([])
-    let history = HistoryProgress(of: ["quick", "slow"]) { revision in told.withLock { $0.append(revision.rawValue) } }
-    history.note(Revision(9), of: "quick")
-    history.note(Revision(2), of: "slow")
-    history.note(nil, of: "quick")
-    history.note(Revision(5), of: "slow")
-    #expect(told.withLock { $0 } == [2, 5])
+  @Test("A node is reported as different although the search for its key stops early")
+  func boundedSearch() async {
+    var nodes = sources()
+    nodes[4].rows[23].1 = "changed"
+    let report = await DigestComparison(keyspace: "wales", revision: Revision(9), sources: nodes, searchedKeysMax: 20).run()
+    #expect(report.nodes[4].verdict == .differs(nil) && VerifyReport(keyspaces: [report]).exit == .no)
+  }
+
+  @Test("Two corrupt nodes do not outvote the sound one")
+  func corruptMajority() async {
+    var corrupt = DigestResult.empty
+    corrupt.damaged = [FakeSource.key(5).hash]
+    let nodes = zip(sources(), [corrupt, corrupt, nil]).map { ScanningSource($0, endingWith: $1) }
+    let report = await DigestComparison(keyspace: "wales", revision: Revision(9), sources: nodes).run()
+    #expect(report.nodes.map(\.isWrong) == [true, true, false] && report.rows == 45)
+  }
+
+  @Test("Progress is that of the slowest node, and then that of the search for a difference")
+  func progress() async {
+    func steps(_ nodes: [any DigestSource]) async -> [DigestComparison.Phase: [Double]] {
+      var steps: [DigestComparison.Phase: [Double]] = [:]
+      _ = await DigestComparison(keyspace: "wales", revision: Revision(14), sources: nodes, keyCount: 40).run {
+        steps[$0, default: []].append($1)
+      }
+      return steps
+    }
+    #expect(await steps([sources()[0]]) == [.checkingByKey(node: "node-0"): [0, 0.125, 0.25, 0.375, 0.5]])
+    #expect(await steps([TableCheckingSource(name: "n", key: "k")]) == [.checkingByKey(node: "n"): [0, 0.5, 0.75]])
+
+    var nodes = sources()
+    nodes[4].rows[23].1 = "changed"
+    let told = await steps(nodes.map { ScanningSource($0) })
+    let scanned = told[.scanning] ?? []
+    #expect(scanned == scanned.sorted() && Set(scanned) == [0, 0.25, 0.5, 0.75])
+    #expect(told[.locatingDifference(node: "node-4")] == [0, 0.25, 0.5])
   }
 
   @Test("A keyspace that was not compared gives no success, and readmits no node")

@@ -105,6 +105,7 @@ extension WayHome {
     case .unwell(let replica, let ailment): "unwell:\(replica):\(ailment)"
     case .waiting(let replica, _): "waiting:\(replica)"
     case .resting: "resting"
+    case .deferred(let replica): "deferred:\(replica)"
     }
   }
 }

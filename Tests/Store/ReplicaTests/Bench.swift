@@ -36,9 +36,9 @@ final class Bench {
   var loadsAtOnce = true
   private(set) var loads: [LogLoad] = []
 
-  static func member(_ number: UInt64, _ store: Identifier, supplier: String? = nil) -> Member {
+  static func member(_ number: UInt64, _ store: Identifier, supplier: String? = nil, nation: Nation = .wales) -> Member {
     Member(
-      replica: ReplicaID(number), node: nodes[Int(number) - 1], store: store, role: .voter, nation: .wales,
+      replica: ReplicaID(number), node: nodes[Int(number) - 1], store: store, role: .voter, nation: nation,
       supplier: supplier ?? "S\(number)")
   }
 
@@ -52,7 +52,7 @@ final class Bench {
   /// - Parameter followerRest: unless a test is about it, entries are applied at once.
   init(
     lowSpaceBytes: UInt64 = 0, followerRest: Interval = .zero, level: UInt16 = Versions.featureLevel,
-    suppliers: [String] = ["S1", "S2", "S3"], trustsClock: Bool = true
+    suppliers: [String] = ["S1", "S2", "S3"], trustsClock: Bool = true, nations: [Nation] = [.wales, .wales, .wales]
   ) throws {
     self.trustsClock = trustsClock
     self.lowSpaceBytes = lowSpaceBytes
@@ -63,16 +63,16 @@ final class Bench {
       cluster: Identifier(high: 1, low: 1), epoch: 1, createdAt: .zero, featureLevel: level,
       nodes: Self.nodes.indices.map { place in
         ClusterMap.Node(
-          name: Self.nodes[place].name, nation: Nation.wales.description, supplier: suppliers[place], client: "",
+          name: Self.nodes[place].name, nation: nations[place].description, supplier: suppliers[place], client: "",
           peer: "", http: "")
       },
       groups: [
         Genesis.Group(
           keyspace: "england", group: Self.group,
           configuration: Configuration(members: [
-            Self.member(1, empty.store, supplier: suppliers[0]),
-            Self.member(2, Self.storeID(2), supplier: suppliers[1]),
-            Self.member(3, Self.storeID(3), supplier: suppliers[2]),
+            Self.member(1, empty.store, supplier: suppliers[0], nation: nations[0]),
+            Self.member(2, Self.storeID(2), supplier: suppliers[1], nation: nations[1]),
+            Self.member(3, Self.storeID(3), supplier: suppliers[2], nation: nations[2]),
           ]))
       ])
     try Self.found(store, genesis)

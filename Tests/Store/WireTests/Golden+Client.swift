@@ -120,6 +120,8 @@ extension Golden {
     reply("status", .status(statusWithFacts), version: 3),
     reply("status", .status(statusWithCallers), version: 4),
     reply("status", .status(statusWithCertificates), version: 5),
+    reply("status", .status(withSnapshots(statusWithCertificates)), version: 6),
+    reply("status-plaintext", .status(withSnapshots(statusWithCallers)), version: 6),
     reply("identity", .identity(identity)),
     reply("done", .done),
     reply("done", .done, version: 2, time: WallTime(milliseconds: 1_767_225_600_000)),
@@ -175,6 +177,15 @@ extension Golden {
     let holder = CertificateReport.Holder(name: "b/service/booking", chain: chain, lastSeen: from, isGone: true)
     var status = statusWithCallers
     status.detail?.facts?.certificates = CertificateReport(holders: [holder], overflowed: ["b/person/"])
+    return status
+  }
+
+  private static func withSnapshots(_ status: NodeStatus) -> NodeStatus {
+    var status = status
+    status.detail?.facts?.snapshots = [
+      SnapshotStatus(group: GroupID(2), phase: .verifying, progress: .init(percent: 42, timeLeft: .seconds(90))),
+      SnapshotStatus(group: GroupID(3), phase: .preparing, progress: .init(percent: 0, timeLeft: nil)),
+    ]
     return status
   }
 

@@ -57,12 +57,12 @@ struct MembershipChangeWatcher {
     let lines = view.byKeyspace { keyspace in
       if skipped.contains(keyspace.name) { return "" }
       guard let leader = keyspace.leader else { return "there is no leader" }
-      if !keyspace.change.isEmpty { return keyspace.change }
+      if !keyspace.change.isEmpty { return keyspace.snapshotText ?? keyspace.change }
       let known = leader.status.detail?.controlRevision ?? .zero
       return known >= revision && Set(leader.group.voters) == wanted(in: keyspace.name)
         ? "" : "the leader has not begun the change"
     }
-    guard lines.isEmpty else { return lines }
+    guard lines.isEmpty else { return view.snapshotsFirst(lines) }
     // Also wait for each new voter to learn of its promotion, which happens shortly after the leader knows.
     return view.nodes.filter { node in
       let own = node.status?.groups.filter {

@@ -137,7 +137,7 @@ package struct SupplierReadmission {
       say(
         "\(WriteProblem.list(learners)) \(learners.count == 1 ? "has" : "have") caught up; verifying the data"
       )
-      try await compare(timeout: timeout)
+      try await compare(timeout: timeout, say: say)
     }
     var voting = try MembershipChange(client, try await ClusterRecord(client, file))
     guard Set(voting.roster.members.map(\.store)) == Set(learning.roster.members.map(\.store)),
@@ -173,16 +173,23 @@ package struct SupplierReadmission {
             ? "\(name) has received \(Quantities.bytes(group.received)) of \(Quantities.bytes(group.receiving))"
             : "\(name) is catching up"
         }
-        return late.joined(separator: "; ")
+        return late.isEmpty ? "" : keyspace.snapshotText ?? late.joined(separator: "; ")
       }
       if waits.isEmpty, !view.keyspaces.isEmpty { return }
-      for line in pace.report(waits: waits, causes: view.revocationWarnings, at: Clock.now()) { say(line) }
+      for line in pace.report(waits: view.snapshotsFirst(waits), causes: view.revocationWarnings, at: Clock.now()) {
+        say(line)
+      }
       try await Task.sleep(nanoseconds: 200_000_000)
     }
   }
 
-  private func compare(timeout: Interval) async throws {
-    let report = try await VerifyReport.verify(nil, learning.client, file, timeout: timeout) { _ in }
+  private func compare(timeout: Interval, say: (String) -> Void) async throws {
+    var lastReported: Moment = Clock.now()
+    let report = try await VerifyReport.verify(nil, learning.client, file, timeout: timeout) { progress in
+      guard Clock.now() - lastReported >= .seconds(10) else { return }
+      lastReported = Clock.now()
+      say("  \(progress)")
+    }
     let doubtful = learners.filter { !report.isEqualEverywhere($0) }
     guard doubtful.isEmpty else {
       throw OperatingError(

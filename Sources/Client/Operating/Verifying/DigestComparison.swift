@@ -29,19 +29,23 @@ struct ClientDigestSource: DigestSource {
   }
 }
 
-/// Compares the digests of one keyspace, as of one revision, on all nodes: the same ranges everywhere, the majority's
-/// digest is right.
+/// Compares the digests of one keyspace, as of one revision, on all nodes. Each node checks its whole state, and the
+/// majority's digest is right. Only a node that differs is compared key by key, to find the first difference.
 package struct DigestComparison: Sendable {
   package let keyspace: String
   package let revision: Revision
   let sources: [any DigestSource]
-  var tell: @Sendable (Step) -> Void = { _ in }
+  /// The number of live keys, for estimating progress.
+  var keyCount: UInt64 = 0
+  /// The search for a differing key reads at random, so it stops here rather than delay the report for days.
+  var searchedKeysMax: UInt64 = 2_000_000
 
-  /// How far a comparison is.
-  package enum Step: Hashable, Sendable {
-    case keysCompared(UInt64)
-    /// After the keys, each node checks every row that it keeps. The slowest has come to this revision.
-    case historyChecked(Revision)
+  /// What the comparison is waiting for.
+  enum Phase: Hashable, Sendable {
+    case scanning
+    /// The slowest node cannot read its tables sequentially: it runs an older version, or has found a mismatch.
+    case checkingByKey(node: String)
+    case locatingDifference(node: String)
   }
 
   package struct Report: Hashable, Sendable {
@@ -65,7 +69,7 @@ package struct DigestComparison: Sendable {
 
   package enum Verdict: Hashable, Sendable {
     case equal
-    /// At the first differing key; nil when the rows could not be listed.
+    /// At the first differing key; nil when the search failed or reached its limit.
     case differs(FirstDifference?)
     /// No majority holds the same, so that nobody can be called right.
     case undecided
@@ -86,83 +90,68 @@ package struct DigestComparison: Sendable {
 
   static let damagedMax = 100
 
-  /// What one node said of one range.
-  private struct Sum: Hashable, Sendable {
-    var setHash = Digest.zero
-    var rows: UInt64 = 0
-    var damaged: [Digest] = []
-    var error = ""
-    var end: Key?
+  private typealias Answer = Result<DigestResult, QuartetError>
 
-    var compared: Compared { Compared(setHash: setHash, rows: rows) }
-    mutating func add(_ result: DigestResult) {
-      setHash.insert(result.setHash)
-      rows += result.rows
-      damaged += result.damaged
-      if error.isEmpty { error = result.error }
+  /// - Parameter tell: receives the phase and the fraction of it that is done.
+  func run(tell: (Phase, Double) -> Void = { _, _ in }) async -> Report {
+    var nodes: [NodeReport] = await checkEachNode(tell: tell)
+    let intact: [Int] = nodes.indices.filter { nodes[$0].isVerified && !nodes[$0].isWrong }
+    let witness: Int? = intact.first { candidate in
+      2 * nodes.count { $0.isVerified && $0.hasSameRows(as: nodes[candidate]) } > sources.count
     }
-  }
-
-  private struct Compared: Hashable {
-    var setHash: Digest
-    var rows: UInt64
-  }
-
-  private struct Progress {
-    var reports: [NodeReport]
-    var rows: UInt64 = 0
-
-    func isAsked(_ position: Int) -> Bool {
-      reports[position].isVerified
+    // With nodes missing, those that answered may still all agree: that is said by the missing ones' verdicts.
+    let isUnanimous: Bool = intact.allSatisfy { nodes[$0].hasSameRows(as: nodes[intact[0]]) }
+    guard let right = isUnanimous ? intact.first : witness else {
+      for position in intact { nodes[position].verdict = .undecided }
+      return Report(keyspace: keyspace, revision: revision, rows: 0, nodes: nodes)
     }
+    for position in intact where !nodes[position].hasSameRows(as: nodes[right]) {
+      nodes[position].verdict = .differs(try? await firstDifference(of: sources[position], from: sources[right], tell: tell))
+    }
+    return Report(keyspace: keyspace, revision: revision, rows: nodes[right].rows, nodes: nodes)
   }
 
-  package func run() async -> Report {
-    var progress = Progress(reports: sources.map { NodeReport(name: $0.name) })
-    var start = Key([])
-    while true {
-      guard let pacer = await pace(from: start, &progress) else { break }
-      let range = KeyRange(start: start, end: pacer.sum.end)
-      var slice: [(position: Int, sum: Sum)] = []
-      for (position, result) in await askAll(range, after: pacer, progress) {
-        switch result {
-        case .success(let sum): slice.append((position, sum))
-        case .failure(let error): progress.reports[position].verdict = .notVerified(reason: "\(error)")
-        }
+  private func checkEachNode(tell: (Phase, Double) -> Void) async -> [NodeReport] {
+    var nodes: [NodeReport] = sources.map { NodeReport(name: $0.name) }
+    var running: [Int: (phase: Phase, done: Double)] = [:]
+    await withTaskGroup(of: (Int, Answer).self) { group in
+      for position in sources.indices {
+        running[position] = (.scanning, 0)
+        group.addTask { (position, await slice(from: nil, at: sources[position])) }
       }
-      await judge(slice, range, &progress)
-      guard let end = pacer.sum.end else { break }
-      tell(.keysCompared(progress.rows))
-      start = end
-    }
-    return Report(keyspace: keyspace, revision: revision, rows: progress.rows, nodes: progress.reports)
-  }
-
-  /// The node that has decided where a range ends, and what it has said of it.
-  private struct Pacer {
-    var position: Int
-    var sum: Sum
-    /// It is set if the node has passed its last key, and its tables are left.
-    var rest: KeyRange?
-  }
-
-  /// The first node that answers for the next range decides where it ends.
-  private func pace(from start: Key, _ progress: inout Progress) async -> Pacer? {
-    for position in sources.indices where progress.isAsked(position) {
-      do throws(QuartetError) {
-        let query = DigestQuery(revision: revision, range: KeyRange(start: start, end: nil), limit: 0, perRow: false)
-        let result = try await sources[position].digest(of: keyspace, query)
-        var sum = Sum()
-        sum.add(result)
-        let rest = try Self.rest(of: query.range, after: result)
-        guard let rest, !rest.start.isPlaceBehindKeys else { return Pacer(position: position, sum: sum, rest: rest) }
-        sum.end = rest.start
-        return Pacer(position: position, sum: sum)
-      } catch {
-        progress.reports[position].verdict = .notVerified(reason: "\(error)")
+      while let (position, answer) = await group.next() {
+        running[position] = nil
+        guard let next = nodes[position].add(answer) else { continue }
+        group.addTask { (position, await slice(from: next, at: sources[position])) }
+        let cursor = ScrubCursor(next)
+        running[position] = (
+          cursor.isTableScan ? .scanning : .checkingByKey(node: nodes[position].name),
+          cursor.fractionDone(keysRead: nodes[position].rows, of: keyCount, at: revision)
+        )
+        if let slowest = running.values.min(by: { $0.done < $1.done }) { tell(slowest.phase, slowest.done) }
       }
     }
-    return nil
+    return nodes
+  }
+
+  /// - Parameter cursor: nil for the first slice.
+  private func slice(from cursor: Key?, at source: any DigestSource) async -> Answer {
+    var query = DigestQuery(from: cursor ?? ScrubCursor.newTableScan.key, at: revision)
+    // A node before 0.6.0 takes a table scan's cursor for a key. With an empty range it answers nothing, and is then
+    // asked by key.
+    let isTableScan: Bool = ScrubCursor(query.range.start).isTableScan
+    if isTableScan { query.range.end = query.range.start }
+    do throws(QuartetError) {
+      var result = try await source.digest(of: keyspace, query)
+      if !isTableScan {
+        result.next = try Self.rest(of: query.range, after: result)?.start
+      } else if result == .empty {
+        result.next = Key([])
+      }
+      return .success(result)
+    } catch {
+      return .failure(error)
+    }
   }
 
   /// Returns what is left of a range after one slice of it, or nil if nothing is.
@@ -176,92 +165,24 @@ package struct DigestComparison: Sendable {
     return rest.isEmpty ? nil : rest
   }
 
-  private func askAll(
-    _ range: KeyRange, after pacer: Pacer, _ progress: Progress
-  ) async -> [(position: Int, result: Result<Sum, QuartetError>)] {
-    let others = sources.indices.filter { $0 != pacer.position && progress.isAsked($0) }
-    let working = others + (pacer.rest == nil ? [] : [pacer.position])
-    let history = HistoryProgress(of: working.map { sources[$0].name }) { tell(.historyChecked($0)) }
-    return await withTaskGroup(of: (Int, Result<Sum, QuartetError>).self) { group in
-      for position in others {
-        group.addTask { (position, await sum(range, at: sources[position], telling: history)) }
-      }
-      group.addTask {
-        guard let rest = pacer.rest else { return (pacer.position, .success(pacer.sum)) }
-        return (pacer.position, await sum(rest, at: sources[pacer.position], addedTo: pacer.sum, telling: history))
-      }
-      var sums: [(position: Int, result: Result<Sum, QuartetError>)] = []
-      for await (position, result) in group { sums.append((position, result)) }
-      return sums.sorted { $0.position < $1.position }
-    }
-  }
-
-  /// The whole of a range, in as many slices as the node makes of it.
-  private func sum(
-    _ range: KeyRange, at source: any DigestSource, addedTo earlier: Sum = Sum(), telling history: HistoryProgress
-  ) async -> Result<Sum, QuartetError> {
-    defer { history.note(nil, of: source.name) }
-    var sum = earlier
-    var left = range
-    do throws(QuartetError) {
-      while true {
-        let query = DigestQuery(revision: revision, range: left, limit: 0, perRow: false)
-        let result = try await source.digest(of: keyspace, query)
-        sum.add(result)
-        guard let rest = try Self.rest(of: left, after: result) else { return .success(sum) }
-        left = rest
-        if let checked = ScrubCursor(rest.start).checkedRevision { history.note(checked, of: source.name) }
-      }
-    } catch {
-      // A node that was found damaged by the last slice leaves service and answers no further one.
-      return sum.damaged.isEmpty && sum.error.isEmpty ? .failure(error) : .success(sum)
-    }
-  }
-
-  // MARK: Judging
-
-  private func judge(_ slice: [(position: Int, sum: Sum)], _ range: KeyRange, _ progress: inout Progress) async {
-    for (position, sum) in slice { note(sum, &progress.reports[position]) }
-    let right = slice.map(\.sum.compared).first { candidate in
-      2 * slice.count { $0.sum.compared == candidate } > sources.count
-    }
-    guard let right, let witness = slice.first(where: { $0.sum.compared == right })?.position else {
-      // With nodes missing, those that answered may still all agree: that is said by the missing ones' verdicts.
-      if slice.allSatisfy({ $0.sum.compared == slice[0].sum.compared }) {
-        progress.rows += slice[0].sum.rows
-      } else {
-        for (position, _) in slice { progress.reports[position].verdict = .undecided }
-      }
-      return
-    }
-    progress.rows += right.rows
-    for (position, sum) in slice where sum.compared != right {
-      guard progress.reports[position].verdict == .equal else { continue }
-      let difference = await firstDifference(range, of: sources[position], from: sources[witness])
-      progress.reports[position].verdict = .differs(difference)
-    }
-  }
-
-  private func note(_ sum: Sum, _ report: inout NodeReport) {
-    report.setHash.insert(sum.setHash)
-    report.rows += sum.rows
-    // A node may tell of the same damage with every slice.
-    for key in sum.damaged where report.damaged.count < Self.damagedMax && !report.damaged.contains(key) {
-      report.damaged.append(key)
-    }
-    if report.error.isEmpty { report.error = sum.error }
-  }
+  // MARK: Locating a difference
 
   private func firstDifference(
-    _ range: KeyRange, of odd: any DigestSource, from right: any DigestSource
-  ) async -> FirstDifference? {
-    do throws(QuartetError) {
-      let odd = try await members(range, at: odd)
-      let right = try await members(range, at: right)
-      return Self.firstDifference(of: odd, from: right)
-    } catch {
-      return nil
+    of odd: any DigestSource, from right: any DigestSource, tell: (Phase, Double) -> Void
+  ) async throws(QuartetError) -> FirstDifference? {
+    var next: Key? = Key([])
+    var compared: UInt64 = 0
+    while let start = next, compared < searchedKeysMax {
+      tell(.locatingDifference(node: odd.name), Double(compared) / Double(max(min(keyCount, searchedKeysMax), 1)))
+      var query = DigestQuery(from: start, at: revision)
+      query.perRow = true
+      let expected = try await right.digest(of: keyspace, query)
+      next = try Self.rest(of: query.range, after: expected).flatMap { $0.start.isPlaceBehindKeys ? nil : $0.start }
+      let found = try await members(KeyRange(start: start, end: next), at: odd)
+      if let difference = Self.firstDifference(of: found, from: expected.members) { return difference }
+      compared += expected.rows
     }
+    return nil
   }
 
   /// Both lists are in the order of the keys themselves, which hashes do not have.
@@ -291,6 +212,29 @@ package struct DigestComparison: Sendable {
       members += result.members
       guard let rest = try Self.rest(of: left, after: result), !rest.start.isPlaceBehindKeys else { return members }
       left = rest
+    }
+  }
+}
+
+extension DigestComparison.NodeReport {
+  fileprivate func hasSameRows(as other: Self) -> Bool { setHash == other.setHash && rows == other.rows }
+
+  /// Adds the node's answer to one slice, and returns the cursor of the next.
+  fileprivate mutating func add(_ answer: Result<DigestResult, QuartetError>) -> Key? {
+    switch answer {
+    case .failure(let failure):
+      // A node that has reported corruption leaves service, and may answer no further slice.
+      if !isWrong { verdict = .notVerified(reason: "\(failure)") }
+      return nil
+    case .success(let slice):
+      setHash.insert(slice.setHash)
+      rows &+= slice.rows
+      // A node may tell of the same damage with every slice.
+      for key in slice.damaged where damaged.count < DigestComparison.damagedMax && !damaged.contains(key) {
+        damaged.append(key)
+      }
+      if error.isEmpty { error = slice.error }
+      return slice.next
     }
   }
 }

@@ -1,6 +1,7 @@
 import QuartetBase
 package import QuartetClient
 import QuartetModel
+import QuartetNetwork
 
 /// The result of comparing the data of all replicas.
 package struct VerifyReport: Sendable {
@@ -29,7 +30,7 @@ package struct VerifyReport: Sendable {
   ///   - say: receives progress messages.
   package static func verify(
     _ keyspace: String?, _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval,
-    say: @escaping @Sendable (String) -> Void
+    say: (String) -> Void
   ) async throws -> VerifyReport {
     var names = try await client.cluster(timeout: timeout).keyspaces.map(\.name)
     guard !names.isEmpty else {
@@ -54,7 +55,7 @@ package struct VerifyReport: Sendable {
     var reports: [DigestComparison.Report] = []
     for name in names {
       say("verifying \(name)")
-      let query = RangeQuery(range: .all, limit: 1, keysOnly: true)
+      let query = RangeQuery(range: .all, countOnly: true)
       let all: Reply<RangeResult>
       do throws(QuartetError) {
         all = try await client.keyspace(name).range(query, options: ReadOptions(timeout: timeout))
@@ -63,9 +64,14 @@ package struct VerifyReport: Sendable {
         guard [.deadlineExceeded, .unavailable].contains(error.code), silent != names else { throw error }
         continue
       }
-      var comparison = DigestComparison(keyspace: name, revision: all.revision, sources: sources)
-      comparison.tell = { say("verifying \(name): \($0.text(keys: all.value.count, revision: all.revision))") }
-      reports.append(await comparison.run())
+      let comparison = DigestComparison(
+        keyspace: name, revision: all.revision, sources: sources, keyCount: UInt64(clamping: all.value.count))
+      var meter = ProgressMeter()
+      let report = await comparison.run { phase, done in
+        meter.record(done, at: Clock.now())
+        say("verifying \(name): \(meter.reading.text)\(phase.remark)")
+      }
+      reports.append(report)
     }
     let mended = await ClusterView.askDirectly(client, cluster).nodes.flatMap { node in
       (node.status?.groups ?? []).filter { $0.rebuilds > 0 && names.contains($0.keyspace) }
@@ -89,12 +95,12 @@ extension DigestComparison.NodeReport {
   package var isVerified: Bool { if case .notVerified = verdict { false } else { true } }
 }
 
-extension DigestComparison.Step {
-  func text(keys: Int, revision: Revision) -> String {
+extension DigestComparison.Phase {
+  fileprivate var remark: String {
     switch self {
-    case .keysCompared(let count): "\(count) of \(keys) keys compared"
-    case .historyChecked(let checked):
-      "all keys compared; history checked through revision \(min(checked, revision)) of \(revision)"
+    case .scanning: ""
+    case .checkingByKey(let node): " (\(node) checks key by key)"
+    case .locatingDifference(let node): " (\(node) differs; finding the first key)"
     }
   }
 }

@@ -26,10 +26,8 @@ enum BackupCreateCommand {
     let console = invocation.console
     let backup = try await invocation.withClient { client, cluster in
       try await ImmediateBackup(
-        client, cluster, wantsBase: invocation.has("--base"), patience: try invocation.timeout()
-      ) {
-        console.progress($0, isMilestone: false)
-      }
+        client, cluster, wantsBase: invocation.has("--base"), patience: try invocation.timeout(),
+        progress: console.progressReporter())
     }
     console.clearProgress()
 

@@ -7,8 +7,7 @@ struct RestoreProgress {
   private static let milestoneInterval = Interval.seconds(5)
 
   private let console: Console
-  private var keyspace = ""
-  private var keyspaceBegun = Clock.now()
+  private var starts: [String: Moment] = [:]
   private var lastShown = Clock.now()
   private var lastMilestone = Clock.now()
   private var lastUpdate = Clock.now()
@@ -23,25 +22,22 @@ struct RestoreProgress {
 
   private mutating func update(_ keyspace: String, done: Int, total: Int?) {
     let now = Clock.now()
-    if keyspace != self.keyspace {
-      self.keyspace = keyspace
-      // A new keyspace has begun. Its work started when the previous keyspace last reported progress, so use that time
-      // as its start.
-      keyspaceBegun = lastUpdate
-    }
+    // The work on a keyspace or index began when the previous one last reported progress.
+    let start: Moment = starts[keyspace] ?? lastUpdate
+    starts[keyspace] = start
     lastUpdate = now
 
     let isRefreshDue = now - lastShown >= Self.refreshInterval
     guard isRefreshDue, done > 0 else { return }
 
     let isMilestone = !console.isInteractive && now - lastMilestone >= Self.milestoneInterval
-    console.progress(text(done: done, total: total, at: now), isMilestone: isMilestone)
+    console.progress(text(keyspace, done: done, total: total, after: now - start), isMilestone: isMilestone)
     lastShown = now
     if isMilestone { lastMilestone = now }
   }
 
-  private func text(done: Int, total: Int?, at now: Moment) -> String {
-    let rate = max(1, Int64(Double(done) / (now - keyspaceBegun).seconds))
+  private func text(_ keyspace: String, done: Int, total: Int?, after time: Interval) -> String {
+    let rate = max(1, Int64(Double(done) / time.seconds))
     guard let total else { return "\(keyspace): \(done) rows, \(rate) per second" }
 
     let rowsLeft = Int64(max(0, total - done))

@@ -14,6 +14,7 @@ extension ClusterView {
     let warnings = warnings
     if !warnings.isEmpty { lines += ["Warnings:"] + warnings.map { "  \($0)" } + [""] }
     if !changes.isEmpty { lines += ["Membership change in progress:"] + changes.map { "  \($0)" } + [""] }
+    if !snapshotLines.isEmpty { lines += ["Snapshots in progress:"] + snapshotLines.map { "  \($0)" } + [""] }
     lines += nodeTable.lines
     for keyspace in keyspaces {
       let leader = keyspace.leader.map { "led by \($0.node)" } ?? "no leader"
@@ -209,6 +210,13 @@ extension ClusterView {
     return json
   }
 
+  private func json(_ snapshot: SnapshotStatus) -> JSONValue {
+    [
+      "phase": .string("\(snapshot.phase)"), "percent": .integer(snapshot.progress.percent),
+      "time_left_ms": snapshot.progress.timeLeft.map { .integer($0.milliseconds) } ?? .null,
+    ]
+  }
+
   private func json(_ replica: KeyspaceHealth.Replica, _ keyspace: KeyspaceHealth) -> JSONValue {
     let group = replica.group
     return [
@@ -223,7 +231,7 @@ extension ClusterView {
       "quarantine": .string(group.quarantine), "rebuild_received_bytes": .integer(group.received),
       "rebuild_bytes": .integer(group.receiving), "rebuilds": .integer(group.rebuilds),
       "scrubs": .integer(group.scrubs), "preferred": .array(group.preferred.map { .string($0) }),
-      "not_home": .string(group.notHome),
+      "not_home": .string(group.notHome), "snapshot": replica.snapshot.map(json) ?? .null,
       "voters": .array(group.voters.map { .string($0) }), "outgoing": .array(group.outgoing.map { .string($0) }),
       "followers": .array(
         group.followers.map {

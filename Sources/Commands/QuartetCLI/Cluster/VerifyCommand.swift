@@ -1,7 +1,5 @@
 import QuartetBase
-import QuartetNetwork
 import QuartetOperating
-import Synchronization
 
 /// `quartet cluster verify`
 enum VerifyCommand {
@@ -9,9 +7,9 @@ enum VerifyCommand {
     "verify", "Check that all replicas hold the same data",
     discussion: """
       Every node recomputes each keyspace's digest from disk, at the same revision. For a node that differs from the \
-      majority, the command prints the hash of the first differing key. It also names nodes that detected corruption \
-      and were rebuilt. Exit code 0: all nodes match; 1: one differs or is corrupt; 75: one did not answer, and the \
-      others match.
+      majority, the command prints the hash of the first differing key, if it is among the first two million. It also \
+      names nodes that detected corruption and were rebuilt. Exit code 0: all nodes match; 1: one differs or is \
+      corrupt; 75: one did not answer, and the others match.
       """,
     options: [
       OptionSpec("--deep", nil, "Has no effect: every row is always read."),
@@ -24,17 +22,8 @@ enum VerifyCommand {
   private static func run(_ invocation: Invocation) async throws -> ExitCode {
     let (timeout, console) = (try invocation.timeout(), invocation.console)
     return try await invocation.withClient { client, cluster in
-      let lastLogged = Mutex(Clock.now())
-      let report = try await VerifyReport.verify(invocation.text("--keyspace"), client, cluster, timeout: timeout) {
-        text in
-        // Without a terminal, print a progress line at most every ten seconds.
-        let isLogged = lastLogged.withLock { last in
-          guard !console.isInteractive, Clock.now() - last >= .seconds(10) else { return false }
-          last = Clock.now()
-          return true
-        }
-        console.progress(text, isMilestone: isLogged)
-      }
+      let report = try await VerifyReport.verify(
+        invocation.text("--keyspace"), client, cluster, timeout: timeout, say: console.progressReporter())
       let nodes = Set(report.nodes.filter(\.isVerified).map(\.name)).count
       console.progress("verified \(report.keyspaces.count) keyspaces on \(nodes) nodes", isMilestone: true)
       if invocation.isJSON { console.json(report.json) } else { console.write(report.text) }

@@ -12,9 +12,11 @@ extension VerifyReport {
     var table = TextTable(["KEYSPACE", ">REVISION", "NODE", ">ROWS", "SET HASH", "VERDICT"])
     for keyspace in keyspaces {
       for node in keyspace.nodes {
+        // A node stops counting when it finds corruption.
+        let isCounted: Bool = node.isVerified && node.damaged.isEmpty && node.error.isEmpty
         table.add([
-          keyspace.keyspace, "\(keyspace.revision)", node.name, node.isVerified ? "\(node.rows)" : "-",
-          node.isVerified ? node.setHash.short : "-", node.words,
+          keyspace.keyspace, "\(keyspace.revision)", node.name, isCounted ? "\(node.rows)" : "-",
+          isCounted ? node.setHash.short : "-", node.words,
         ])
       }
     }
@@ -64,7 +66,7 @@ extension DigestComparison.NodeReport {
     var parts: [String] = []
     switch verdict {
     case .equal: if damaged.isEmpty, error.isEmpty { parts.append("equal") }
-    case .differs(nil): parts.append("differs; its rows could not be listed")
+    case .differs(nil): parts.append("differs; the first differing key was not found")
     case .differs(let difference?):
       let what =
         switch difference.kind {

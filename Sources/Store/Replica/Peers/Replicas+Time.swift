@@ -27,7 +27,7 @@ extension Replicas {
     for slot in groups.indices where groups[slot].raft.role == .leader && hasSuccessorWithRightClock(slot) {
       // Keep leadership while sending a snapshot, which a transfer would restart. Entries use the peers' median time
       // meanwhile.
-      guard groups[slot].sending == nil else { continue }
+      guard groups[slot].sending == nil, groups[slot].holds.activeReceiver == nil else { continue }
       clockHandOver = (now, pause)
       step(slot, .transfer(to: nil), at: now, into: &effects)
       refusal = nil

@@ -10,6 +10,9 @@ extension Replicas {
   /// But not for longer than so many pauses.
   private static let patience: Int64 = 10
 
+  /// The keyspaces whose scrub has found a mismatch, and has not located it yet.
+  package var suspectKeyspaces: [String] { groups.filter { $0.scrub.pass?.isLocatingMismatch == true }.map(\.keyspace) }
+
   mutating func scrub(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard let pause = configuration.scrubPause, availability(slot).allows(.read),
       groups[slot].scrub.isDue(at: now), !groups.contains(where: { $0.scrub.job != nil })
@@ -19,8 +22,7 @@ extension Replicas {
     let job = nextJob
     nextJob += 1
     let (revision, start) = groups[slot].scrub.begin(job, groups[slot].header, at: now)
-    let query = DigestQuery(
-      revision: revision, range: KeyRange(start: start, end: nil), limit: Scrub.rowsPerSlice, perRow: false)
+    let query = DigestQuery(from: start, at: revision)
     effects.append(.read(ReadJob(id: job, group: groups[slot].group, work: .digest(query))))
   }
 
@@ -48,11 +50,6 @@ extension Replicas {
   ) {
     leaveService(slot, "its state file is corrupt: \(what)", isLogWhole: true, at: now, into: &effects)
   }
-}
-
-extension Scrub {
-  /// Live rows of one slice: a few tens of milliseconds of a reader's time.
-  static let rowsPerSlice = 2_000
 }
 
 extension DigestResult {

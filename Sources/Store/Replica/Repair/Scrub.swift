@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetModel
+import QuartetWire
 
 /// The background reading of one group's whole state, a slice at a time: rot in rows that nobody asks for is found while
 /// there are replicas to mend it from.
@@ -11,11 +12,13 @@ struct Scrub: Sendable {
     var revision: Revision
     /// What the rows must add up to; nil when compaction overtook the pass, so that it covers several revisions.
     var expected: (sum: Digest, rows: UInt64)?
-    var next = Key([])
+    var next = ScrubCursor.newTableScan.key
     var sum = Digest.zero
     var rows: UInt64 = 0
     var slices: UInt64 = 0
     var began: Moment
+    /// Whether the index did not match the rows, so that the pass has started again by key.
+    var isLocatingMismatch: Bool = false
   }
 
   /// The read that is under way.
@@ -33,7 +36,7 @@ struct Scrub: Sendable {
   private static let pausesPerPassMin: Int64 = 60
   /// A large state is read in half a day whatever the pause, so that it is read within a day though it grew meanwhile.
   private static let passMax = Interval.seconds(12 * 3_600)
-  /// What one slice covers at least, twice over: a pass goes by key and by table.
+  /// What one slice covers at least, twice over: a pass reads the rows and their index.
   private static let sliceRows: UInt64 = 2_500
   private static let sliceBytes: UInt64 = 4 << 20
   /// A slice earns a pause for each such time that it took. So a cold disk or a busy node gets longer rests.
@@ -74,6 +77,8 @@ struct Scrub: Sendable {
     current.slices += 1
     slicesExpected = max(slicesExpected, current.slices)
     if let next = slice.next {
+      // A file with the older index is also checked by key, but says so in its first slice.
+      if next.bytes.isEmpty, current.slices > 1 { current.isLocatingMismatch = true }
       current.next = next
       pass = current
       // The number of slices is a guess, so a pass that has become long takes no long rests.

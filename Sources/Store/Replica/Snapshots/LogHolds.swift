@@ -14,10 +14,17 @@ struct LogHolds: Sendable {
     var lastProgress: Moment
     /// The last snapshot for it came to nothing, not a byte of it taken: another one is no progress.
     var isFruitless = false
+    var attempts: Int = 1
   }
+  /// After so many snapshots for one follower, the fault may be this leader's, so another may take over.
+  private static let attemptsMax: Int = 3
   private var holds: [Hold] = []
+  /// The followers that have lost their hold for lack of disk space, and have not caught up since.
+  private(set) var abandoned: [ReplicaID] = []
 
-  var isEmpty: Bool { holds.isEmpty }
+  var isEmpty: Bool { holds.isEmpty && abandoned.isEmpty }
+  /// A follower that is being sent a snapshot or catches up from one, unless its snapshots keep failing.
+  var activeReceiver: ReplicaID? { holds.first { !$0.isFruitless && $0.attempts <= Self.attemptsMax }?.replica }
   /// The log may be cut through here; nil when nobody minds.
   var cutMax: LogIndex? { holds.map(\.after).min() }
 
@@ -25,6 +32,7 @@ struct LogHolds: Sendable {
   mutating func begin(_ replica: ReplicaID, after index: LogIndex, at now: Moment) {
     if let place = holds.firstIndex(where: { $0.replica == replica }) {
       holds[place].after = min(holds[place].after, index)
+      holds[place].attempts += 1
       if !holds[place].isFruitless { holds[place].lastProgress = now }
     } else {
       holds.append(Hold(replica: replica, after: index, lastProgress: now))
@@ -39,6 +47,7 @@ struct LogHolds: Sendable {
   mutating func review(
     match: (ReplicaID) -> LogIndex?, isReceiving: (ReplicaID) -> Bool, caughtUp: LogIndex, patience: Interval, at now: Moment
   ) {
+    abandoned.removeAll { match($0) ?? caughtUp >= caughtUp }
     for place in holds.indices.reversed() {
       if isReceiving(holds[place].replica), !holds[place].isFruitless {
         holds[place].lastProgress = now
@@ -56,10 +65,23 @@ struct LogHolds: Sendable {
     }
   }
 
-  /// A follower has taken some of its snapshot, or has let one pass without taking any.
-  mutating func note(_ replica: ReplicaID, takes: Bool) {
-    for place in holds.indices where holds[place].replica == replica { holds[place].isFruitless = !takes }
+  /// A follower has received part of its snapshot. If it ignored the previous one, its hold may have expired meanwhile.
+  mutating func noteReceipt(by replica: ReplicaID, after index: LogIndex, at now: Moment) {
+    guard let place = holds.firstIndex(where: { $0.replica == replica }) else { return begin(replica, after: index, at: now) }
+    holds[place].isFruitless = false
   }
 
-  mutating func removeAll() { holds = [] }
+  /// A transfer has ended before the follower received any of it.
+  mutating func noteIgnored(by replica: ReplicaID) {
+    for place in holds.indices where holds[place].replica == replica { holds[place].isFruitless = true }
+  }
+
+  /// Ends the holds of the followers that need an entry through `index`, and returns those followers.
+  /// - Parameter reach: how far a follower gets without this log.
+  mutating func abandon(through index: LogIndex, reach: (ReplicaID) -> LogIndex) -> [ReplicaID] {
+    let followers: [ReplicaID] = holds.filter { max($0.after, reach($0.replica)) < index }.map(\.replica)
+    holds.removeAll { followers.contains($0.replica) }
+    abandoned += followers.filter { !abandoned.contains($0) }
+    return followers
+  }
 }

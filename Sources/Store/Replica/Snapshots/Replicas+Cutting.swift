@@ -6,6 +6,7 @@ import QuartetRaft
 extension Replicas {
   mutating func cutLog(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
     reviewHolds(slot, at: now)
+    groups[slot].raft.snapshotReceiver = groups[slot].holds.activeReceiver
     guard !groups[slot].isCutting, !groups[slot].isInstalling else { return }
     // A voter that is away can decide a dispute only if it catches up from the log.
     guard groups[slot].causes.mismatch == nil || isLowOnSpace else { return }
@@ -16,8 +17,10 @@ extension Replicas {
     var through = max(heavy, needless.rawValue > retained ? needless - retained : .zero)
     let compacted = compactedForSpace(slot)
     if let compacted { through = max(through, min(needless, compacted)) }
-    if let sending = groups[slot].sending { through = min(through, sending.from) }
-    if let held = groups[slot].holds.cutMax { through = min(through, held) }
+    if !isLowOnSpace {
+      if let sending = groups[slot].sending { through = min(through, sending.from) }
+      if let held = groups[slot].holds.cutMax { through = min(through, held) }
+    }
     let first = groups[slot].raft.firstIndex
     // Small cuts are not worth a write.
     guard through > first,
@@ -26,6 +29,21 @@ extension Replicas {
     else { return }
     groups[slot].isCutting = true
     operations.append(.cut(groups[slot].group, through: through))
+    if isLowOnSpace { abandonCatchUps(slot, through: through, at: now, into: &effects) }
+  }
+
+  /// On a low disk the log is cut despite its holds, or a slow follower would fill the disk. A snapshot that ends before
+  /// the cut is useless, so its transfer stops, which also frees its file.
+  private mutating func abandonCatchUps(
+    _ slot: Int, through index: LogIndex, at now: Moment, into effects: inout [ReplicaEffect]
+  ) {
+    let followers = groups[slot].raft.progress
+    let receivers: [ReplicaID] = groups[slot].sending?.peers.map(\.replica) ?? []
+    let snapshot: LogIndex = groups[slot].sending?.index ?? .zero
+    let abandoned: [ReplicaID] = groups[slot].holds.abandon(through: index) { replica in
+      max(followers.first { $0.replica == replica }?.match ?? .zero, receivers.contains(replica) ? snapshot : .zero)
+    }
+    if abandoned.contains(where: receivers.contains) { abandonSending(slot, at: now, into: &effects) }
   }
 
   /// The log holds the same values as the history. So on a disk that is low, a compaction also ends the log's retention.
@@ -67,15 +85,15 @@ extension Replicas {
 
   private mutating func reviewHolds(_ slot: Int, at now: Moment) {
     guard !groups[slot].holds.isEmpty else { return }
-    // A follower that is slower than the writes would have the log grow until the disk is full.
-    if isLowOnSpace { return groups[slot].holds.removeAll() }
     let followers = groups[slot].raft.progress
     let receivers = groups[slot].sending?.peers ?? []
     let last = groups[slot].raft.lastIndex.rawValue
     let retained = configuration.retainedEntries
+    let beyondBytes: LogIndex = groups[slot].weight.excess(over: configuration.retainedBytes)
     groups[slot].holds.review(
       match: { replica in followers.first { $0.replica == replica }?.match },
       isReceiving: { replica in receivers.contains { $0.replica == replica } },
-      caughtUp: LogIndex(last > retained ? last - retained : 0), patience: configuration.snapshotPatience, at: now)
+      caughtUp: max(LogIndex(last > retained ? last - retained : 0), beyondBytes),
+      patience: configuration.snapshotPatience, at: now)
   }
 }

@@ -27,6 +27,7 @@ extension Replicas {
     nextTransfer += 1
     let entry = SnapshotSending.Peer(replica: peer, transfer: transfer, lastProgress: now)
     groups[slot].holds.begin(peer, after: groups[slot].sending?.from ?? groups[slot].applied, at: now)
+    groups[slot].raft.snapshotReceiver = groups[slot].holds.activeReceiver
     if groups[slot].sending == nil {
       let name = "snapshot-\(groups[slot].keyspace)-\(transfer).db"
       groups[slot].sending = SnapshotSending(name: name, description: nil, peers: [entry], from: groups[slot].applied)
@@ -138,7 +139,7 @@ extension Replicas {
       effects.append(.state(.remove(name: sending.name)))
     }
     // Whoever takes none of it, for want of room, would hold the log for ever, and one copy after the other be made for it.
-    if installed == nil, peer.received == 0 { groups[slot].holds.note(peer.replica, takes: false) }
+    if installed == nil, peer.received == 0 { groups[slot].holds.noteIgnored(by: peer.replica) }
     if let installed, let node = node(slot, peer.replica) {
       effects.append(.note(.snapshotSent(groups[slot].group, to: node, installed)))
     }
@@ -167,7 +168,7 @@ extension Replicas {
       let bytes = groups[slot].sending?.description?.bytes ?? 0
       guard offset <= bytes, var peer = groups[slot].sending?.peers[position] else { return }
       peer.received = offset
-      if offset > 0 { groups[slot].holds.note(frame.from, takes: true) }
+      if offset > 0, let from = groups[slot].sending?.from { groups[slot].holds.noteReceipt(by: frame.from, after: from, at: now) }
       // What was under way when nothing more was heard may never have come. But to ask a slow disk again makes it slower.
       peer.next = peer.offeredAgain == nil || peer.chunksBeingRead > 0 ? max(peer.next, offset) : offset
       peer.offeredAgain = nil

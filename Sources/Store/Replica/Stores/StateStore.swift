@@ -154,6 +154,7 @@ extension StateReader {
 
 extension NodeStore {
   public func stopVerifying() {}
+  public var snapshotProgress: [String: Double] { [:] }
   public func freeRemovedSpace() -> Bool { false }
   /// For stores that keep nothing.
   public func releaseLogSpace() throws(StorageError) -> Bool { false }
@@ -196,6 +197,8 @@ public protocol NodeStore: AnyObject {
   func verifySnapshot(_ name: String, _ description: SnapshotDescription) throws(StorageError)
   /// Breaks such a check off, and all later ones, from any thread: it may take minutes, and the node is to stop.
   func stopVerifying()
+  /// The fraction done of each snapshot file that is being copied or verified, by name. Any thread may read it.
+  var snapshotProgress: [String: Double] { get }
   /// Removes a file that is not in force; missing is fine.
   func remove(_ name: String) throws(StorageError)
   /// Gives a slice of the space of removed files back to the file system. Returns whether more is left.

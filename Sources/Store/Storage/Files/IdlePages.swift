@@ -6,7 +6,7 @@ internal import QuartetSQLite
 ///
 /// SQLite need not write them, so a file that grew by a checkpoint that was interrupted may have anything there.
 struct IdlePages {
-  private static let lockPage = UInt32(0x4000_0000 / PageSeal.pageBytes) + 1
+  static let lockPage = UInt32(0x4000_0000 / PageSeal.pageBytes) + 1
   /// In the header of a database.
   private static let sizeOffset = 28
   private static let firstTrunkOffset = 32

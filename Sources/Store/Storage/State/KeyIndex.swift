@@ -93,6 +93,7 @@ final class KeyIndex {
   }
 
   let form: MigrationState
+  private let connection: Connection
   private let earlierEntry: Statement
   private let everything: OrderedScan
   private let reads: LiveIndexStatements?
@@ -100,6 +101,7 @@ final class KeyIndex {
   private let history: (links: WriteStatements, past: WriteStatements)?
 
   init(_ connection: Connection, isWritable: Bool) throws(SQLiteError) {
+    self.connection = connection
     let isLive = try StateFile.hasLiveIndex(connection)
     let isFilling = try MetaTable(connection).get(StateFile.Meta.indexed.rawValue) != nil
     form = isLive ? .live : isFilling ? .filling : .allVersions
@@ -166,6 +168,11 @@ final class KeyIndex {
     if let replaced = try replaced(by: id) { return replaced }
     return try row(earlierEntry, key, RowID(rawValue: id.rawValue &- 1))
   }
+
+  func isInPast(_ key: Key, _ id: RowID) throws(SQLiteError) -> Bool { try row(earlierEntry, key, id) == id }
+
+  /// Whether a new row gets an entry in `past`. Tombstones have version 0, so they all do.
+  static func belongsInPast(version: UInt64) -> Bool { version % versionsPerEntry == 0 }
 
   // MARK: Ranges
 
@@ -236,13 +243,18 @@ final class KeyIndex {
   func add(_ row: StateRow, replacing replaced: RowHead?) throws(SQLiteError) {
     let id = row.id
     try setNewest(row.key, id)
-    guard let (links, past) = history else { return }
+    guard let links = history?.links else { return }
     if let replaced {
       try links.add.bind(1, id.rawValue)
       try links.add.bind(2, RowID(replaced.modRevision, ordinal: replaced.ordinal, isDeletion: false).rawValue)
       try links.add.run()
     }
-    if id.isDeletion || row.version % Self.versionsPerEntry == 0 { try run(past.add, row.key, id) }
+    try addToPastIfNeeded(row.key, id, version: row.version)
+  }
+
+  func addToPastIfNeeded(_ key: Key, _ id: RowID, version: UInt64) throws(SQLiteError) {
+    guard let past = history?.past, Self.belongsInPast(version: version) else { return }
+    try run(past.add, key, id)
   }
 
   /// Removes the link from row `id` to its predecessor. Call this once the key's earlier rows have been deleted.
@@ -252,10 +264,11 @@ final class KeyIndex {
     try links.remove.run()
   }
 
-  /// Removes a superseded row or a tombstone from the index.
-  func remove(_ key: Key, _ id: RowID) throws(SQLiteError) {
-    guard let past = history?.past else { return }
+  /// Removes a superseded row or a tombstone from the index. Returns whether it had an entry in `past`.
+  func remove(_ key: Key, _ id: RowID) throws(SQLiteError) -> Bool {
+    guard let past = history?.past else { return false }
     try unlink(id)
     try run(past.remove, key, id)
+    return connection.changes > 0
   }
 }

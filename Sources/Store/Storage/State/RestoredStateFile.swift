@@ -8,8 +8,7 @@ import QuartetWire
 /// Builds a state file from the rows of a backup, from which a new cluster can be bootstrapped.
 package final class RestoredStateFile {
   private static let prefix = "restored-"
-  /// SQLite's cache size, which bounds a restore's memory use. The index is filled row by row, because building it
-  /// afterwards would sort it in memory.
+  /// The size of SQLite's cache and of its sort buffer, which bound a restore's memory use.
   private static let cacheBytes = 24 << 20
 
   /// The name under which a node finds the file in its data directory.
@@ -20,7 +19,10 @@ package final class RestoredStateFile {
   private var tables: (connection: Connection, rows: RowTable, requests: RequestTable)?
   private var last = RowID(rawValue: 0)
   private var content = Checksum(seed: 0)
-  /// The state's header. Adding rows updates its counts and hash. The caller sets the other fields before
+  /// The rows that wait for ``buildIndex(hashingAt:progress:)``, and the steps that it will take.
+  private var unindexed: (rows: Int, steps: Int) = (0, 0)
+  package private(set) var isIndexed: Bool = false
+  /// The state's header. Its counts and hash are valid once the index is built. The caller sets the other fields before
   /// ``finish(floor:)``.
   package var header = StateHeader(
     applied: 1, appliedTerm: 1, base: 0, logTime: .zero, compacted: .zero, chainHead: .zero, setHash: .zero,
@@ -31,13 +33,19 @@ package final class RestoredStateFile {
     path = "\(directory)/\(Self.name(keyspace))"
     self.files = files
     let vfs = try VFS.sealing(files)
+    vfs.keepTemporaryFiles(in: directory)
     try StateFile.create(path: path, header: header, files: files, vfs: vfs)
     let connection = try StateFile.connect(path, files: files, vfs: vfs, mode: .readWrite, cacheBytes: Self.cacheBytes)
     tables = try StateFile.preparing { () throws(SQLiteError) in
       // No journal is needed, because the file is not used until it is complete and synced.
       try connection.execute("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF")
+      try connection.execute("PRAGMA temp_store = FILE; PRAGMA temp.journal_mode = OFF")
+      let rows = try RowTable(connection, isWritable: true)
+      try IndexConversion.advance(rows, try MetaTable(connection), entries: 1)
+      // A read-only index ignores new rows.
+      rows.index = try KeyIndex(connection, isWritable: false)
       try connection.begin()
-      return (connection, try RowTable(connection, isWritable: true), try RequestTable(connection, isWritable: true))
+      return (connection, rows, try RequestTable(connection, isWritable: true))
     }
   }
 
@@ -60,9 +68,14 @@ package final class RestoredStateFile {
     content.update(row)
     if row.value?.isEncrypted == true { header.featureLevel = Value.levelOfEncryption }
     let replaced = try writing { (_, rows, _) throws(SQLiteError) in
-      let replaced = row.version == 1 ? nil : try rows.head(row.key)
+      let replaced = row.version == 1 || !isIndexed ? nil : try rows.head(row.key)
       try rows.insert(row, try row.stamp.map(rows.stamps.pack), replacing: replaced)
       return replaced
+    }
+    guard isIndexed else {
+      unindexed.rows += 1
+      unindexed.steps += row.version == 1 ? 2 : 3
+      return
     }
     let effect: StateEffect? =
       row.value.map {
@@ -73,8 +86,32 @@ package final class RestoredStateFile {
     if let effect { header.absorb([effect], revision: row.revision) }
   }
 
+  /// Indexes the rows so far, and returns the set hash at each of the ascending `revisions`. Later rows are indexed as
+  /// they are added.
+  package func buildIndex(
+    hashingAt revisions: [Revision], progress: @escaping (_ rowsDone: Int, _ total: Int) -> Void
+  ) throws(StorageError) -> [Digest] {
+    var builder = KeyIndexBuilder(hashingAt: revisions)
+    var steps: Int = 0
+    try writing { (connection, rows, _) throws(SQLiteError) in
+      rows.index = try KeyIndex(connection, isWritable: true)
+      try builder.build(rows) { [unindexed] in
+        steps += 1
+        guard steps % 4_096 == 0 else { return }
+        progress(Int(Double(steps) / Double(unindexed.steps) * Double(unindexed.rows)), unindexed.rows)
+      }
+    }
+    isIndexed = true
+    var hashes: [Digest] = builder.setHashes
+    header.setHash = hashes.removeLast()
+    header.liveKeys = builder.liveKeys
+    header.liveBytes = builder.liveBytes
+    return hashes
+  }
+
   package func head(_ key: Key) throws(StorageError) -> RowHead? {
-    try writing { (_, rows, _) throws(SQLiteError) in try rows.head(key) }
+    precondition(isIndexed, "a restored state is read before it was indexed")
+    return try writing { (_, rows, _) throws(SQLiteError) in try rows.head(key) }
   }
 
   /// Adds an idempotency key with its stored result. These must be added in revision order.
@@ -92,6 +129,7 @@ package final class RestoredStateFile {
   /// - Parameter floor: compaction had removed rows up to this revision, so later backups must not claim to cover that
   ///   history.
   package func finish(floor: Revision) throws(StorageError) {
+    precondition(isIndexed, "a restored state is finished before it was indexed")
     let connection = try writing { (connection, _, _) throws(SQLiteError) in
       let count = try connection.prepare("SELECT count(*) FROM requests")
       header.remembered = try count.step() ? UInt64(count.int64(0)) : 0

@@ -32,6 +32,8 @@ package struct RowID: Hashable, Comparable, Sendable {
     rawValue = Int64(revision) << Self.revisionShift | (1 << Self.revisionShift - 1)
   }
 
+  /// Before every row.
+  static let first = RowID(rawValue: .min)
   /// After every row.
   package static let last = RowID(rawValue: .max)
 

@@ -23,11 +23,9 @@ final class RowTable {
   }
 
   /// SQLite gives a text's bytes as gladly as a blob's, so a flipped bit of a column's type would not show otherwise.
-  private static let hasRightTypes = """
-    (typeof(created) = 'integer' AND typeof(version) = 'integer' AND typeof(size) = 'integer'
-      AND typeof(form) = 'integer' AND typeof(digest) = 'blob' AND typeof(seal) = 'integer' AND typeof(key) = 'blob'
-      AND typeof(value) = 'blob')
-    """
+  private static func hasRightTypes(_ row: Statement) -> Bool {
+    (1...4).allSatisfy(row.isInteger) && row.isBlob(5) && row.isInteger(6) && row.isBlob(7) && row.isBlob(8)
+  }
 
   /// - Parameter isWritable: also prepares what changes rows.
   init(_ connection: Connection, isWritable: Bool) throws(SQLiteError) {
@@ -38,8 +36,7 @@ final class RowTable {
     keyOf = try connection.prepare("SELECT key, length(value) FROM rows WHERE id = ?1")
     headAt = try connection.prepare("SELECT id, created, version, size, digest FROM rows WHERE id = ?1")
     idsFrom = try connection.prepare("SELECT id, key FROM rows WHERE id > ?1 AND id <= ?2 ORDER BY id LIMIT ?3")
-    rowsFrom = try connection.prepare(
-      "SELECT \(Self.columns), \(Self.hasRightTypes) FROM rows WHERE id > ?1 ORDER BY id LIMIT ?2")
+    rowsFrom = try connection.prepare("SELECT \(Self.columns) FROM rows WHERE id > ?1 ORDER BY id LIMIT ?2")
     guard isWritable else {
       (insertion, deletion) = (nil, nil)
       return
@@ -62,7 +59,7 @@ final class RowTable {
   }
 
   /// From columns id, created, version, size, digest; nil for a deletion.
-  private static func head(_ statement: Statement) throws(SQLiteError) -> RowHead? {
+  static func head(_ statement: Statement) throws(SQLiteError) -> RowHead? {
     let id = RowID(rawValue: statement.int64(0))
     if id.isDeletion { return nil }
     guard let size = UInt32(exactly: statement.int64(3)) else { throw .damaged }
@@ -198,13 +195,12 @@ final class RowTable {
     defer { rowsFrom.reset() }
     while try rowsFrom.step() {
       let id = RowID(rawValue: rowsFrom.int64(0))
-      let key = Key(rowsFrom.bytes(7))
       let row: StateRow?
-      do throws(SQLiteError) { row = rowsFrom.int64(9) == 1 ? try self.row(rowsFrom) : nil } catch {
+      do throws(SQLiteError) { row = Self.hasRightTypes(rowsFrom) ? try self.row(rowsFrom) : nil } catch {
         guard error == .damaged else { throw error }
         row = nil
       }
-      guard try body(id, key, row) else { return }
+      guard try body(id, row?.key ?? Key(rowsFrom.bytes(7)), row) else { return }
     }
   }
 
@@ -243,16 +239,22 @@ final class RowTable {
 
   /// Deletes the rows of `key` below `id`, and the row `id` itself when it is a deletion.
   /// - Returns: the bytes of their values.
-  func sweep(_ key: Key, _ id: RowID) throws(SQLiteError) -> Int {
+  func sweep(_ key: Key, _ id: RowID, into deleted: inout [CompactedRow]) throws(SQLiteError) -> Int {
     guard let deletion else { preconditionFailure("a sweep of a table opened for reading") }
     var next = id.isDeletion ? id : try index.previous(key, before: id)
     var bytes: Int = 0
+    var successor: RowID = id
     while let gone = next {
       // A link that leads astray must not cost another key its row.
       guard let row = try keyAndSize(of: gone), row.key == key else { throw .damaged }
       bytes += row.valueBytes
       next = try index.previous(key, before: gone)
-      try index.remove(key, gone)
+      let wasInPast: Bool = try index.remove(key, gone)
+      deleted.append(
+        CompactedRow(
+          key: key, id: gone, head: gone.isDeletion ? nil : try head(gone), wasInPast: wasInPast, successor: successor,
+          sweptAt: id))
+      successor = gone
       try deletion.bind(1, gone.rawValue)
       try deletion.run()
     }

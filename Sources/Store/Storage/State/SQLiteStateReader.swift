@@ -31,6 +31,7 @@ final class SQLiteStateReader: StateReader {
   private var tables: ReadTables
   /// A reader must not keep a closed state's connection open.
   private weak var writer: StateWriter?
+  private let scans: TableScanRegistry
   private var isSharing = false
   /// It is set while a read transaction is open on the own connection.
   private var openHeader: StateHeader?
@@ -50,6 +51,7 @@ final class SQLiteStateReader: StateReader {
     }
     tables = own
     self.writer = writer
+    scans = writer?.scans ?? TableScanRegistry()
     self.interrupts = interrupts
     number = interrupts.add(connection.interrupt)
   }
@@ -377,6 +379,7 @@ final class SQLiteStateReader: StateReader {
   func digest(_ query: DigestQuery) throws(ReadError) -> DigestResult {
     let scrub = StateScrub(connection, rows: rows)
     do throws(ReadError) {
+      if case .tableScan(let number, _) = ScrubCursor(query.range.start) { return try scanTables(number, query) }
       return try slice("a digest", .committed, asOf: query.revision) { (header) throws(SQLiteError) in
         try scrub.slice(query, revision: query.revision > .zero ? query.revision : header.revision)
       }
@@ -385,5 +388,28 @@ final class SQLiteStateReader: StateReader {
       guard case .storage(.corrupt(let what)) = error else { throw error }
       return DigestResult(setHash: .zero, rows: 0, next: nil, members: [], damaged: [], error: "corruption found: \(what)")
     }
+  }
+
+  private func scanTables(_ requested: Int64, _ query: DigestQuery) throws(ReadError) -> DigestResult {
+    guard let (number, saved) = scans.beginSlice(of: requested, at: query.revision) else {
+      throw .storage(.locked(holder: nil))
+    }
+    let scan: TableScan
+    do throws(ReadError) {
+      // Once a scan has begun, it survives the compaction of its revision.
+      scan = try slice("a table scan", saved == nil ? .committed : .historical, asOf: saved == nil ? query.revision : .zero) {
+        (header) throws(SQLiteError) in
+        let revision: Revision = query.revision > .zero ? query.revision : header.revision
+        var scan = if let saved { saved } else { try TableScan(of: rows, at: revision) }
+        scan.adjust(for: scans.deletedRows, through: try meta.swept())
+        try scan.advance(rows, header, limit: query.limit)
+        return scan
+      }
+    } catch {
+      _ = scans.endSlice(of: number, with: saved)
+      throw error
+    }
+    guard scans.endSlice(of: number, with: scan) else { throw .storage(.locked(holder: nil)) }
+    return scan.result(number: number)
   }
 }

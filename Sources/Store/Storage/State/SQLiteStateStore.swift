@@ -54,6 +54,7 @@ public final class SQLiteStateStore: StateStore {
   /// It stands for the header once the store is closed.
   private var lastHeader: StateHeader
   private var heldMark: HeldMarkFile
+  var snapshotGauge: SnapshotGauge?
 
   public var header: StateHeader { open?.header ?? lastHeader }
 
@@ -227,11 +228,13 @@ public final class SQLiteStateStore: StateStore {
   /// are looked at in the order of their changes, once in their life, so the work follows what was written, not what is
   /// kept.
   private static func sweep(_ tables: StateWriter, through bound: RowID) throws(SQLiteError) {
-    let found = try tables.rows.changes(
-      after: try tables.meta.swept(), through: bound, limit: sweptRowsPerSlice)
+    let start: RowID = try tables.meta.swept()
+    let found = try tables.rows.changes(after: start, through: bound, limit: sweptRowsPerSlice)
+    var deleted: [CompactedRow] = []
+    defer { tables.scans.announce(deleted, after: start) }
     var budget: SweepBudget = SweepBudget(rows: sweptRowsPerSlice)
     for (id, key) in found {
-      budget.spend(rowOf: try tables.rows.sweep(key, id))
+      budget.spend(rowOf: try tables.rows.sweep(key, id, into: &deleted))
       if budget.isSpent { return try tables.meta.setSwept(id) }
     }
     try tables.meta.setSwept(bound)
@@ -277,8 +280,12 @@ public final class SQLiteStateStore: StateStore {
         abandonSnapshot()
         snapshot = try StateSnapshotCopy(
           from: tables.connection, name: name, path: parentDirectory(of: path) + "/" + name, files: files, vfs: vfs)
+        snapshotGauge?.begin(name)
       }
-      guard let finished = try snapshot?.step(current: header) else { return nil }
+      guard let finished = try snapshot?.step(current: header) else {
+        snapshotGauge?.update(name, done: snapshot?.fractionDone ?? 0)
+        return nil
+      }
       snapshot = nil
       return finished
     } catch {

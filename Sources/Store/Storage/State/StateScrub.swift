@@ -4,7 +4,7 @@ internal import QuartetSQLite
 internal import QuartetWire
 
 /// Looks at a state file's content slice by slice: the set hash of live rows as of a revision, and whether every row is
-/// what was written.
+/// what was written. Its lookups read a large file at random, so whole states are checked by a ``TableScan`` first.
 ///
 /// A pass over all keys has two parts. First the index on keys, entry by entry: it must be in order and lead to the
 /// rows that it names; of each key the row in force is read whole and enters the set hash. Then, where the range has no
@@ -26,7 +26,7 @@ struct StateScrub {
 
   /// One slice.
   private struct Work {
-    var result = DigestResult(setHash: .zero, rows: 0, next: nil, members: [], damaged: [], error: "")
+    var result = DigestResult.empty
     var rowsLeft: Int
     var bytesLeft = SQLiteStateReader.Slice.bytesMax
     let liveMax: UInt64
@@ -75,6 +75,7 @@ struct StateScrub {
           return .key(next)
         }
         cursor = query.range.end == nil ? .rows(after: -1) : nil
+      case .tableScan: preconditionFailure("a table scan's cursor was given to the check by key")
       case .rows(let position):
         cursor = try table(after: RowID(rawValue: position), &work) ?? .results(session: -1, sequence: -1)
       case .results(let session, let sequence):

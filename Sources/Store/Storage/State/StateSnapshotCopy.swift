@@ -21,6 +21,13 @@ struct StateSnapshotCopy {
   private var file: (any File)?
   private var hasher = SHA256()
   private var hashed: Int64 = 0
+  private var pagesCopied: Int = 0
+
+  /// Copying and hashing count as half each.
+  var fractionDone: Double {
+    if let backup { return 0.5 * Double(pagesCopied) / Double(max(backup.pages.total, 1)) }
+    return 0.5 + 0.5 * Double(hashed / StateFile.pageBytes) / Double(max(pagesCopied, 1))
+  }
 
   init(
     from source: Connection, name: String, path: String, files: any Files, vfs: VFS
@@ -49,7 +56,9 @@ struct StateSnapshotCopy {
   /// - Parameter current: the header of the state as it is now.
   mutating func step(current: StateHeader) throws(StorageError) -> StateSnapshot? {
     if let header { return try hash(header) }
-    guard try copy() else { return nil }
+    let isCopied: Bool = try copy()
+    pagesCopied = backup?.pages.copied ?? 0
+    guard isCopied else { return nil }
     header = current
     self.backup = nil
     target?.close()

@@ -26,6 +26,8 @@ final class StateWriter {
     case long
     /// A read that verifies the file on disk first commits the pending batches, and fails if it cannot.
     case committed
+    /// A read of a revision that is known to be committed ignores the pending batches.
+    case historical
   }
 
   let connection: Connection
@@ -33,6 +35,7 @@ final class StateWriter {
   let rows: RowTable
   let sessions: SessionTable
   let requests: RequestTable
+  let scans: TableScanRegistry = TableScanRegistry()
   var heads: HeadCache = HeadCache()
   var frames: DurableFrames
   /// The header after the last applied batch, whether or not that batch is committed.
@@ -164,6 +167,7 @@ final class StateWriter {
   func read<Result>(
     _ what: StaticText, _ reach: Reach, _ body: (ReadTables, StateHeader) throws(SQLiteError) -> Result
   ) throws(StorageError) -> Result? {
+    guard reach != .historical else { return nil }
     switch turns.enterAsReader() {
     case .notNeeded: return nil
     case .overdue: throw .locked(holder: nil)

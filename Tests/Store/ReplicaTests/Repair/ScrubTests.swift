@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetModel
+import QuartetWire
 import Testing
 
 @testable import QuartetReplica
@@ -20,7 +21,7 @@ struct ScrubTests {
   func sums() {
     var scrub = Scrub()
     let (revision, start) = scrub.begin(1, header(keys: 3), at: now)
-    #expect(revision == Revision(15) && start == Key([]))
+    #expect(revision == Revision(15) && ScrubCursor(start) == .newTableScan)
     #expect(!scrub.isDue(at: now + .seconds(100)))
     #expect(scrub.took((Digest(1, 0, 0, 0), 2, Key([7])), pause: pause, at: now) == .well)
     let (again, next) = scrub.begin(2, header(keys: 9), at: now)
@@ -47,6 +48,16 @@ struct ScrubTests {
     let (revision, next) = scrub.begin(3, later, at: now)
     #expect(revision == Revision(25) && next == Key([3]))
     #expect(scrub.took((.zero, 0, nil), pause: pause, at: now) == .well)
+  }
+
+  @Test("A pass that starts again by key is a mismatch, unless the file was never scanned", arguments: [0, 1])
+  func mismatch(scannedSlices: Int) {
+    var scrub = Scrub()
+    for next in Array(repeating: ScrubCursor.newTableScan.key, count: scannedSlices) + [Key([]), Key([7])] {
+      _ = scrub.begin(1, header(keys: 3), at: now)
+      #expect(scrub.took((.zero, 0, next), pause: pause, at: now) == .well)
+    }
+    #expect(scrub.pass?.isLocatingMismatch == (scannedSlices > 0))
   }
 
   @Test("A slow slice earns a longer rest, within bounds", arguments: [(5, 1), (200, 10), (60_000, 30), (7 * 3_600_000, 1)])

@@ -29,7 +29,7 @@ struct SnapshotHoldTests {
   }
 
   private func leader() throws -> Bench {
-    let bench = try Bench()
+    let bench = try Bench(lowSpaceBytes: 1_000)
     bench.replicas.configuration.retainedEntries = 64
     bench.replicas.configuration.snapshotPatience = .seconds(3)
     bench.elect()
@@ -75,6 +75,123 @@ struct SnapshotHoldTests {
       for _ in 0..<8 { write(bench, 100) }
     }
     #expect(bench.replicas.groups[0].raft.firstIndex > first + 2_000)
+  }
+
+  private func sendSnapshot(_ bench: Bench) throws -> (transfer: UInt64, index: LogIndex) {
+    bench.call { replicas, now, effects in replicas.snapshotNeeded(0, ReplicaID(2), at: now, into: &effects) }
+    for _ in 0..<1_000 where bench.replicas.groups[0].sending?.description == nil { bench.housekeep() }
+    let sending = try #require(bench.replicas.groups[0].sending)
+    return (sending.peers[0].transfer, try #require(sending.index))
+  }
+
+  @Test("The log stays for a follower that lacks few entries but many bytes")
+  func heldByBytes() throws {
+    let bench = try leader()
+    bench.replicas.configuration.retainedEntries = 1_000_000
+    bench.replicas.configuration.retainedBytes = 20_000
+    let (transfer, index) = try sendSnapshot(bench)
+    write(bench, 500)
+    bench.receive(from: 2, transfer: transfer, .installed(index))
+    write(bench, 500)
+    #expect(bench.replicas.groups[0].raft.firstIndex <= index + 1)
+  }
+
+  @Test("A leader without room for the log stops the transfer, and says so until the follower has caught up")
+  func noRoomForLog() throws {
+    let bench = try leader()
+    let (_, index) = try sendSnapshot(bench)
+    bench.feed(.disk(DiskReport(fsyncAge: .zero, isFull: false, free: 999)))
+    write(bench, 10)
+    #expect(bench.replicas.groups[0].sending != nil && bench.replicas.abandonedCatchUps.isEmpty)
+    write(bench, 300)
+    #expect(bench.replicas.groups[0].sending == nil && bench.replicas.groups[0].raft.firstIndex > index + 200)
+    write(bench, 10)
+    #expect(bench.replicas.abandonedCatchUps.map(\.node) == [Bench.nodes[1]])
+    acknowledge(bench, from: 2)
+    write(bench, 1)
+    #expect(bench.replicas.abandonedCatchUps.isEmpty)
+  }
+
+  @Test("The log stays for a follower that ignored one snapshot and accepts the next, however long that took to copy")
+  func heldOnRetry() throws {
+    let bench = try leader()
+    bench.receive(from: 2, transfer: try sendSnapshot(bench).transfer, .failed)
+    bench.call { replicas, now, effects in replicas.snapshotNeeded(0, ReplicaID(2), at: now, into: &effects) }
+    for _ in 0..<10 { write(bench, 10) }
+    for _ in 0..<1_000 where bench.replicas.groups[0].sending?.description == nil { bench.housekeep() }
+    let sending = try #require(bench.replicas.groups[0].sending)
+    let index = try #require(sending.index)
+    bench.receive(from: 2, transfer: sending.peers[0].transfer, .received(offset: 1))
+    bench.receive(from: 2, transfer: sending.peers[0].transfer, .installed(index))
+    write(bench, 300)
+    #expect(bench.replicas.groups[0].raft.firstIndex <= index + 1)
+  }
+
+  enum Ending: CaseIterable { case caughtUp, silence, failures, command }
+
+  @Test("Leadership returns to its nation only when the snapshot's receiver needs nothing more", arguments: Ending.allCases)
+  func leadershipStays(ending: Ending) throws {
+    let bench = try Bench(nations: [.wales, .wales, .england])
+    bench.replicas.configuration.retainedEntries = 64
+    bench.replicas.configuration.snapshotPatience = .seconds(3)
+    bench.elect()
+    write(bench, 300)
+    let (transfer, index) = try sendSnapshot(bench)
+    write(bench, 300)
+    func moves(within seconds: Int, eachTick: (UInt64) -> Void = { _ in }) -> Bool {
+      (0..<UInt64(seconds * 10)).contains { tick in
+        eachTick(tick)
+        acknowledge(bench, from: 3)
+        bench.wait(.milliseconds(100))
+        return bench.replicas.groups[0].raft.transferTarget == ReplicaID(3)
+      }
+    }
+    let bytes = try #require(bench.replicas.groups[0].sending?.description?.bytes)
+    #expect(!moves(within: 15) { _ in bench.receive(from: 2, transfer: transfer, .received(offset: bytes)) })
+    #expect(bench.replicas.groupStatus(at: bench.now)[0].notHome.hasSuffix("has caught up from its snapshot"))
+    switch ending {
+    case .caughtUp:
+      bench.receive(from: 2, transfer: transfer, .installed(index))
+      #expect(!moves(within: 5) { acknowledge(bench, from: 2, index + $0) })
+      acknowledge(bench, from: 2)
+    case .silence: break
+    case .failures:
+      var current = transfer
+      for _ in 0..<3 {
+        bench.receive(from: 2, transfer: current, .failed)
+        current = try sendSnapshot(bench).transfer
+        bench.receive(from: 2, transfer: current, .received(offset: 1))
+      }
+    case .command:
+      bench.feed(.client(ClientToken(connection: 1, number: 2), .transfer(keyspace: "england", to: Bench.nodes[2].name)))
+    }
+    #expect(moves(within: ending == .silence ? 8 : 1))
+  }
+
+  @Test("Sender and receiver report the phase of a snapshot, and the time left")
+  func progress() throws {
+    func status(_ bench: Bench, _ file: String?, _ done: Double) -> [String] {
+      var report = DiskReport(fsyncAge: .zero, isFull: false)
+      report.snapshotProgress[file ?? ""] = done
+      bench.feed(.disk(report))
+      bench.wait(.seconds(1))
+      return bench.replicas.snapshotStatus.map { "\($0.phase) \($0.progress.text)" }
+    }
+    let sender = try leader()
+    sender.call { replicas, now, effects in replicas.snapshotNeeded(0, ReplicaID(2), at: now, into: &effects) }
+    #expect(status(sender, sender.replicas.groups[0].sending?.name, 0.25) == ["preparing 25 %"])
+
+    let receiver = try Bench()
+    let (description, bytes) = try receiver.snapshot(of: receiver.entries(through: 20))
+    receiver.receive(from: 2, transfer: 7, .offer(description))
+    receiver.receive(from: 2, transfer: 7, .chunk(offset: 0, bytes: Array(bytes.prefix((bytes.count + 1) / 2))))
+    #expect(status(receiver, nil, 0) == ["receiving 50 %"])
+    receiver.replicas.groups[0].receiving?.phase = .verifying
+    let file = receiver.replicas.groups[0].receiving?.name
+    #expect(status(receiver, file, 0.5) == ["verifying 50 %"])
+    #expect(status(receiver, file, 0.625) == ["verifying 62 %, about 3.0s left"])
+    receiver.receive(from: 2, transfer: 7, .failed)
+    #expect(status(receiver, file, 0.625) == [])
   }
 
   @Test("Many bytes are cut like many entries")

@@ -40,7 +40,7 @@ struct StateDamageTests {
     defer { store.close() }
     let reader: any StateReader
     do { reader = try store.makeReader() } catch { return .found }
-    let digest = try wholeDigest(reader, revision: .zero)
+    let digest = try wholeDigest(reader, revision: .zero, from: ScrubCursor.newTableScan.key)
     let header = store.header
     if !digest.damaged.isEmpty || !digest.error.isEmpty || digest.setHash != header.setHash
       || digest.rows != header.liveKeys
@@ -116,7 +116,7 @@ struct StateDamageTests {
         setup.files.flipBit(8 * place + looked, of: StateSetup.path)
         try setup.restart()
         let store = try setup.open()
-        let digest = try wholeDigest(store.makeReader(), revision: .zero)
+        let digest = try wholeDigest(store.makeReader(), revision: .zero, from: ScrubCursor.newTableScan.key)
         if digest.damaged.contains(row.key.hash) {
           isFound = true
           if isLive, (try? store.row(row.key)) != nil { missed.append("read at revision \(row.revision)") }

@@ -173,15 +173,16 @@ struct StateWorkload {
     let digest = try wholeDigest(reader, revision: .zero)
     check("set hash from rows", digest.setHash == wanted.header.setHash && digest.rows == wanted.header.liveKeys)
     check("damage: \(digest.damaged.count) \(digest.error)", digest.damaged.isEmpty && digest.error.isEmpty)
+    check("table scan", try wholeDigest(reader, revision: .zero, from: ScrubCursor.newTableScan.key) == digest)
     return found
   }
 }
 
 /// A pass over everything, slice by slice.
 func wholeDigest(
-  _ reader: any StateReader, revision: Revision, limit: Int = 0, perRow: Bool = false
+  _ reader: any StateReader, revision: Revision, limit: Int = 0, perRow: Bool = false, from start: Key = Key([])
 ) throws -> DigestResult {
-  var sum = DigestResult(setHash: .zero, rows: 0, next: Key([]), members: [], damaged: [], error: "")
+  var sum = DigestResult(setHash: .zero, rows: 0, next: start, members: [], damaged: [], error: "")
   while let start = sum.next {
     let slice = try reader.digest(
       DigestQuery(revision: revision, range: KeyRange(start: start, end: nil), limit: limit, perRow: perRow))
