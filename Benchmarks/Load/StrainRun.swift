@@ -225,6 +225,8 @@ struct StrainRun {
 
   private mutating func measureUpkeep() async throws {
     report.options.workload = "calls"
+    try await onItsOwnThread { [cluster] in try cluster.shortenLogs() }
+    try cluster.readAgain()
     let calls = try await CallsDriver(report.options, cluster)
     defer { calls.close() }
     try await cluster.waitUntilSettled(client, keyspaces: calls.keyspaceNames)

@@ -130,6 +130,17 @@ extension QuartetCluster {
     _ = try Children.all.output(line, log: "\(directory)/command.log")
   }
 
+  /// Restarts the nodes with a short Raft log. Otherwise a small keyspace would be replayed from the log, and a
+  /// replacement would measure no snapshot.
+  func shortenLogs() throws {
+    for node in nodes {
+      let path: String = "\(directory)/\(node.name).conf"
+      try System.write(try LocalFiles.text(of: path) + "\n[log]\nretention-bytes = 4MiB\n", to: path)
+      try command("dev", "kill", node.name)
+      try restart(node.name)
+    }
+  }
+
   /// Kills the node, empties its directory, and returns when it votes again.
   fileprivate func replace(_ node: Node) throws {
     guard Glibc.kill(node.pid, SIGKILL) == 0 else { throw Problem("\(node.name) cannot be killed: errno \(errno)") }

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetModel
+import QuartetRights
 import QuartetWire
 import Testing
 
@@ -58,6 +59,17 @@ struct ScrubTests {
       #expect(scrub.took((.zero, 0, next), pause: pause, at: now) == .well)
     }
     #expect(scrub.pass?.isLocatingMismatch == (scannedSlices > 0))
+  }
+
+  @Test("A table scan needs the permission to read every key, although its range is empty")
+  func permission() throws {
+    let leader = try ShareBench()
+    let cursor = ScrubCursor.newTableScan.key
+    let query = DigestQuery(revision: .zero, range: KeyRange(start: cursor, end: cursor), limit: 0, perRow: false)
+    let isRefused = try [ShareBench.booking, ShareBench.administrator].map { caller in
+      try #require(leader.reply(to: leader.send(.digest(keyspace: "england", query), by: caller))).failure != nil
+    }
+    #expect(isRefused == [true, false])
   }
 
   @Test("A slow slice earns a longer rest, within bounds", arguments: [(5, 1), (200, 10), (60_000, 30), (7 * 3_600_000, 1)])
