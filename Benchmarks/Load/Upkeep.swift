@@ -68,7 +68,12 @@ struct Upkeep {
   }
 
   private mutating func addReadLimit(_ name: String, _ bytes: [Int64], limit: Double) {
-    limits.append(.init(name, "times its state file", measured: Double(bytes.max() ?? 0) / stateBytes, limit: limit))
+    let factor: Double = Double(bytes.max() ?? 0) / stateBytes
+    guard factor >= 0.9 else {
+      return System.say(
+        "\(name) were not measured: the file stayed cached, or the kernel counts no reads. Try more --keys")
+    }
+    limits.append(.init(name, "times its state file", measured: factor, limit: limit))
   }
 
   /// Also records the longest wait of a client that writes throughout.

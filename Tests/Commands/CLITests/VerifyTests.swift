@@ -185,6 +185,14 @@ private final class ScanningSource: DigestSource {
     #expect(report.json["silent_keyspaces"] == ["northern-ireland"])
   }
 
+  @Test("Nodes that were compared only with each other are not readmitted")
+  func readmissionNeedsMajority() async {
+    var nodes = sources()
+    for position in 2..<5 { nodes[position].failsFrom = 0 }
+    for position in 2..<5 { nodes[position].slice = 3 }
+    #expect(!VerifyReport(keyspaces: [await compare(nodes)]).isEqualEverywhere("node-1"))
+  }
+
   @Test("An empty keyspace is verified too")
   func empty() async {
     let report = await compare(sources().map { FakeSource(name: $0.name, rows: []) })

@@ -19,9 +19,14 @@ package struct VerifyReport: Sendable {
 
   package var nodes: [DigestComparison.NodeReport] { keyspaces.flatMap(\.nodes) }
 
-  /// Whether a node was compared in every keyspace, and nothing was wrong with it.
+  /// Whether a node has the same rows as a majority in every keyspace, and nothing was wrong with it. Without a
+  /// majority, the nodes of one supplier might agree only with each other.
   func isEqualEverywhere(_ node: String) -> Bool {
-    silent.isEmpty && keyspaces.allSatisfy { $0.nodes.contains { $0.name == node && $0.isVerified && !$0.isWrong } }
+    silent.isEmpty
+      && keyspaces.allSatisfy { keyspace in
+        let equal: [String] = keyspace.nodes.filter { $0.isVerified && !$0.isWrong }.map(\.name)
+        return equal.contains(node) && 2 * equal.count > keyspace.nodes.count
+      }
   }
 
   /// Compares the replicas of all members.

@@ -22,7 +22,8 @@ extension Replicas {
     let job = nextJob
     nextJob += 1
     let (revision, start) = groups[slot].scrub.begin(job, groups[slot].header, at: now)
-    let query = DigestQuery(from: start, at: revision)
+    var query = DigestQuery(from: start, at: revision)
+    if !ScrubCursor(start).isTableScan { query.limit = Scrub.rowsPerSlice }
     effects.append(.read(ReadJob(id: job, group: groups[slot].group, work: .digest(query))))
   }
 
@@ -50,6 +51,11 @@ extension Replicas {
   ) {
     leaveService(slot, "its state file is corrupt: \(what)", isLogWhole: true, at: now, into: &effects)
   }
+}
+
+extension Scrub {
+  /// Live rows of one slice by key: a few tens of milliseconds of a reader's time.
+  static let rowsPerSlice = 2_000
 }
 
 extension DigestResult {

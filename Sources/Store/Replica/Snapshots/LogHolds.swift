@@ -24,7 +24,9 @@ struct LogHolds: Sendable {
 
   var isEmpty: Bool { holds.isEmpty && abandoned.isEmpty }
   /// A follower that is being sent a snapshot or catches up from one, unless its snapshots keep failing.
-  var activeReceiver: ReplicaID? { holds.first { !$0.isFruitless && $0.attempts <= Self.attemptsMax }?.replica }
+  var activeReceiver: ReplicaID? {
+    holds.first { !$0.isFruitless && $0.attempts <= Self.attemptsMax && !abandoned.contains($0.replica) }?.replica
+  }
   /// The log may be cut through here; nil when nobody minds.
   var cutMax: LogIndex? { holds.map(\.after).min() }
 
@@ -76,10 +78,14 @@ struct LogHolds: Sendable {
     for place in holds.indices where holds[place].replica == replica { holds[place].isFruitless = true }
   }
 
-  /// Ends the holds of the followers that need an entry through `index`, and returns those followers.
-  /// - Parameter reach: how far a follower gets without this log.
-  mutating func abandon(through index: LogIndex, reach: (ReplicaID) -> LogIndex) -> [ReplicaID] {
-    let followers: [ReplicaID] = holds.filter { max($0.after, reach($0.replica)) < index }.map(\.replica)
+  /// Ends the holds of the followers that need an entry which has been cut, and returns those followers.
+  /// - Parameter reach: how far a follower gets without this log, or nil if that is not known yet.
+  mutating func abandon(cutThrough index: LogIndex, reach: (ReplicaID) -> LogIndex?) -> [ReplicaID] {
+    var followers: [ReplicaID] = []
+    for place in holds.indices where holds[place].after < index {
+      guard let reach = reach(holds[place].replica) else { continue }
+      if reach < index { followers.append(holds[place].replica) } else { holds[place].after = index }
+    }
     holds.removeAll { followers.contains($0.replica) }
     abandoned += followers.filter { !abandoned.contains($0) }
     return followers

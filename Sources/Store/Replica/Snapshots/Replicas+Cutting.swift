@@ -6,6 +6,7 @@ import QuartetRaft
 extension Replicas {
   mutating func cutLog(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
     reviewHolds(slot, at: now)
+    abandonCatchUps(slot, at: now, into: &effects)
     groups[slot].raft.snapshotReceiver = groups[slot].holds.activeReceiver
     guard !groups[slot].isCutting, !groups[slot].isInstalling else { return }
     // A voter that is away can decide a dispute only if it catches up from the log.
@@ -29,19 +30,18 @@ extension Replicas {
     else { return }
     groups[slot].isCutting = true
     operations.append(.cut(groups[slot].group, through: through))
-    if isLowOnSpace { abandonCatchUps(slot, through: through, at: now, into: &effects) }
   }
 
   /// On a low disk the log is cut despite its holds, or a slow follower would fill the disk. A snapshot that ends before
   /// the cut is useless, so its transfer stops, which also frees its file.
-  private mutating func abandonCatchUps(
-    _ slot: Int, through index: LogIndex, at now: Moment, into effects: inout [ReplicaEffect]
-  ) {
+  private mutating func abandonCatchUps(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard !groups[slot].holds.isEmpty else { return }
     let followers = groups[slot].raft.progress
     let receivers: [ReplicaID] = groups[slot].sending?.peers.map(\.replica) ?? []
-    let snapshot: LogIndex = groups[slot].sending?.index ?? .zero
-    let abandoned: [ReplicaID] = groups[slot].holds.abandon(through: index) { replica in
-      max(followers.first { $0.replica == replica }?.match ?? .zero, receivers.contains(replica) ? snapshot : .zero)
+    let snapshot: LogIndex? = groups[slot].sending?.index
+    let abandoned: [ReplicaID] = groups[slot].holds.abandon(cutThrough: groups[slot].raft.firstIndex - 1) { replica in
+      let match: LogIndex = followers.first { $0.replica == replica }?.match ?? .zero
+      return receivers.contains(replica) ? snapshot.map { max($0, match) } : match
     }
     if abandoned.contains(where: receivers.contains) { abandonSending(slot, at: now, into: &effects) }
   }
@@ -89,11 +89,12 @@ extension Replicas {
     let receivers = groups[slot].sending?.peers ?? []
     let last = groups[slot].raft.lastIndex.rawValue
     let retained = configuration.retainedEntries
-    let beyondBytes: LogIndex = groups[slot].weight.excess(over: configuration.retainedBytes)
+    let caughtUp: LogIndex = max(
+      LogIndex(last > retained ? last - retained : 0), groups[slot].weight.excess(over: configuration.retainedBytes),
+      groups[slot].raft.firstIndex - 1)
     groups[slot].holds.review(
       match: { replica in followers.first { $0.replica == replica }?.match },
       isReceiving: { replica in receivers.contains { $0.replica == replica } },
-      caughtUp: max(LogIndex(last > retained ? last - retained : 0), beyondBytes),
-      patience: configuration.snapshotPatience, at: now)
+      caughtUp: caughtUp, patience: configuration.snapshotPatience, at: now)
   }
 }

@@ -7,7 +7,7 @@ import QuartetSQLite
 /// decides whether that is necessary, so it cannot reject a sound file.
 ///
 /// The pointer map records each page's role and parent. The checksums of its entries are added to `balance`, and those
-/// of the pointers that pages really hold are subtracted. Zero means that each page is used exactly once.
+/// of the pointers that pages really hold are subtracted. Zero means that each page is referenced exactly once.
 struct PageStructureCheck {
   private enum Role: Int {
     case root = 1

@@ -105,6 +105,7 @@ struct SnapshotHoldTests {
     #expect(bench.replicas.groups[0].sending != nil && bench.replicas.abandonedCatchUps.isEmpty)
     write(bench, 300)
     #expect(bench.replicas.groups[0].sending == nil && bench.replicas.groups[0].raft.firstIndex > index + 200)
+    bench.replicas.configuration.retainedEntries = 1_000_000
     write(bench, 10)
     #expect(bench.replicas.abandonedCatchUps.map(\.node) == [Bench.nodes[1]])
     acknowledge(bench, from: 2)
@@ -125,6 +126,20 @@ struct SnapshotHoldTests {
     bench.receive(from: 2, transfer: sending.peers[0].transfer, .installed(index))
     write(bench, 300)
     #expect(bench.replicas.groups[0].raft.firstIndex <= index + 1)
+  }
+
+  @Test("Cutting the log on a low disk does not stop a copy, which carries the writes along")
+  func lowDiskDuringCopy() throws {
+    let bench = try leader()
+    bench.call { replicas, now, effects in replicas.snapshotNeeded(0, ReplicaID(2), at: now, into: &effects) }
+    bench.feed(.disk(DiskReport(fsyncAge: .zero, isFull: false, free: 999)))
+    write(bench, 300)
+    for _ in 0..<1_000 where bench.replicas.groups[0].sending?.description == nil { bench.housekeep() }
+    write(bench, 1)
+    let sending = try #require(bench.replicas.groups[0].sending)
+    bench.receive(from: 2, transfer: sending.peers[0].transfer, .installed(try #require(sending.index)))
+    write(bench, 1)
+    #expect(bench.replicas.groups[0].raft.firstIndex > LogIndex(200) && bench.replicas.abandonedCatchUps.isEmpty)
   }
 
   enum Ending: CaseIterable { case caughtUp, silence, failures, command }

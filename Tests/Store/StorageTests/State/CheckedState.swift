@@ -26,8 +26,11 @@ final class CheckedState {
       let keys = (start..<start + 100).map { "extra/\($0 &* 7_919 % 10_007)/with/a/longer/name" }
       for _ in 0..<2 { try put(keys) }
     }
-    for _ in 0..<40 { try put(["hot", "gone"]) }
-    try apply(.transaction(Transaction(success: [.delete(KeyRange(only: "gone"), wantsPrevious: false)])))
+    for _ in 0..<40 { try put(["hot", "gone", "back"]) }
+    for key: Key in ["gone", "back"] {
+      try apply(.transaction(Transaction(success: [.delete(KeyRange(only: key), wantsPrevious: false)])))
+    }
+    try put(["back"])
   }
 
   func write(_ count: Int) throws { _ = try Applier.apply(work.batch(count), to: store) }

@@ -31,7 +31,7 @@ struct SealedDamageTests {
     "extra empty live": "INSERT INTO live VALUES (x'', {rows})",
     "extra future live": "INSERT INTO live VALUES (x'71', 1 << 60)",
     "extra link": """
-    INSERT INTO links SELECT id, (SELECT min(id) FROM rows) FROM rows WHERE version = 1 AND id > {rows} LIMIT 50
+    INSERT INTO links SELECT max(id), (SELECT min(id) FROM rows) FROM rows WHERE key = CAST('back' AS BLOB)
     """,
     "extra past": "INSERT INTO past VALUES (x'71', {rows})",
     "deleted key in live": """
@@ -85,9 +85,10 @@ struct SealedDamageTests {
   func entries(seed: UInt64) throws {
     let state = try CheckedState(seed: seed, extraKeys: 100)
     let bytes = state.closedFile()
-    var found: Set<String> = []
     for (name, edit) in Self.edits.sorted(by: <) {
-      for _ in 0..<4 {
+      // An edit can be harmless, such as removing a shortcut from `past`, so it is repeated with other entries.
+      var found = 0
+      for _ in 0..<200 where found < 3 {
         let copy = try CheckedState.install(bytes)
         let connection = try Connection(StateSetup.path, vfs: copy.vfs, mode: .readWrite)
         var sql = edit
@@ -101,11 +102,10 @@ struct SealedDamageTests {
         }
         try connection.execute(sql)
         connection.close()
-        if try compare(copy, state.work.header, sql) { found.insert(name) }
+        if try compare(copy, state.work.header, sql) { found += 1 }
       }
+      #expect(found == 3, "\(name)")
     }
-    // Some edits are harmless for most entries, such as a missing shortcut in `past`.
-    #expect(found.count >= Self.edits.count - 4, "harmless: \(Set(Self.edits.keys).subtracting(found))")
   }
 
   @Test("Cells out of order and changed pointers are found, in every page", arguments: seeds)

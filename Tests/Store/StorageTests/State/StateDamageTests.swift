@@ -40,12 +40,14 @@ struct StateDamageTests {
     defer { store.close() }
     let reader: any StateReader
     do { reader = try store.makeReader() } catch { return .found }
-    let digest = try wholeDigest(reader, revision: .zero, from: ScrubCursor.newTableScan.key)
+    let digest = try wholeDigest(reader, revision: .zero)
     let header = store.header
     if !digest.damaged.isEmpty || !digest.error.isEmpty || digest.setHash != header.setHash
       || digest.rows != header.liveKeys
     {
-      return .found
+      let scan = try CheckedState.scan(reader)
+      let isMissed = scan.setHash == header.setHash && scan.damaged.isEmpty && scan.error.isEmpty
+      return isMissed ? .missed(["the table scan"]) : .found
     }
     let differences: [String]
     do { differences = try work.differences(store, from: work.oracle.contents) } catch {
@@ -116,9 +118,9 @@ struct StateDamageTests {
         setup.files.flipBit(8 * place + looked, of: StateSetup.path)
         try setup.restart()
         let store = try setup.open()
-        let digest = try wholeDigest(store.makeReader(), revision: .zero, from: ScrubCursor.newTableScan.key)
+        let digest = try wholeDigest(store.makeReader(), revision: .zero)
         if digest.damaged.contains(row.key.hash) {
-          isFound = true
+          isFound = try CheckedState.scan(store.makeReader()).damaged == [row.key.hash]
           if isLive, (try? store.row(row.key)) != nil { missed.append("read at revision \(row.revision)") }
         }
         store.close()

@@ -173,7 +173,7 @@ struct StateWorkload {
     let digest = try wholeDigest(reader, revision: .zero)
     check("set hash from rows", digest.setHash == wanted.header.setHash && digest.rows == wanted.header.liveKeys)
     check("damage: \(digest.damaged.count) \(digest.error)", digest.damaged.isEmpty && digest.error.isEmpty)
-    check("table scan", try wholeDigest(reader, revision: .zero, from: ScrubCursor.newTableScan.key) == digest)
+    if !store.wantsConversion { check("table scan", try CheckedState.scan(reader) == digest) }
     return found
   }
 }

@@ -98,6 +98,23 @@ struct TableScanTests {
     }
   }
 
+  @Test("A restore sorts more keys than fit in its memory in temporary files, and removes them")
+  func externalSort() throws {
+    let setup = try StateSetup(sealsPages: true)
+    let file = try RestoredStateFile(of: "wales", in: StateSetup.directory, files: setup.files)
+    for number in UInt64(1)...30_000 {
+      let key = Key("\(number * 7_919 % 30_011)" + String(repeating: "k", count: 850))
+      let revision = Revision(number)
+      try file.add(
+        StateRow(revision: revision, ordinal: 0, key: key, value: Value([]), createRevision: revision, version: 1))
+    }
+    var fileCounts: [Int] = []
+    _ = try file.buildIndex(hashingAt: []) { _, _ in fileCounts.append(setup.files.paths.count) }
+    try file.finish(floor: .zero)
+    #expect(file.header.liveKeys == 30_000 && fileCounts.contains { $0 > 1 })
+    #expect(setup.files.paths == ["/data/restored-wales.db"])
+  }
+
   @Test("Copying and verifying a snapshot report rising progress, and the report can stop the check")
   func snapshotProgress() throws {
     let state = try CheckedState(seed: 2, extraKeys: 6_000)
