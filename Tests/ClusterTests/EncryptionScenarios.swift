@@ -137,7 +137,7 @@ extension ClusterScenarios {
       #expect(try await lab.quartet(words: verify + [keys, "--max-age", "1ms"]).code == 1)
       #expect(LabFiles.text(of: "\(place)/whole/undone.csv").contains("by the weir"))
       // Byte 63 is the state file's format version. Older releases refuse version 6.
-      #expect(LabFiles.bytes(of: "\(place)/whole/restored-england.db")[63] == 6)
+      #expect(LabFiles.bytes(of: "\(place)/whole/restored-england.db")[63] == 7)
 
       let client = try await lab.refound(on: "\(place)/whole", holders: 5)
       defer { client.close() }

@@ -187,6 +187,9 @@ extension Replicas {
     case .digest(let digest):
       answer(slot, client, revision: groups[slot].revision, .digest(digest), into: &effects)
       if let damage = digest.damage { foundDamage(slot, damage, at: now, into: &effects) }
+    case .failed(.storage(.corrupt(let what))):
+      // A file that did not even open is a finding of the check, and no failure to answer.
+      answer(slot, client, revision: groups[slot].revision, .digest(DigestResult(corruption: what)), into: &effects)
     case .failed(let error): reply(slot, client, failure(error), into: &effects)
     case .value, .changes, .remembered: preconditionFailure("a digest job gave a value")
     }

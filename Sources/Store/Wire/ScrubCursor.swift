@@ -88,4 +88,9 @@ extension DigestQuery {
 
 extension DigestResult {
   package static let empty = DigestResult(setHash: .zero, rows: 0, next: nil, members: [], damaged: [], error: "")
+
+  package init(corruption: StaticText) {
+    self = .empty
+    error = "corruption found: \(corruption)"
+  }
 }

@@ -159,11 +159,14 @@ struct MadeUpCluster {
 
   @Test("A snapshot and a full backup show their progress and the time left")
   func longPhases() throws {
-    var nodes = MadeUpCluster(refusals: [:]).view.nodes
+    var nodes = MadeUpCluster(sick: ["wales-1": "england"], refusals: [:]).view.nodes
+    #expect(ClusterView(nodes: nodes).problem(of: nodes[3]) == "not serving")
     var facts = try #require(nodes[3].status).facts
+    for index in facts.replicas.indices { facts.replicas[index].serves = facts.replicas[index].group != GroupID(2) }
     facts.snapshots = [.init(group: GroupID(2), phase: .verifying, progress: .init(percent: 42, timeLeft: .seconds(600)))]
     nodes[3].status?.detail?.facts = facts
     let view = ClusterView(nodes: nodes)
+    #expect(view.nextStep == "Next: wait for wales-1 to catch up.")
     let line = "england: wales-1 is verifying a snapshot: 42 %, about 10m left"
     #expect(view.text.contains(line) && view.snapshotsFirst(["system: waits", line]).first == line)
     #expect(view.json.text(.pretty).contains("\"time_left_ms\": 600000"))

@@ -188,9 +188,10 @@ private final class ScanningSource: DigestSource {
   @Test("Nodes that were compared only with each other are not readmitted")
   func readmissionNeedsMajority() async {
     var nodes = sources()
-    for position in 2..<5 { nodes[position].failsFrom = 0 }
-    for position in 2..<5 { nodes[position].slice = 3 }
+    for position in 2..<5 { nodes[position].isUnreachable = true }
     #expect(!VerifyReport(keyspaces: [await compare(nodes)]).isEqualEverywhere("node-1"))
+    nodes[0].isUnreachable = true
+    #expect(VerifyReport(keyspaces: [await compare(nodes)]).text.contains("no replicas were compared"))
   }
 
   @Test("An empty keyspace is verified too")

@@ -150,7 +150,7 @@ extension ClusterView {
       return isHeard(node.name) && silence <= KeyspaceHealth.doubleSilenceMax ? .unreachableFromHere : .down
     }
     if node.lacksRoom { return .lowOnSpace }
-    if !status.notServing.isEmpty { return .notServing }
+    if !status.notServing.isEmpty { return isAwaitingSnapshots(node) ? .behind : .notServing }
     if status.fsyncAge > KeyspaceHealth.delayMax { return .slowDisk }
     let voting: [KeyspaceHealth] = keyspaces.filter { $0.problem == nil && $0.voters.contains(node.name) }
     guard let keyspace = voting.first(where: { !$0.dependable.contains(node.name) }) else { return nil }

@@ -224,7 +224,9 @@ extension DigestComparison.NodeReport {
     switch answer {
     case .failure(let failure):
       // A node that has reported corruption leaves service, and may answer no further slice.
-      if !isWrong { verdict = .notVerified(reason: "\(failure)") }
+      guard !isWrong else { return nil }
+      let isOvertaken: Bool = failure.code == .compacted
+      verdict = .notVerified(reason: isOvertaken ? "its revision was compacted meanwhile: run the command again" : "\(failure)")
       return nil
     case .success(let slice):
       setHash.insert(slice.setHash)

@@ -33,7 +33,8 @@ extension VerifyReport {
         + "See the nodes' logs for the cause"
     case .partly:
       let missing = names { !$0.isVerified }
-      return "the verified replicas match" + (missing.isEmpty ? "" : "; not verified: \(missing)")
+      let isCompared: Bool = keyspaces.contains { $0.nodes.count(where: \.isVerified) > 1 }
+      return (isCompared ? "the verified replicas match" : "no replicas were compared") + (missing.isEmpty ? "" : "; not verified: \(missing)")
     default:
       return "different or corrupt: " + names { $0.isWrong }
     }

@@ -386,7 +386,7 @@ final class SQLiteStateReader: StateReader {
     } catch {
       // Damage is what was looked for, so it is an answer.
       guard case .storage(.corrupt(let what)) = error else { throw error }
-      return DigestResult(setHash: .zero, rows: 0, next: nil, members: [], damaged: [], error: "corruption found: \(what)")
+      return DigestResult(corruption: what)
     }
   }
 

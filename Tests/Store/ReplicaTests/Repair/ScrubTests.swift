@@ -72,6 +72,15 @@ struct ScrubTests {
     #expect(isRefused == [true, false])
   }
 
+  @Test("A state file that cannot be opened is reported to a verification as corrupt")
+  func unreadable() throws {
+    let bench = try Bench()
+    bench.feed(.client(ClientToken(connection: 1, number: 1), .digest(keyspace: "england", DigestQuery(from: Key([])))))
+    let job = try #require(bench.reads.last)
+    bench.feed(.readDone(ReadDone(id: job.id, group: job.group, result: .failed(.storage(.corrupt(what: "no file"))))))
+    #expect(bench.replies.last?.body == .digest(DigestResult(corruption: "no file")))
+  }
+
   @Test("A slow slice earns a longer rest, within bounds", arguments: [(5, 1), (200, 10), (60_000, 30), (7 * 3_600_000, 1)])
   func slowSlice(milliseconds: Int64, restSeconds: Int64) {
     var scrub = Scrub()
