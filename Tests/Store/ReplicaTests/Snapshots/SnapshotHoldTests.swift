@@ -92,6 +92,7 @@ struct SnapshotHoldTests {
     let (transfer, index) = try sendSnapshot(bench)
     write(bench, 500)
     bench.receive(from: 2, transfer: transfer, .installed(index))
+    acknowledge(bench, from: 2, index)
     write(bench, 500)
     #expect(bench.replicas.groups[0].raft.firstIndex <= index + 1)
   }
