@@ -170,9 +170,15 @@ let layers: KeyValuePairs<String, [Target]> = [
       "Serve",
       [
         "Base", "Model", "Wire", "JSON", "HTTP", "Network", "Rights", "Administration", "QuartetClient", "Identifiers", "FHIR",
-        "Encounters", "Import", "CQuartetBoard", "Logging",
+        "Encounters", "Import", "CQuartetBoard", "Logging", "Topology",
       ], optimisedOnlyIfFull, exclude: ["README.md", "board.png", "Board/README.md", "Board/Page", "Example"]),
     tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "QuartetTesting", "HTTP", "Network", "JSON", "Wire", "Model", "Base", "TestSupport", "System"]),
+    tests(
+      "OpenIDTests",
+      [
+        "Serve", "QuartetCLI", "Administration", "Rights", "Topology", "QuartetClient", "QuartetTesting", "HTTP",
+        "Network", "JSON", "Wire", "Model", "Base", "System", "TestSupport",
+      ], exclude: ["tokens.json", "tokens.py"]),
     tests(
       "NodeTests",
       ["Node", "QuartetTesting", "Logging", "JSON", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),

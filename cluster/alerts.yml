@@ -389,6 +389,15 @@ groups:
           summary: At {{ $labels.instance }}, the timer's job {{ $labels.name }} has had no recent success.
           runbook: RECOVERY.md#a-timer-fails
 
+      - alert: QuartetProviderKeysAreStale
+        expr: time() - quartet_serve_oidc_keys_timestamp_seconds > 3600
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The FHIR server at {{ $labels.instance }} has no fresh keys of {{ $labels.issuer }}.
+          runbook: RECOVERY.md#a-providers-keys-are-stale
+
       - alert: QuartetArchivingIsBehind
         # FHIR servers export this metric once the cluster has an archive. With 36 hours, one missed nightly run raises
         # the alert on the following afternoon.

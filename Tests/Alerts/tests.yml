@@ -448,3 +448,18 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuartetFHIRServerIsNotReady", instance="c"}', value: 1}
           - {labels: '{alertname="QuartetDispatchHasStopped"}', value: 1}
+
+  - name: one FHIR server stops getting a provider's keys
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x80}
+      - {series: 'quartet_serve_oidc_keys_timestamp_seconds{job="s", instance="c", issuer="i"}', values: 0x80}
+      - {series: 'quartet_serve_oidc_keys_timestamp_seconds{job="s", instance="d", issuer="i"}', values: 0+60x80}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 70m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 80m
+        exp_samples:
+          - {labels: '{alertname="QuartetProviderKeysAreStale", instance="c"}', value: 1}

@@ -4,6 +4,7 @@ import json
 import os
 import random
 import shutil
+import socket
 import subprocess
 import tempfile
 import time
@@ -20,6 +21,11 @@ def eventually(probe, seconds=30):
             raise AssertionError(f"it did not happen within {seconds} s")
         time.sleep(0.02)
     return value
+
+
+def free_port():
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        return server.getsockname()[1]
 
 
 class ClusterTest(unittest.TestCase):

@@ -4,11 +4,10 @@ import json
 import os
 import secrets
 import shutil
-import socket
 import subprocess
 
 import requests
-from cluster import PROGRAM, eventually
+from cluster import PROGRAM, eventually, free_port
 from desk import DeskTest
 from playwright.sync_api import expect
 
@@ -30,11 +29,6 @@ http {{
   }}
 }}
 """
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return server.getsockname()[1]
 
 
 class Proxy(DeskTest):

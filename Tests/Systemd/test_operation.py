@@ -4,6 +4,7 @@ import subprocess
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from desks import SERVERS
 from lab import NODES, admin, await_health, expect, hosts, manual, on, query, set_up, undisturbed, unit_property
@@ -77,6 +78,28 @@ class Operation(unittest.TestCase):
         expiry = 'quartet_caller_certificate_expiry_timestamp_seconds{caller="care/service/prometheus"}'
         renewed = f"{expiry} - time() > 199 * 86400"
         expect("every target has seen it", lambda: len(query(renewed)) == len(NODES + SERVERS), 30)
+
+    def test_provider_keys_are_refreshed(self):
+        server = SERVERS[0]
+        keys = (Path(__file__).parent / "../Server/OpenIDTests/tokens.json").read_text()
+        (HOME / "keys.json").write_text(keys)
+        self.addCleanup(admin, "rm -f oidc.conf")
+        admin("echo broken > oidc.conf")
+        self.assertIn("line 1", admin(f"quartet-deploy servers {server}", code=65))
+        admin("""quartet oidc example | sed 's,^#keys-url.*,keys-url = "http://127.0.0.1:8000/",' > oidc.conf""")
+        self.assertIn("is not refreshed", admin(f"quartet-deploy servers {server} 2>&1"))
+
+        # This provider answers every connection with the keys.
+        admin(f"""{{ printf 'HTTP/1.0 200 OK\\r\\nContent-Length: {len(keys)}\\r\\n\\r\\n'; cat keys.json; }} | ssh {server} 'cat > /srv/answer'""")
+        on(server, "systemd-run -u provider systemd-socket-activate -l 127.0.0.1:8000 -a --inetd sh -c 'cat /srv/answer; cat > /dev/null'")
+        self.addCleanup(on, server, "systemctl stop provider quartet-oidc-refresh.timer")
+        self.assertEqual(unit_property(server, "quartet-oidc-refresh.timer", "ActiveState"), "active")
+        eventually("the job succeeds", lambda: on(server, "systemctl start quartet-oidc-refresh"))
+        admin(f"quartet-deploy restart {server}")
+        fresh = "time() - quartet_serve_oidc_keys_timestamp_seconds < 600"
+        expect("the server has fresh keys", lambda: query(fresh))
+        admin(f"rm oidc.conf && quartet-deploy servers {server}")
+        expect("the running server has dropped the issuer", lambda: not query(fresh))
 
     def test_failed_backup_test_alerts_after_a_reboot(self):
         job = "quartet-verify-backups@wales-2"

@@ -5,6 +5,7 @@
 /* If this header is not found: apt-get install libssl-dev (cluster/up does it for you). */
 #define OPENSSL_SUPPRESS_DEPRECATED 1
 #include <openssl/err.h>
+#include <openssl/param_build.h>
 #include <openssl/pem.h>
 #include <openssl/cms.h>
 #include <openssl/ssl.h>

@@ -82,6 +82,15 @@ static const struct {
   {"servers.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/servers.js" suffix(, 0)
   }},
+  {"sign-in.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/sign-in.js" suffix(, 0)
+  }},
+  {"signed-in.html", (const unsigned char[]){
+#embed "../Serve/Board/Page/signed-in.html" suffix(, 0)
+  }},
+  {"signed-in.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/signed-in.js" suffix(, 0)
+  }},
   {"state.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/state.js" suffix(, 0)
   }},

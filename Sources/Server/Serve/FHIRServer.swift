@@ -28,6 +28,8 @@ package final class FHIRServer: Sendable {
     package var otherServers: [FailoverServer] = []
     /// Whether a read of a restricted patient's resources needs a reason.
     package var guardsRestricted: Bool = false
+    /// The initial OpenID Connect settings. ``FHIRServer/reload(_:)`` replaces them.
+    package var openID: OpenIDSettings?
 
     package init(address: Address) { self.address = address }
 
@@ -85,7 +87,10 @@ package final class FHIRServer: Sendable {
     self.log = log
     let store = EncounterStore(client, secrets: settings.indexKeys)
     cluster = store.erased
-    callers = settings.name.map { Authenticator(system: client.keyspace("system"), server: $0) }
+    let openID: OpenIDVerifier? = settings.credentials.flatMap { credentials in
+      settings.openID.map { OpenIDVerifier($0, credentials: credentials) }
+    }
+    callers = settings.name.map { Authenticator(system: client.keyspace("system"), server: $0, openID: openID) }
     restores = RestoreDetector(client)
     queues = QueueCache { store.stores[Int($0.rawValue) - 1] }
     self.survey = survey
@@ -145,6 +150,12 @@ package final class FHIRServer: Sendable {
   /// Loads the new data keys from a changed key file. Returns false if the file has other changes, which need a
   /// restart.
   package func addKeys(of file: IndexKeys) throws(KeyFileError) -> Bool { try cluster.addKeys(of: file) }
+
+  package func reload(_ openID: OpenIDSettings) { callers?.openID?.settings = openID }
+
+  package var openIDWarnings: [String] { callers?.openIDWarnings ?? [] }
+
+  private var proxies: [FailoverServer] { callers?.openID?.settings.proxies ?? [] }
 
   /// A warning for each of this server's certificates that needs renewing, and one summary for its callers'
   /// certificates.
@@ -262,7 +273,7 @@ package final class FHIRServer: Sendable {
 
   private func respond(_ response: HTTPResponse, to request: HTTPRequest, by responder: HTTPResponder) {
     var response = response
-    settings.otherServers.share(&response, withPageOf: request)
+    (settings.otherServers + proxies).share(&response, withPageOf: request)
     response.echoRequestIDs(of: request)
     response.headers.set("cache-control", "no-store")
     response.headers.set("x-content-type-options", "nosniff")
@@ -282,22 +293,22 @@ package final class FHIRServer: Sendable {
       if request.isEncrypted { try callers?.requireAuthentication(of: request) }
       return metrics()
     }
-    let base = try settings.address(seenBy: request) + "/fhir/R4"
+    let address: String = try settings.address(seenBy: request, proxies: proxies)
+    let base: String = address + "/fhir/R4"
     func call() throws -> RequestContext {
       if let problem = restores.problem { throw problem }
       return RequestContext(
         request: request, pass: try callers?.admit(request), base: base, cluster: cluster,
         timeout: settings.timeout, oversight: oversight, queues: queues, scheduler: scheduler)
     }
-    if let preflight = settings.otherServers.preflight(request) { return preflight }
+    if let preflight = (settings.otherServers + proxies).preflight(request) { return preflight }
     let admit: @Sendable () throws -> AuthenticatedCaller? = { [callers] in try callers?.admit(request) }
     switch route {
     case .redirect:
       return HTTPResponse(HTTPStatus(302), headers: ["location": path.first.map { "../\($0)" } ?? "board"])
     case .boardFile: if let file = BoardFiles.response(to: path, connectingTo: settings.otherServers) { return file }
-    case .boardServers:
-      let isolated = callers?.isolatedSuppliers ?? []
-      return .json(settings.otherServers.json(ownSupplier: settings.name?.supplier, isolated: isolated))
+    case .boardServers: return .json(serverList(ownAddress: address))
+    case .boardSession: return .json(try await SessionEndpoint.answer(call(), callers))
     case .boardCluster: return .json(try await board.status(call()))
     case .boardQueues: return .json(await BoardEndpoint.queues(try call()))
     case .boardCall: return .json(try await BoardEndpoint.details(call()))
@@ -307,6 +318,18 @@ package final class FHIRServer: Sendable {
     case .liveness, .readiness, .metrics, .unknown: break
     }
     throw Problem.notFound("unknown path: FHIR is at /fhir/R4, the board at /board, and the cluster page at /cluster")
+  }
+
+  /// Tells a page where it can sign in and fail over.
+  private func serverList(ownAddress: String) -> JSONValue {
+    let openID: JSONValue? = callers?.openID.map { verifier in
+      let issuers: [JSONValue] = verifier.settings.issuers.map { .string($0.url) }
+      return ["server": .string(ownAddress), "issuers": .array(issuers), "proxies": proxies.json]
+    }
+    return .object(present: [
+      "supplier": .text(settings.name?.supplier), "others": settings.otherServers.json,
+      "isolated": .array((callers?.isolatedSuppliers ?? []).map { .string($0) }), "oidc": openID,
+    ])
   }
 
   private func answer(
@@ -402,6 +425,7 @@ package final class FHIRServer: Sendable {
         "certificate_expiry_timestamp_seconds", .gauge, "When the first of the server's certificates expires.",
         expiry / 1_000)
     }
+    callers?.openID?.writeMetrics(to: &text)
     let now = Clock.wall()
     text.write(expiriesOf: callers?.certificates(at: now) ?? [], at: now)
     return HTTPResponse(.ok, headers: ["content-type": PrometheusText.contentType], body: Array(text.text.utf8))

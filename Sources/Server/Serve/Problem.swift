@@ -32,6 +32,12 @@ struct Problem: Error, Sendable {
   static func wrongVersion(_ message: String) -> Problem { Problem(.preconditionFailed, "conflict", message) }
   static func overloaded(_ message: String) -> Problem { Problem(.tooManyRequests, "overloaded", message) }
 
+  static func invalidToken(_ message: String) -> Problem {
+    var problem = Problem(.unauthorized, "unauthenticated", message)
+    problem.headers.set("www-authenticate", "Bearer error=\"invalid_token\"")
+    return problem
+  }
+
   static func noVersion(of id: ResourceID?) -> Problem {
     let advice = "an update must give the version that you last read, in 'If-Match' or meta.versionId"
     let clash =

@@ -162,12 +162,13 @@ struct RequestContext: Sendable {
     guard named.allSatisfy({ $0?.utf8.count ?? 0 <= 255 }) else {
       throw .badRequest("'X-Actor', 'X-Actor-Role' and 'X-Organisation' must each be at most 255 bytes")
     }
-    let principal = pass?.caller.principal
-    let proven = principal?.description ?? ResourceSender.unauthenticated
-    return Agent(
-      user: principal?.kind == .person ? proven : named[0] ?? proven, role: named[1] ?? "",
-      organisation: named[2] ?? "",
-      software: proven)
+    let anonymous: String = ResourceSender.unauthenticated
+    var agent: Agent =
+      pass?.name?.agent(statingUser: named[0])
+      ?? Agent(user: named[0] ?? anonymous, role: "", organisation: "", software: anonymous)
+    agent.role = named[1] ?? ""
+    agent.organisation = named[2] ?? ""
+    return agent
   }
 }
 

@@ -4,7 +4,7 @@ import QuartetHTTP
 /// The server's top-level routes. A test covers the access rules of every case.
 enum ServeRoute: CaseIterable, Sendable {
   case liveness, readiness, metrics, redirect
-  case boardFile, boardServers, boardCluster, boardQueues, boardCall, boardEvents
+  case boardFile, boardServers, boardCluster, boardQueues, boardCall, boardEvents, boardSession
   case feed, fhir, unknown
 
   init(_ request: HTTPRequest) {
@@ -24,6 +24,7 @@ enum ServeRoute: CaseIterable, Sendable {
       case ["board", "queues"] where isGet: .boardQueues
       case ["board", "call"] where isGet: .boardCall
       case ["board", "events"] where isGet: .boardEvents
+      case ["board", "session"] where request.method == .post: .boardSession
       case ["cluster"] where isRead: .boardFile
       case _ where path.first == "board" && isRead: .boardFile
       case ["fhir", "R4", R4.Task.type, "$feed"] where isGet: .feed

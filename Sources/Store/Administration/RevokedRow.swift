@@ -13,6 +13,11 @@ public struct RevokedRow: Hashable, Sendable {
   /// If the row revokes a name: the hashes of the new public keys that are allowed to use that name again.
   public var accepted: [Digest] = []
 
+  /// The start of `name` in a row that ends OpenID Connect sessions. Its hash is that of no key, so it means nothing to
+  /// nodes.
+  package static let sessionsPrefix: String = "the sessions of "
+  package var endsSessions: Bool { name.hasPrefix(Self.sessionsPrefix) }
+
   public init(name: String, by: String, at: String, reason: String) {
     self.name = name
     self.by = by

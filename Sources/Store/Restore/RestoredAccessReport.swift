@@ -109,8 +109,8 @@ package struct RestoredAccessReport {
     for (name, row) in kept.revokedNames where atPoint.revokedNames[name] != row {
       revoked.append(BlockedIdentity(name: name.description, by: Self.shortName(row.by), isAfterPoint: true))
     }
-    for (hash, row) in kept.revoked where atPoint.revoked[hash] == nil {
-      let name = "the key \(hash.short) of \(Self.shortName(row.name))"
+    for (hash, row) in kept.revoked where atPoint.revoked[hash] != row {
+      let name = row.endsSessions ? row.name : "the key \(hash.short) of \(Self.shortName(row.name))"
       revoked.append(BlockedIdentity(name: name, by: Self.shortName(row.by), isAfterPoint: true))
     }
     isolated.sort { $0.name < $1.name }

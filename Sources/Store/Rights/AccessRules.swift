@@ -103,7 +103,7 @@ public struct AccessRules: Hashable, Sendable {
     return Caller(principal, via: caller.principal)
   }
 
-  private func isServer(_ caller: Caller) -> Bool { hasRole(caller) { $0.name == Role.serve.name } }
+  package func isServer(_ caller: Caller) -> Bool { hasRole(caller) { $0.name == Role.serve.name } }
 
   /// Returns the caller's quota: for each resource, the largest amount that its roles set, or the default if they set
   /// none.

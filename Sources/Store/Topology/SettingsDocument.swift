@@ -100,7 +100,7 @@ struct SyntaxFault: Error {
   }
 }
 
-/// No schema has capitals or dots in a name. They are read so that the message can say what was meant.
+/// No schema has capitals in a name, or dots in a key. They are read so that the message can say what was meant.
 private func isInName(_ scalar: Unicode.Scalar) -> Bool {
   switch scalar {
   case "a"..."z", "A"..."Z", "0"..."9", "-", "_", ".": true

@@ -18,6 +18,10 @@ private struct Credential {
   var role: String?
   var token: String?
   var certificate: TLSFiles?
+  /// Set for a provider's token or a session.
+  var account: OpenIDAccount?
+
+  var principal: String { account?.principal.description ?? "a/token/\(name)" }
 }
 
 /// Sends each test request to `quartet serve` with each credential, and collects the access log entries to expect.
@@ -84,7 +88,7 @@ private struct Crossing {
       for field in shown {
         let isOnSecond = [.phone, .refuge, .assault, .remark].contains(field)
         let records = field == .name ? patient.records : [patient.records[isOnSecond ? 1 : 0]]
-        owed.append((purpose, credential.name, probe.isQueue ? ["Patient/everybody"] : records, probe.path))
+        owed.append((purpose, credential.principal, probe.isQueue ? ["Patient/everybody"] : records, probe.path))
       }
     }
   }
@@ -111,19 +115,24 @@ extension ClusterScenarios {
         let pki = try #require(lab.certificates)
         try await lab.untilCaughtUp()
         let keys = try await seal(lab)
-        let credentials = try await credentials(lab)
+        var credentials = try await credentials(lab)
+        let provider = try LabProvider(in: lab.directory)
+        try provider.install()
         let web = try pki.issue("a", "node/england/web")
         let words = [
-          "--guard-restricted", "--index-keys", keys, "--tls-certificate",
+          "--guard-restricted", "--oidc", provider.settingsPath, "--index-keys", keys, "--tls-certificate",
           try pki.issue("a", "service/serve").certificate,
         ]
         let plain = try await LabServer(lab, words)
         defer { plain.process.destroy() }
         let secure = try await LabServer(lab, words + ["--http-certificate", web.certificate, "--http-key", web.key])
         defer { secure.process.destroy() }
-        let expired = FHIRCaller(address: plain.address, token: credentials.first { $0.name == "expired" }?.token)
-        _ = try await eventually("the token has expired") {
-          try await expired.send("GET", "Task/1").status == 401 ? true : nil
+        credentials += try await signIns(at: plain, provider, lab)
+        for name in ["expired", "ended session"] {
+          let caller = FHIRCaller(address: plain.address, token: credentials.first { $0.name == name }?.token)
+          _ = try await eventually("'\(name)' is refused") {
+            try await caller.send("GET", "Task/1").status == 401 ? true : nil
+          }
         }
 
         let desk = FHIRCaller(address: plain.address, token: credentials.first { $0.role == "records" }?.token)
@@ -141,6 +150,8 @@ extension ClusterScenarios {
           let wanted = try RouteExpectations.fields(readableBy: role).map { ordinary[$0] }
           #expect(Set(wanted).subtracting(crossing.seen[role] ?? []) == [], "\(role)")
         }
+        #expect(crossing.seen["session"] == crossing.seen["dispatch"])
+        #expect(crossing.seen["provider token"] == crossing.seen["booking"])
         #expect(crossing.seen["dispatch"]?.isSuperset(of: [restricted[.scene], restricted[.danger]]) == true)
         #expect(crossing.seen["prescribing"]?.contains(restricted[.drug]) == true)
 
@@ -198,6 +209,21 @@ extension ClusterScenarios {
       return all
     }
 
+    private func signIns(at server: LabServer, _ provider: LabProvider, _ lab: LabCluster) async throws -> [Credential]
+    {
+      let all: [(name: String, role: String?, token: String)] = try await [
+        ("session", "dispatch", provider.session("session", at: server)),
+        ("provider token", "booking", provider.token("provider token", role: "booking")),
+        ("unmapped", nil, provider.token("unmapped", role: "administrator")),
+        ("weak", nil, provider.token("weak", strength: "pwd")),
+        ("ended session", nil, provider.session("ended session", at: server)),
+      ]
+      _ = try await lab.quartet(words: ["oidc", "revoke", "\(LabProvider.issuer)#ended session", "--reason", "stolen"])
+      return all.map {
+        Credential(name: $0, role: $1, token: $2, account: OpenIDAccount(issuer: LabProvider.issuer, subject: $0))
+      }
+    }
+
     private func checkLog(of crossing: Crossing, _ lab: LabCluster, keys: String) async throws {
       for server in [crossing.plain, crossing.secure] { server.process.signal(SIGTERM) }
       for server in [crossing.plain, crossing.secure] { #expect(try await server.process.end() == 0) }
@@ -205,13 +231,14 @@ extension ClusterScenarios {
       let entries = try JSONValue(parsing: Array(text.utf8), limits: ResponseFormat.answerLimits).elements("accesses")
       let logged = Set(entries.map { entry in ["purpose", "software", "patient"].map { entry[$0]?.string } })
       for (purpose, reader, records, path) in crossing.owed {
-        let isLogged = records.contains { logged.contains([purpose, "a/token/\(reader)", $0]) }
+        let isLogged = records.contains { logged.contains([purpose, reader, $0]) }
         #expect(isLogged, "\(reader): \(path)")
       }
       let refused = Set(entries.filter { $0["operation"] == "refused" }.map { $0["user"]?.string })
       #expect(
         refused.isSuperset(of: [
           "unidentified", "a/token/expired", "a/token/booking", "a/node/england-1", "a/service/lost",
+          "\(LabProvider.issuer)#unmapped", "\(LabProvider.issuer)#weak", "\(LabProvider.issuer)#ended session",
         ]))
     }
 
@@ -253,7 +280,7 @@ extension ClusterScenarios {
           let place: Comment = "\(credential.name): \(path): \(text.prefix(500))"
           let showsMarker = markers.contains(where: text.contains)
           #expect(text.contains(rota) == isReader && !showsMarker, place)
-          if credential.role == nil, credential.name != "node", !route.isProbe {
+          if credential.role == nil || credential.account != nil, credential.name != "node", !route.isProbe {
             #expect(!text.hasPrefix("HTTP/1.1 2"), place)
           }
         }

@@ -345,11 +345,13 @@ struct OversightTests {
 
   @Test("Refusals are logged at a bounded rate, however many names they come under")
   func refusals() {
-    for _ in 0..<500 { oversight.noteRefusal(of: Principal("b/token/one"), "a cause") }
+    for _ in 0..<500 { oversight.noteRefusal(of: CallerName(Principal("b/token/one")), "a cause") }
     #expect(oversight.log.waitingCount == 1)
-    for number in 0..<500 { oversight.noteRefusal(of: Principal("b/token/one"), user: "\(number)", "a cause") }
+    for number in 0..<500 {
+      oversight.noteRefusal(of: CallerName(Principal("b/token/one")), user: "\(number)", "a cause")
+    }
     #expect(oversight.log.waitingCount == 60)
-    for number in 0..<500 { oversight.noteRefusal(of: Principal("b/service/s\(number)"), "a cause") }
+    for number in 0..<500 { oversight.noteRefusal(of: CallerName(Principal("b/service/s\(number)")), "a cause") }
     #expect(oversight.log.waitingCount == 120)
   }
 
@@ -390,7 +392,7 @@ struct OversightTests {
     for type in ["Task", "MedicationRequest"] {
       var request = HTTPRequest(method: .get, path: "/fhir/R4/\(type)/secret")
       request.headers.set("x-actor", "eve")
-      oversight.noteRefusal(in: .text(.forbidden, ""), to: request, of: Principal("b/token/one"))
+      oversight.noteRefusal(in: .text(.forbidden, ""), to: request, of: CallerName(Principal("b/token/one")))
     }
     try await oversight.log.flush(timeout: .seconds(60))
     #expect(try await reads(of: "everybody").flatMap(\.subjects) == ["the access log of \(patient)"])

@@ -71,6 +71,7 @@ struct RouteExpectations {
     case .boardServers: [.empty("/board/servers", isPublic: true)]
     case .boardCluster: [.empty("/board/cluster", isPublic: false)]
     case .boardQueues: [.empty("/board/queues", isPublic: false)]
+    case .boardSession: [RouteProbe(path: "/board/session", method: "POST", ofOrdinary: [], ofRestricted: [])]
     case .boardCall:
       names("Task").map {
         RouteProbe(path: "/board/call?task=\($0.dropFirst(5))", ofRestricted: onBoard.union([.allergy]))

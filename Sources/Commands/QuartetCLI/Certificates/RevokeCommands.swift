@@ -138,7 +138,7 @@ enum RevokeCommands {
       let nodes = try? await TLSProbe.nodes(of: cluster, client, as: caller, within: .seconds(1))
       return (rows, (nodes ?? []).map(\.identity).filter { $0.revocation(among: rows.revocations) == nil })
     }
-    let found = rows.revoked.sorted { $0.value.at < $1.value.at }
+    let found = rows.revoked.filter { !$0.value.endsSessions }.sorted { $0.value.at < $1.value.at }
     let names = rows.revokedNames.values.sorted { $0.at < $1.at }
     func successors(_ row: RevokedRow) -> [String] {
       Set(accepted.map(\.name).filter { [$0.uri, $0.authorityURI].contains(row.name) }.map(\.name)).sorted()

@@ -20,8 +20,8 @@ extension PatientCommands {
     options: [
       OptionSpec(
         "--by", "NAME",
-        "Only accesses by this user, token, certificate or supplier. A FHIR server's name also matches the "
-          + "accesses made through that server."),
+        "Only accesses by this user, token, certificate, supplier or OpenID Connect issuer. A FHIR server's name also "
+          + "matches the accesses made through that server."),
       OptionSpec("--since", "TIME", "Start time, such as 10/1/2026 09:30, or how long ago, such as 7d."),
       OptionSpec("--until", "TIME", "End time, in the same forms."),
       OptionSpec("--break-glass", nil, "Only accesses that opened a restricted record or lifted its restriction."),
@@ -151,7 +151,7 @@ extension EncounterDesk {
       ]
       let cells =
         (namingPatients ? [access.patient.text] : []) + [
-          access.agent.user, access.credential, what.joined(separator: " "),
+          access.userText, access.credential, what.joined(separator: " "),
           why.compactMap(\.self).joined(separator: "; "),
         ]
       table.add([access.at.shown, access.operation] + cells.map { $0.isEmpty ? "-" : $0 })
@@ -183,7 +183,7 @@ private struct AccessLogTally {
       switch grouping {
       case .patient: subject ?? "Patient/\(access.patient)"
       case .reader: access.credential
-      case .user: "\(access.agent.user) (\(access.credential))"
+      case .user: "\(access.userText) (\(access.credential))"
       }
     var counts = groups[name] ?? Counts(first: access.at, last: access.at)
     counts[keyPath: access.isRefused ? \Counts.refusals : access.isRead ? \.reads : \.writes] += 1
@@ -223,8 +223,10 @@ extension RecordedAccess {
     Principal(agent.software) == nil ? certificate ?? agent.software : agent.software
   }
 
+  fileprivate var userText: String { agent.displayName.map { "\($0) <\(agent.user)>" } ?? agent.user }
+
   fileprivate var json: JSONValue {
-    [
+    var json: JSONValue = [
       "at": .string("\(at)"), "operation": .string(operation), "request": .string("\(request)"),
       "patient": .string("Patient/\(patient)"), "keyspace": .string("\(nation)"), "user": .string(agent.user),
       "role": .string(agent.role), "organisation": .string(agent.organisation), "software": .string(agent.software),
@@ -232,5 +234,7 @@ extension RecordedAccess {
       "break_glass": breakGlass.map { .string($0) } ?? .null, "unchecked": .bool(isUnchecked),
       "lifts_restriction": .bool(liftsRestriction), "certificate": certificate.map { .string($0) } ?? .null,
     ]
+    json.setMember("user_name", to: agent.displayName.map { .string($0) })
+    return json
   }
 }

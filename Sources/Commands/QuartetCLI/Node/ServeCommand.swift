@@ -32,6 +32,7 @@ enum ServeCommand {
         "Serve HTTPS with this certificate from any CA. It is reloaded when it changes."),
       OptionSpec("--http-key", "FILE", "Its key."),
       otherServer,
+      OptionSpec("--oidc", "FILE", "Accept OpenID Connect sign-ins by these settings. It is reloaded when it changes."),
       OptionSpec("--guard-restricted", nil, "Require a reason in X-Break-Glass to show a restricted patient's record."),
       OptionSpec("--prefer-node", "NAME", "The node to read from first."),
       OptionSpec("--timeout", "TIME", "How long a request may wait for the cluster. Default 5s.", .duration),
@@ -64,6 +65,13 @@ enum ServeCommand {
     var settings = try settings(invocation, hasTLS: own != nil)
     settings.name = own?.name.principal
     settings.credentials = own
+    guard own != nil || !invocation.has("--oidc") else {
+      throw CommandFailure.usage("--oidc needs a cluster with TLS: see 'quartet help tls'")
+    }
+    let openID: OpenIDFiles? = try invocation.text("--oidc").map {
+      try OpenIDFiles($0, hasOtherServers: !settings.otherServers.isEmpty)
+    }
+    settings.openID = openID?.settings
     let suppliers = Set(found.cluster.nodes.map { Principal.label(ofSupplier: $0.supplier) })
       .union([own?.name.supplier].compactMap(\.self))
     // An unknown supplier is only a warning, because a supplier may run a FHIR server without running a node.
@@ -83,7 +91,10 @@ enum ServeCommand {
       try shown.show(certificate: certificate, key: key, trustingAs: own)
       settings.https = shown
     }
-    if invocation.has("--check") { return try check(settings, invocation) }
+    if invocation.has("--check") {
+      if let warning = openID?.warnings.first { throw CommandFailure.badData(warning) }
+      return try check(settings, invocation)
+    }
     let options = QuartetClient.Options(
       name: "quartet serve", preferredNode: invocation.text("--prefer-node"), timeout: .seconds(1))
     let client = try QuartetClient(
@@ -99,7 +110,7 @@ enum ServeCommand {
       throw CommandFailure(
         .notApplied, "portBusy", "cannot listen at \(settings.address): \(error). Choose another --listen address")
     }
-    try ServerFileReloader(server, settings, invocation, log: log).keepReloading()
+    try ServerFileReloader(server, settings, invocation, openID: openID, log: log).keepReloading()
     let url = settings.url ?? "\(settings.https == nil ? "http" : "https")://\(address)"
     _ = invocation.report(
       ["fhir": .string("\(url)/fhir/R4"), "board": .string("\(url)/board"), "cluster": .string("\(url)/cluster")],

@@ -6,7 +6,7 @@ import QuartetNetwork
 import QuartetServe
 import QuartetSystem
 
-/// Reloads the certificates and key file of `quartet serve` when they change, and logs any problems with them.
+/// Reloads the certificates, key file and OpenID Connect files of `quartet serve`, and logs any problems with them.
 struct ServerFileReloader: Sendable {
   private let server: FHIRServer
   private let settings: FHIRServer.Settings
@@ -16,8 +16,13 @@ struct ServerFileReloader: Sendable {
   private let keyPath: String?
   /// The hash of the key file when it was last loaded, used to detect a change.
   private var keysInUse: Digest?
+  private var openID: OpenIDFiles?
 
-  init(_ server: FHIRServer, _ settings: FHIRServer.Settings, _ invocation: Invocation, log: LogWriter) {
+  init(
+    _ server: FHIRServer, _ settings: FHIRServer.Settings, _ invocation: Invocation, openID: OpenIDFiles?,
+    log: LogWriter
+  ) {
+    self.openID = openID
     self.log = log
     self.server = server
     self.settings = settings
@@ -31,7 +36,7 @@ struct ServerFileReloader: Sendable {
       var files = self
       var told: [String] = []
       while true {
-        let warnings = files.reloadCertificates() + files.reloadKeys() + server.expiryWarnings
+        let warnings = files.reloadCertificates() + files.reloadKeys() + files.reloadOpenID() + server.expiryWarnings
         for warning in warnings where !told.contains(warning) { log.write(LogLine(.warning, warning)) }
         told = warnings
         sleep(1)
@@ -72,6 +77,11 @@ struct ServerFileReloader: Sendable {
     } catch {
       return ["cannot reload the key file, so the previous keys stay in use: \(CommandFailure(error).message)"]
     }
+  }
+
+  private mutating func reloadOpenID() -> [String] {
+    if openID?.reload() == true, let settings = openID?.settings { server.reload(settings) }
+    return (openID?.warnings ?? []) + server.openIDWarnings
   }
 
   private static func isRegularFile(_ path: String) -> Bool {

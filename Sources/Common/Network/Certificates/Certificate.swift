@@ -14,6 +14,11 @@ package final class Certificate: @unchecked Sendable {
     self.init(owning: pointer)
   }
 
+  package convenience init?(der: [UInt8]) {
+    guard let read = OpenSSL.reading(der, { d2i_X509_bio($0, nil) }) else { return nil }
+    self.init(owning: read)
+  }
+
   deinit { X509_free(pointer) }
 
   /// All certificates of a PEM file, at least one.
@@ -45,6 +50,7 @@ package final class Certificate: @unchecked Sendable {
   }
 
   package var pem: [UInt8] { OpenSSL.written { PEM_write_bio_X509($0, pointer) } }
+  package var der: [UInt8] { OpenSSL.written { i2d_X509_bio($0, pointer) } }
 
   /// The SHA-256 of the public key (SubjectPublicKeyInfo), which identifies the certificate in revocations.
   ///

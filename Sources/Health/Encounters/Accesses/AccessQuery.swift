@@ -7,8 +7,8 @@ package struct AccessQuery: Sendable {
   /// The patient whose entries to select. The id ``Access/everybody`` selects the entries that have no single patient,
   /// such as reads of multi-patient lists.
   package var patient: ResourceID?
-  /// Selects by who made the access: a user name, a principal's full name or last component, a principal prefix that
-  /// ends with a slash, or a supplier.
+  /// Selects by who made the access: a user, a display name, an OpenID Connect issuer, a principal's full name or last
+  /// component, a principal prefix that ends with a slash, or a supplier.
   package var reader: String?
   package var from: Instant?
   package var before: Instant?
@@ -27,6 +27,16 @@ package struct AccessQuery: Sendable {
     return kinds.contains(access.isRefused ? .refusal : access.isRead ? .read : .write)
   }
 
+  /// Whether a listing can stop at this cursor, which begins with a time in milliseconds. That saves reading months of
+  /// entries under ``Access/everybody``. A patient's listing cannot stop, because a recent entry from a paper form is
+  /// indexed under the form's time. The extra hour allows for a writer whose clock is slow.
+  func excludesEntries(before cursor: String?) -> Bool {
+    guard patient?.text == Access.everybody, let from, let time = Int64(cursor?.prefix { $0 != "/" } ?? "") else {
+      return false
+    }
+    return time < from.adding(seconds: -3_600).milliseconds
+  }
+
   /// Returns true if the access matches the `reader` filter. An access through a server also matches that server's
   /// name, because whoever controls the server has seen the same data.
   func admitsReader(of access: RecordedAccess) -> Bool {
@@ -34,7 +44,10 @@ package struct AccessQuery: Sendable {
     let supplier = reader.contains("/") ? reader : Principal.label(ofSupplier: reader)
     let prefix = supplier.hasSuffix("/") ? supplier : supplier + "/"
     let principals = [access.agent.software, access.certificate].compactMap { $0?.lowercased() }
-    return access.agent.user.lowercased() == reader
+    let user: String = access.agent.user.lowercased()
+    // A person from an identity provider is logged as ISSUER#SUBJECT, and is found by either part.
+    return user == reader || user.hasPrefix(reader + "#") || user.hasSuffix("#" + reader)
+      || access.agent.displayName?.lowercased() == reader
       || principals.contains { $0 == reader || $0.hasPrefix(prefix) || $0.hasSuffix("/" + reader) }
   }
 }

@@ -142,7 +142,7 @@ extension EncounterStore {
         }
         page.next = line.cursor
       }
-      if lines.count < Self.accessesAtOnce { page.next = nil }
+      if lines.count < Self.accessesAtOnce || query.excludesEntries(before: page.next) { page.next = nil }
     } while page.next != nil && clock.left != nil
     return page
   }

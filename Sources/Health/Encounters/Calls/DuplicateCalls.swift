@@ -139,7 +139,7 @@ struct MergeDuplicateCall: EncounterOperation {
       isNoted = changed.notes.count < AmendEncounter.notesMax
       if isNoted, !said.isEmpty {
         let note = "From a duplicate call: " + said.shortened(to: AmendEncounter.textBytesMax - 100)
-        changed.addNote(note, by: view.request.agent.user, at: view.at)
+        changed.addNote(note, by: view.request.agent.noteAuthor, at: view.at)
       }
     }
     if changed != loaded.resource {
@@ -248,7 +248,7 @@ extension DecisionView {
     changed.removeDuplicatePatients(records + duplicate.duplicatePatients)
     let note =
       "A duplicate call was reopened: its details may be another incident's, and its allergies are no longer shown here"
-    changed.addNote(note, by: request.agent.user, at: at)
+    changed.addNote(note, by: request.agent.noteAuthor, at: at)
     try update(loaded, changed)
   }
 

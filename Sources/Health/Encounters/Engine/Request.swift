@@ -77,6 +77,10 @@ public struct Agent: Hashable, Sendable {
   public var organisation: String
   /// Name and version of the calling software.
   public var software: String
+  /// The person's name according to an identity provider, whose `user` is not readable. It need not be unique.
+  package var displayName: String?
+  /// The name that colleagues see beside a note.
+  var noteAuthor: String { displayName ?? user }
   public init(user: String, role: String, organisation: String, software: String) {
     self.user = user
     self.role = role

@@ -35,7 +35,7 @@ package struct RequestRecord: Hashable, Sendable {
       "operation": .string(operation), "arguments": .string(arguments.description), "result": result,
       "writes": .array(writes.map { [.string($0.type), .string($0.id.text), .integer($0.version)] }),
       "user": .string(agent.user), "role": .string(agent.role), "organisation": .string(agent.organisation),
-      "software": .string(agent.software),
+      "software": .string(agent.software), "name": agent.displayName.map { .string($0) },
       "correlation": correlation.isZero ? nil : .string(correlation.hex), "at": .integer(at.milliseconds),
       "patient": patient.map { .string($0.text) }, "encounter": encounter.map { .string($0.text) },
       "cluster": clusterTime.map { .integer($0.milliseconds) }, "stated": statedTime.map { .integer($0.milliseconds) },
@@ -72,9 +72,10 @@ package struct RequestRecord: Hashable, Sendable {
       guard let write = VersionedID(recorded: item, home: home) else { return nil }
       writes.append(write)
     }
-    let agent = Agent(
+    var agent = Agent(
       user: json["user"]?.string ?? "", role: json["role"]?.string ?? "",
       organisation: json["organisation"]?.string ?? "", software: json["software"]?.string ?? "")
+    agent.displayName = json["name"]?.string
     self.init(
       request: request, operation: operation, arguments: arguments, result: result, writes: writes, agent: agent,
       correlation: json["correlation"]?.string.flatMap { Identifier($0) } ?? .zero, at: at,

@@ -42,12 +42,12 @@ final class AccessRecorder: Sendable {
 
   /// Logs a refused request. The same caller, user, cause and target are logged at most once in ten minutes.
   func noteRefusal(
-    of caller: Principal?, user: String? = nil, _ cause: String, for target: String? = nil,
+    of caller: CallerName?, user: String? = nil, _ cause: String, for target: String? = nil,
     to subject: Access.Subject = .everybody(.england)
   ) {
-    let name = caller?.description ?? "unidentified"
-    var access = Access(
-      to: subject, by: Agent(user: name, role: "", organisation: "", software: name), shown: "refused: \(cause)")
+    let name: String = caller?.principal.description ?? "unidentified"
+    let agent: Agent = caller?.agent() ?? Agent(user: name, role: "", organisation: "", software: name)
+    var access = Access(to: subject, by: agent, shown: "refused: \(cause)")
     access.isRefused = true
     let count: Int? = refusals.withLock { refusals in
       if .now - refusals.since > .seconds(60) { refusals = (.now, 0) }
@@ -55,7 +55,7 @@ final class AccessRecorder: Sendable {
       // alike and are deduplicated. Otherwise one caller could vary those fields to use up the limit, and keep other
       // callers' refusals out of the log.
       if refusals.count < Self.refusalsPerMinuteMax / 2 {
-        if let user { access.agent.user = user }
+        if let user { access.agent.user = caller?.agent(statingUser: user).user ?? user }
         if let target { access.shown += ", \(target)" }
       }
       guard refusals.count < Self.refusalsPerMinuteMax, note(access) else { return nil }
@@ -66,16 +66,15 @@ final class AccessRecorder: Sendable {
     if count == Self.refusalsPerMinuteMax { report("further refusals in this minute are not logged") }
   }
 
-  func noteRefusal(in response: HTTPResponse, to request: HTTPRequest?, of caller: @autoclosure () -> Principal?) {
+  func noteRefusal(in response: HTTPResponse, to request: HTTPRequest?, of caller: @autoclosure () -> CallerName?) {
     if response.status == .unauthorized { noteRefusal(of: caller(), "no valid certificate or token (401)") }
     guard response.status == .forbidden else { return }
     // Log only the method and resource type, because the rest of the request may identify a patient.
     let target = request.flatMap { request in
       request.pathSegments?.last(where: CapabilityStatementBuilder.types.contains).map { "\(request.method) \($0)" }
     }
-    let caller = caller()
-    let user = caller?.kind == .person ? nil : request?.headers["x-actor"]?.shortened(to: TextLimit.code)
-    noteRefusal(of: caller, user: user, "not permitted (403)", for: target)
+    let user: String? = request?.headers["x-actor"]?.shortened(to: TextLimit.code)
+    noteRefusal(of: caller(), user: user, "not permitted (403)", for: target)
   }
 
   private func note(_ access: Access) -> Bool {

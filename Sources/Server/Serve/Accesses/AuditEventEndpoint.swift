@@ -118,7 +118,7 @@ extension RecordedAccess {
     let user = JSONValue.object(present: [
       "role": filled(agent.role).map { [["text": $0]] },
       "who": filled(agent.user).map { ["identifier": ["value": $0]] },
-      "requestor": true,
+      "name": .text(agent.displayName), "requestor": true,
     ])
     let others = [
       ("organisation", agent.organisation), ("software", agent.software), ("certificate", certificate ?? ""),

@@ -62,7 +62,7 @@ struct RestrictedAccessCheck: Sendable {
   func noteRefusal(_ restriction: RestrictionStatus) {
     for subject in restriction.subjects {
       call.oversight?.noteRefusal(
-        of: call.pass?.caller.principal, user: try? call.agent().user, "a restricted record, without a reason",
+        of: call.pass?.name, user: try? call.agent().user, "a restricted record, without a reason",
         to: subject)
     }
   }

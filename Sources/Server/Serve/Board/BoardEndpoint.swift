@@ -116,7 +116,7 @@ final class BoardEndpoint: Sendable {
         }
       } catch {
         let response = Problem(error).response
-        call.oversight?.noteRefusal(in: response, to: call.request, of: call.pass?.caller.principal)
+        call.oversight?.noteRefusal(in: response, to: call.request, of: call.pass?.name)
         _ = await stream.send(TaskFeed.event("end", response.body))
       }
     }
@@ -142,7 +142,7 @@ final class BoardEndpoint: Sendable {
         }
       } catch {
         let problem = Problem(error)
-        call.oversight?.noteRefusal(in: problem.response, to: call.request, of: call.pass?.caller.principal)
+        call.oversight?.noteRefusal(in: problem.response, to: call.request, of: call.pass?.name)
         _ = await stream.send(
           BoardSnapshot.event(["end": .string(problem.message), "status": .integer(problem.status.code)]))
       }

@@ -15,6 +15,7 @@ enum BoardFiles {
     let file: (type: String, name: String)
     switch path {
     case ["board"]: file = ("text/html", "board.html")
+    case ["board", "signed-in"]: file = ("text/html", "signed-in.html")
     case ["cluster"]: file = ("text/html", "cluster.html")
     case ["board", "board.css"], ["board", "cluster.css"]: file = ("text/css", path[1])
     default:

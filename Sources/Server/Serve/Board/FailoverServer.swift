@@ -3,7 +3,7 @@ import QuartetEncounters
 import QuartetHTTP
 import QuartetJSON
 
-/// Another `quartet serve` of the same cluster, to which the board can fail over.
+/// Another `quartet serve` of the same cluster, to which the board can fail over, or a sign-in proxy in front of one.
 package struct FailoverServer: Sendable {
   /// The server's scheme, host and port, in the form that browsers use in the `Origin` header.
   let origin: String
@@ -56,10 +56,7 @@ extension [FailoverServer] {
     response.headers.set("access-control-expose-headers", "x-caller, x-repeat")
   }
 
-  func json(ownSupplier: String?, isolated: [String]) -> JSONValue {
-    let others = map { JSONValue.object(present: ["origin": .string($0.origin), "supplier": .text($0.supplier)]) }
-    return .object(present: [
-      "supplier": .text(ownSupplier), "others": .array(others), "isolated": .array(isolated.map { .string($0) }),
-    ])
+  var json: JSONValue {
+    .array(map { .object(present: ["origin": .string($0.origin), "supplier": .text($0.supplier)]) })
   }
 }

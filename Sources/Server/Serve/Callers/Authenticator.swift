@@ -12,6 +12,11 @@ import Synchronization
 struct AuthenticatedCaller: Sendable {
   let caller: Caller
   let rules: AccessRules
+  // These two are set if the caller signed in with OpenID Connect.
+  var signIn: SignIn?
+  var writeQuota: AccountWriteQuota?
+
+  var name: CallerName? { CallerName(caller.principal, signIn: signIn) }
 
   func refusal(of act: AccessRules.Act, in keyspace: String) -> Problem? {
     // The access rules allow a request's record to be overwritten if it is a placeholder that a restore wrote, which
@@ -26,22 +31,37 @@ struct AuthenticatedCaller: Sendable {
 /// Authenticates callers against a periodically refreshed copy of the cluster's grants, tokens and revocations. It is
 /// not used for a cluster without TLS.
 final class Authenticator: Sendable {
-  private struct AccessSnapshot {
-    var rules: AccessRules
-    var revocations: Revocations
-    var isolated: [String]
-    var revision: Revision
+  // This is a class so that it is cheap to copy, which every request does.
+  private final class AccessSnapshot: Sendable {
+    let metadata: ControlRows
+    let rules: AccessRules
+    let isolated: [String]
+    let revision: Revision
+
+    init(_ metadata: ControlRows, at revision: Revision) {
+      self.metadata = metadata
+      self.revision = revision
+      rules = metadata.accessAtServe
+      isolated = metadata.suppliers.filter { $0.value.state == .isolated }.keys.sorted()
+    }
+
+    var revocations: Revocations { metadata.revocations }
   }
 
   private static let ageMax: Interval = .seconds(7 * 86_400)
 
   private let system: any KeyValueStore
   private let server: Principal
+  /// Nil unless the server has OpenID Connect settings.
+  let openID: OpenIDVerifier?
+  private let writeQuota: AccountWriteQuota = AccountWriteQuota()
+  private let networkThreadVerifications = RateLimiter<Principal>(unitsPerSecond: 50)
   private let seen: SeenCertificates = SeenCertificates()
   private let known = Mutex<Result<AccessSnapshot, Problem>>(
     .failure(.unavailable("this server has not yet read the access rules: retry shortly")))
 
-  init(system: any KeyValueStore, server: Principal) {
+  init(system: any KeyValueStore, server: Principal, openID: OpenIDVerifier? = nil) {
+    self.openID = openID
     self.system = system
     self.server = server
   }
@@ -51,6 +71,11 @@ final class Authenticator: Sendable {
 
   /// The labels of the suppliers that are isolated.
   var isolatedSuppliers: [String] { known.withLock { (try? $0.get().isolated) ?? [] } }
+
+  var openIDWarnings: [String] {
+    guard let openID, let snapshot = known.withLock({ try? $0.get() }) else { return [] }
+    return openID.warnings(given: snapshot.metadata)
+  }
 
   private var revocations: Revocations { known.withLock { (try? $0.get().revocations) ?? Revocations() } }
 
@@ -91,31 +116,44 @@ final class Authenticator: Sendable {
         $0 = .failure(.unavailable("this server does not understand the cluster metadata: upgrade it"))
       }
     }
-    let isolated = rows.suppliers.filter { $0.value.state == .isolated }.keys.sorted()
-    known.withLock {
-      $0 = .success(
-        AccessSnapshot(
-          rules: rows.accessAtServe, revocations: rows.revocations, isolated: isolated, revision: answer.revision))
-    }
+    let snapshot = AccessSnapshot(rows, at: answer.revision)
+    known.withLock { $0 = .success(snapshot) }
   }
 
-  /// Returns the caller's authenticated name, or nil if the caller would be refused.
-  func name(of request: HTTPRequest) -> Principal? { try? admit(request).caller.principal }
+  /// Returns the caller's authenticated name for scheduling, or nil if the caller would be refused.
+  func name(of request: HTTPRequest) -> Principal? { admitForScheduling(request)?.caller.principal }
 
   /// Returns the name in the request's token or certificate, even if the caller is refused. A revoked token has no
-  /// name, because the cluster deletes it.
-  func statedName(of request: HTTPRequest) -> Principal? {
-    let secret = request.headers["authorization"]?.split(separator: " ").last ?? ""
-    let token = known.withLock { try? $0.get().rules.tokens[Digest(of: Array(secret.utf8))] }
-    return token?.principal ?? request.identity?.name.principal
+  /// name, because the cluster deletes it. Nor has a provider's token that fails verification.
+  func statedName(of request: HTTPRequest) -> CallerName? {
+    let secret: [UInt8] = request.bearerToken
+    if let signIn = openID?.cachedSignIn(of: secret) { return CallerName(signIn.account.principal, signIn: signIn) }
+    let token = known.withLock { try? $0.get().rules.tokens[Digest(of: secret)] }
+    return CallerName(token?.principal ?? request.identity?.name.principal)
   }
 
   /// Returns the name that the caller's quota is counted under, or nil if it has no quota. All unauthenticated callers
   /// share the empty name.
   func quotaName(of request: HTTPRequest) -> String? {
-    guard let pass = try? admit(request) else { return "" }
+    guard let pass = admitForScheduling(request) else { return "" }
     let share = pass.rules.share(of: pass.caller)
     return share.isBounded ? share.name : nil
+  }
+
+  /// Like ``admit(_:)``, for the network thread, which a flood of forged tokens must not stall. Beyond a few new tokens a
+  /// second, a request is scheduled as unauthenticated, and its own task verifies the signature.
+  private func admitForScheduling(_ request: HTTPRequest) -> AuthenticatedCaller? {
+    if let openID, case let token = request.bearerToken, JSONWebToken.resembles(token),
+      openID.cachedSignIn(of: token) == nil,
+      networkThreadVerifications.reserve(1, for: server, waitMax: .zero, at: Clock.now()) == nil
+    {
+      return nil
+    }
+    return try? admit(request)
+  }
+
+  func accepts(session: String) -> Bool {
+    (try? admit(HTTPRequest(method: .get, path: "/", headers: ["authorization": "Bearer \(session)"]))) != nil
   }
 
   /// Authenticates a request for patient data. Nodes' certificates are refused: the access rules let a node read the
@@ -153,21 +191,37 @@ final class Authenticator: Sendable {
       }
       return AuthenticatedCaller(caller: Caller(identity.name.principal, via: server), rules: known.rules)
     }
-    let words = header.split(separator: " ")
-    guard words.count < 2 || words[0].lowercased() == "bearer" else {
+    let words = header.utf8.split(separator: UInt8(ascii: " "), maxSplits: 1)
+    guard words.count < 2 || String(decoding: words[0], as: UTF8.self).lowercased() == "bearer" else {
       throw refusal("only bearer tokens are accepted: send 'Authorization: Bearer TOKEN'")
     }
-    func badToken(_ message: String) -> Problem {
-      var problem = refusal(message)
-      problem.headers.set("www-authenticate", "Bearer error=\"invalid_token\"")
-      return problem
+    let secret: [UInt8] = request.bearerToken
+    if let openID, JSONWebToken.resembles(secret) {
+      do { return try admit(try openID.signIn(of: secret), by: known.metadata) } catch { throw error.problem }
     }
-    guard let token = known.rules.tokens[Digest(of: Array((words.last ?? "").utf8))] else {
-      throw badToken("the token is unknown or revoked")
+    guard let token = known.rules.tokens[Digest(of: secret)] else {
+      throw .invalidToken("the token is unknown or revoked")
     }
     guard now < token.expires.milliseconds else {
-      throw badToken("the token of \(token.principal) expired at \(UTCText.time(token.expires))")
+      throw .invalidToken("the token of \(token.principal) expired at \(UTCText.time(token.expires))")
     }
     return AuthenticatedCaller(caller: Caller(token.principal, via: server), rules: known.rules)
+  }
+
+  /// Gives a person rules of their own, which hold the mapped roles and none of the cluster's grants.
+  private func admit(_ signIn: SignIn, by metadata: ControlRows) throws(TokenRefusal) -> AuthenticatedCaller {
+    let roles: [String] = try signIn.roles(by: metadata, at: Clock.wall())
+    let principal: Principal = signIn.account.principal
+    let rules = AccessRules(grants: [principal.description: roles], roles: roles.compactMap { metadata.roles[$0] })
+    return AuthenticatedCaller(
+      caller: Caller(principal, via: server), rules: rules, signIn: signIn, writeQuota: writeQuota)
+  }
+}
+
+extension HTTPRequest {
+  /// The last word of the `Authorization` header, or nothing.
+  fileprivate var bearerToken: [UInt8] {
+    let header = [UInt8]((headers["authorization"] ?? "").utf8)
+    return Array(header[(header.lastIndex(of: UInt8(ascii: " ")).map { $0 + 1 } ?? 0)...])
   }
 }

@@ -153,7 +153,11 @@ struct PermissionCheckedKeyspace: ChangeSource {
   func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
     try require(.write(command.withoutSourceIDs))
     var options = options
-    if let caller = ledger.pass?.caller { options.actor = caller.actor(claiming: options.actor.principal) }
+    if let pass = ledger.pass {
+      try await pass.writeQuota?.admit(command, of: pass.caller.principal)
+      // The actor is not encrypted, so nodes get only the hash of an OpenID Connect account.
+      options.actor = pass.caller.actor(claiming: pass.signIn == nil ? options.actor.principal : "")
+    }
     return try await store.write(command, options: options)
   }
 

@@ -17,6 +17,7 @@ enum RequestPriority: Comparable, Sendable {
     case .fhir: self.init(request, below: (request.pathSegments ?? []).dropFirst(2).filter { !$0.isEmpty })
     case .liveness, .readiness, .metrics: self = .operation
     case .boardFile, .boardServers, .boardCluster, .boardQueues, .boardCall, .boardEvents, .feed: self = .urgentRead
+    case .boardSession: self = .write
     case .redirect, .unknown: self = .read
     }
   }

@@ -34,7 +34,7 @@ final class RequestMetrics: Sendable {
     if request.isPoll { return "poll" }
     switch ServeRoute(request) {
     case .fhir: return request.method == .options ? nil : fhirOperation(of: request)
-    case .boardQueues, .boardCall: return "board"
+    case .boardQueues, .boardCall, .boardSession: return "board"
     default: return nil
     }
   }

@@ -49,7 +49,7 @@ struct BatchBundleHandler: Sendable {
       } catch {
         response = error.response
       }
-      call.oversight?.noteRefusal(in: response, to: asked, of: call.pass?.caller.principal)
+      call.oversight?.noteRefusal(in: response, to: asked, of: call.pass?.name)
       bytes += response.body.count
       answers.append(Self.entry(of: response))
       let code: JSONValue? = answers[place]["response"]?["outcome"]?["issue"]?[0]?["details"]?["coding"]?[0]?["code"]

@@ -4,7 +4,8 @@ import QuartetNetwork
 extension FHIRServer.Settings {
   /// Returns this server's base URL as the caller sees it. Throws if `Origin` or `Host` is foreign, so that another
   /// site's page cannot call the server, either directly or through DNS rebinding.
-  func address(seenBy request: HTTPRequest) throws(Problem) -> String {
+  /// - Parameter proxies: the sign-in proxies, whose pages may call this server.
+  func address(seenBy request: HTTPRequest, proxies: [FailoverServer] = []) throws(Problem) -> String {
     let host = request.headers["host"]?.lowercased() ?? ""
     let scheme = request.isEncrypted ? "https" : "http"
     // Fast path: most callers are programs that send no `Origin`, and whose `Host` is the address that they connected
@@ -22,8 +23,9 @@ extension FHIRServer.Settings {
         "the 'Host' header does not match this server's address: to use that name, start the server with --url")
     }
     let own = [asked, url.map(Self.origin)]
+    let others: [FailoverServer] = otherServers + proxies
     guard
-      request.headers.values(of: "origin").allSatisfy({ own.contains(Self.origin(of: $0)) || otherServers.trusts($0) })
+      request.headers.values(of: "origin").allSatisfy({ own.contains(Self.origin(of: $0)) || others.trusts($0) })
     else { throw Problem(.forbidden, "foreign-origin", "pages of other sites may not call this server") }
     return url ?? "\(scheme)://\(host)"
   }

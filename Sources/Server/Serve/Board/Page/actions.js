@@ -1,6 +1,6 @@
 // Sends operations to the server. Retries reuse the request's id, so an operation is never applied twice.
 import { pause, tell } from "./elements.js";
-import { ask, currentServer, leave, reason } from "./servers.js";
+import { ask, currentServer, leave, leaveRefusing, reason } from "./servers.js";
 import { knownCalls, reference, state } from "./state.js";
 
 const RESEND_MAX_MS = 30000;
@@ -89,6 +89,7 @@ export async function perform(path, values, unansweredID) {
         if (!isFinal && answer.status !== 429 && !(await codesOf(answer)).includes("notApplied")) isUnknown = true;
         const codes = await codesOf(answer);
         refusal = withReferences((await reason(answer)).replace(/\.$/, ""));
+        if (answer.status === 401 && (await leaveRefusing(server))) continue;
         // A 401 or 403 does not say whether an earlier attempt was applied, so the outcome stays unknown.
         if (isUnknown && [401, 403].includes(answer.status)) break;
         if (isFinal || (answer.status === 500 && !isUnknown)) return { refusal, status: answer.status, codes };

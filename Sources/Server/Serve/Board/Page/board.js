@@ -8,7 +8,8 @@ import { askedTask, closeQuestion, drawQuestion } from "./dialogs.js";
 import { byID, element, hidePanel, pause, setText, span, tell, timeOfDay } from "./elements.js";
 import { drawLists } from "./lists.js";
 import "./paper.js";
-import { ask, connectionText, currentServer, isTrusted, leave, noteIsolated, reason, survey } from "./servers.js";
+import { account, ask, canReload, connectionText, currentServer, isTrusted, leave, leaveRefusing, noteIsolated, reason, survey } from "./servers.js";
+import { showSignIn, watchSignIn } from "./sign-in.js";
 import { SILENCE_MAX_MS, clusterNow, departedCalls, forgetView, isFound, isStale, service, state, takeView } from "./state.js";
 import { clearForm, drawForm, hasDraft, openForm } from "./taking.js";
 
@@ -55,6 +56,16 @@ function receive(next) {
   draw();
 }
 
+// Handles a 401 or 403. A session that only lacks a role is kept, because it may work for another service.
+async function handleRefusal(server, status, text) {
+  const token = sessionStorage.getItem("token");
+  if ((await leaveRefusing(server)) || token !== sessionStorage.getItem("token")) return;
+  if (status === 401 || !account()) return askForToken(text);
+  forgetView();
+  closeCall();
+  state.refusal = text;
+}
+
 // Reads the event stream until it ends. Returns true if the page should fail over to another server.
 async function readEvents(own) {
   // Use timers to detect a frozen server, which never closes its connection.
@@ -64,12 +75,12 @@ async function readEvents(own) {
   let timers = watch();
   try {
     const answer = await ask(`board/events?service=${encodeURIComponent(service())}`, { signal: AbortSignal.any([own.signal, silence.signal]) });
-    if (answer.status === 401) return askForToken(await reason(answer));
+    if (answer.status === 401 || (answer.status === 403 && account())) return await handleRefusal(server, answer.status, await reason(answer));
     if (!answer.ok) {
       state.refusal = answer.status === 400 ? "the address must end with a service, such as #england/RX6" : await reason(answer);
       return answer.status !== 400;
     }
-    state.holder = `${answer.headers.get("x-caller").split("/").pop().slice(0, 40)} ${desk}`;
+    state.holder = `${[...(account()?.name ?? answer.headers.get("x-caller").split("/").pop())].slice(0, 40).join("")} ${desk}`;
     const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
     let rest = "";
     for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
@@ -79,7 +90,7 @@ async function readEvents(own) {
       rest = events.pop();
       if (events.length === 0) continue;
       const newest = JSON.parse(events.pop().slice("data: ".length));
-      if (newest.end) return newest.status < 500 ? askForToken(newest.end) : true;
+      if (newest.end) return newest.status < 500 ? await handleRefusal(server, newest.status, newest.end) : true;
       receive(newest);
       // This server cannot read the cluster. Try another, which may still reach it.
       if (newest.problem) leave(server, { isAnswering: true });
@@ -108,8 +119,9 @@ async function listen() {
 
 async function fillMenu() {
   if (document.hidden || !isSignedIn()) return;
+  const server = currentServer();
   const answer = await ask("board/queues");
-  if (answer.status === 401 && !state.isListening) return askForToken(await reason(answer));
+  if (answer.status === 401 && !state.isListening) return handleRefusal(server, answer.status, await reason(answer));
   if (!answer.ok) throw new Error(await reason(answer));
   const { queues, silent, refused } = await answer.json();
   const waiting = new Map();
@@ -153,7 +165,6 @@ function begin() {
   clearSearch();
   closeQuestion();
   closeCall();
-  byID("sign-out").hidden = !sessionStorage.getItem("token");
   tell("");
   listen();
   refreshMenu();
@@ -162,12 +173,10 @@ function begin() {
 
 // Shows the sign-in form. The new-call form is not cleared, so a half-typed call survives an expired token.
 function askForToken(text) {
-  byID("sign-in-reason").textContent = sessionStorage.getItem("token") ? text : "";
-  sessionStorage.removeItem("token");
   byID("desk").hidden = byID("cluster").hidden = true;
-  byID("sign-in").hidden = false;
+  closeQuestion();
+  showSignIn(text);
   begin();
-  byID("token").focus();
 }
 
 function clearSearch() {
@@ -188,26 +197,22 @@ function openAlert() {
   openCall(alert.task);
 }
 
-byID("sign-in").onsubmit = async (event) => {
-  event.preventDefault();
-  const token = byID("token").value.trim();
-  byID("token").value = "";
-  if (!/^[!-~]+$/.test(token)) return setText(byID("sign-in-reason"), "That is not a valid token. Paste it again.");
-  await survey();
-  sessionStorage.setItem("token", token);
-  byID("sign-in").hidden = true;
+function onSignedIn({ isRenewal }) {
+  if (isRenewal) return void listen();
   show("desk");
   begin();
   byID("waiting").focus();
-};
-byID("sign-out").onclick = async () => {
+}
+
+async function signOut() {
   // Wait two seconds at most. Claims that cannot be released expire by themselves.
   await Promise.race([releaseAll(), pause(2000)]);
   clearForm();
   forgetAlerts();
   compared = null;
   askForToken("");
-};
+}
+
 byID("skip").onclick = (event) => {
   event.preventDefault();
   if (!show("desk")) return;
@@ -254,11 +259,12 @@ for (const type of ["keydown", "pointerdown", "pointermove"]) {
 // Ask for confirmation before a risky refresh. It would lose drafts and lists that exist only in memory, and it needs
 // the page's original server, which may be down.
 addEventListener("beforeunload", (event) => {
-  if (hasDraft() || isSending() || (state.view?.tasks && (isStale() || !currentServer().isOwn))) event.preventDefault();
+  if (hasDraft() || isSending() || (state.view?.tasks && (isStale() || !canReload()))) event.preventDefault();
 });
 addEventListener("hashchange", begin);
 setInterval(draw, 500);
 setInterval(refreshMenu, 10000);
 setInterval(survey, 10000);
+watchSignIn({ onSignedIn, signOut, onRefused: (text) => tell(`✕ ${text}`, "refused"), now: clusterNow });
 watchCluster({ askForToken });
 begin();

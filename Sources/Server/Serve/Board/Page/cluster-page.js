@@ -1,19 +1,17 @@
 // The page at /cluster: the board's cluster view on its own, for people who have no dispatch role.
+import { addEvent } from "./cluster-history.js";
 import { fetchWithFailover, watchCluster } from "./cluster.js";
 import { byID, setText } from "./elements.js";
 import { connectionText, survey } from "./servers.js";
+import { showSignIn, watchSignIn } from "./sign-in.js";
 
-function showSignIn(isShown) {
-  byID("sign-in").hidden = !isShown;
-  byID("cluster").hidden = byID("connection").hidden = isShown;
-  byID("sign-out").hidden = !sessionStorage.getItem("token");
+function showCluster(isShown) {
+  byID("cluster").hidden = byID("connection").hidden = !isShown;
 }
 
 function askForToken(text) {
-  setText(byID("sign-in-reason"), sessionStorage.getItem("token") ? text : "");
-  sessionStorage.removeItem("token");
-  showSignIn(true);
-  byID("token").focus();
+  showSignIn(text);
+  showCluster(false);
 }
 
 function showConnection(isLive) {
@@ -21,19 +19,13 @@ function showConnection(isLive) {
   setText(byID("server"), connectionText());
 }
 
-byID("sign-in").onsubmit = async (event) => {
-  event.preventDefault();
-  const token = byID("token").value.trim();
-  byID("token").value = "";
-  if (!/^[!-~]+$/.test(token)) return setText(byID("sign-in-reason"), "That is not a valid token. Paste it again.");
-  await survey();
-  sessionStorage.setItem("token", token);
-  showSignIn(false);
+function onSignedIn() {
+  showCluster(true);
   byID("cluster").focus();
-};
-byID("sign-out").onclick = () => askForToken("");
+}
 
 await survey();
 setInterval(survey, 10000);
-showSignIn(false);
+showCluster(true);
+watchSignIn({ onSignedIn, signOut: () => askForToken(""), onRefused: (text) => addEvent("bad", text) });
 watchCluster({ askForToken, poll: fetchWithFailover, showConnection });

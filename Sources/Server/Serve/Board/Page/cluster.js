@@ -2,7 +2,7 @@
 import { addEvent, record } from "./cluster-history.js";
 import { drawCluster, drawNotLive } from "./cluster-view.js";
 import { byID, pause } from "./elements.js";
-import { ask, currentServer, leave, leaveIfSilent, noteIsolated, reason } from "./servers.js";
+import { ask, currentServer, leave, leaveIfSilent, leaveRefusing, noteIsolated, reason } from "./servers.js";
 
 const POLL_MS = 1000;
 // The status request's timeout. A server may query the nodes in three rounds, and waits a second for unreachable ones
@@ -12,9 +12,12 @@ const ANSWER_MAX_MS = 4000;
 // Returns `{ status, askedAt }`, or else `{ problem, code }`.
 async function fetchStatus() {
   const askedAt = Date.now();
+  const server = currentServer();
   try {
     const answer = await ask("board/cluster", { signal: AbortSignal.timeout(ANSWER_MAX_MS) });
-    return answer.ok ? { status: await answer.json(), askedAt } : { problem: await reason(answer), code: answer.status };
+    if (answer.ok) return { status: await answer.json(), askedAt };
+    const problem = await reason(answer);
+    return answer.status === 401 && (await leaveRefusing(server)) ? fetchStatus() : { problem, code: answer.status };
   } catch {
     return { problem: "the server does not answer" };
   }

@@ -2,10 +2,16 @@
 import { pause } from "./elements.js";
 
 const PROBE_MAX_MS = 1200;
+// How long the page avoids a server that has refused its session.
+const REFUSAL_MEMORY_MS = 20000;
 
 const own = { origin: location.origin, isOwn: true };
 let servers = [own];
+// The instances of oauth2-proxy at which people can sign in. The page may have come from one of them.
+let proxies = [];
 let hasList = false;
+// The server that the page starts with: its own, or the one behind its proxy.
+let first = own;
 let current = own;
 // Aborts the pending requests when the page switches to another server.
 let leaving = new AbortController();
@@ -18,9 +24,40 @@ export function isTrusted(server) {
   return isolated.length === 0 || (server.supplier !== undefined && !isolated.includes(server.supplier));
 }
 
+// The holder of the OpenID Connect session, as `{ name, issuer, subject, expires }`. It is null with a pasted token.
+export const account = () => JSON.parse(sessionStorage.getItem("account"));
+
+// True if the server would accept the page's credential. A proxy would replace it with its own, and a server without
+// the session's issuer, such as one of 0.5.0, would refuse it.
+function takesCredential(server) {
+  if (server.isProxy || performance.now() - server.refusedAt < REFUSAL_MEMORY_MS) return false;
+  return !account() || (server.issuers ?? []).includes(account().issuer);
+}
+
+const isUsable = (server) => isTrusted(server) && !server.isSilent && takesCredential(server);
+
+export async function useCredential(token, person = null) {
+  for (const server of servers) delete server.refusedAt;
+  for (const key of ["token", "account"]) sessionStorage.removeItem(key);
+  if (token) sessionStorage.setItem("token", token);
+  if (!person) return;
+  sessionStorage.setItem("account", JSON.stringify(person));
+  if (!isUsable(current)) await leave(current);
+}
+
+// Returns the proxies to offer, the page's own first. A proxy without a stated supplier is offered during an isolation
+// too, because it gets no credential from this page, and its own page checks its supplier.
+export function signInProxies() {
+  const others = proxies.filter(({ origin, supplier }) => origin !== own.origin && !isolated.includes(supplier));
+  return own.isProxy && isTrusted(own) && !own.isSilent ? [{ isOwn: true }, ...others] : others;
+}
+
+// True if the place that the page came from still serves it.
+export const canReload = () => (own.isProxy ? !own.isSilent : current.isOwn);
+
 // Fetches a public path from a server, without sending the user's token.
-async function probe(server, path) {
-  const answer = await fetch(address(server, path), { signal: AbortSignal.timeout(PROBE_MAX_MS) });
+async function probe(server, path, timeout = PROBE_MAX_MS) {
+  const answer = await fetch(address(server, path), { signal: AbortSignal.timeout(timeout) });
   if (!answer.ok) throw new Error("The server is not ready.");
   return answer;
 }
@@ -31,11 +68,16 @@ function address(server, path) {
 }
 
 async function learnServers() {
-  const { supplier, others } = await (await fetch("board/servers", { signal: AbortSignal.timeout(5000) })).json();
+  const { supplier, others, oidc } = await (await probe(own, "board/servers", 5000)).json();
   const isOwn = ({ origin }) => [location.origin, location.origin.replace("//localhost:", "//127.0.0.1:")].includes(origin);
-  own.supplier = others.find(isOwn)?.supplier ?? supplier;
-  if (!hasList) servers = [own, ...others.filter((other) => !isOwn(other))];
+  if (hasList) return;
   hasList = true;
+  proxies = oidc?.proxies ?? [];
+  own.isProxy = proxies.some(isOwn);
+  servers = [own, ...others.filter((other) => !isOwn(other))];
+  const upstream = own.isProxy ? others.find(({ origin }) => origin === new URL(oidc.server).origin) : undefined;
+  own.supplier = [...proxies, ...others].find(isOwn)?.supplier ?? upstream?.supplier ?? supplier;
+  if (own.isProxy) current = first = upstream ?? servers.at(-1);
 }
 
 // Asks the servers which suppliers are isolated. This runs before the token is sent to a server.
@@ -48,6 +90,7 @@ export async function survey({ skipped } = {}) {
   await Promise.all(servers.filter((server) => server !== skipped && isTrusted(server)).map(async (server) => {
     const report = await probe(server, "board/servers").then((answer) => answer.json()).catch(() => null);
     server.isSilent = !report;
+    if (report) server.issuers = report.oidc?.issuers;
     if (isolated.length === 0) server.supplier ??= report?.supplier;
     if (report && server.supplier) reports.set(server.supplier, [...(reports.get(server.supplier) ?? []), ...(report.isolated ?? [])]);
   }));
@@ -75,9 +118,9 @@ function endRequests() {
 export const currentServer = () => current;
 
 export function connectionText() {
-  const spare = servers.filter((server) => server !== current && isTrusted(server) && !server.isSilent).length;
+  const spare = servers.filter((server) => server !== current && isUsable(server)).length;
   if (!isTrusted(current)) return "its supplier is isolated";
-  return current.isOwn ? `${spare || "no"} other server${spare === 1 ? "" : "s"}` : `via ${new URL(current.origin).host}`;
+  return current === first ? `${spare || "no"} other server${spare === 1 ? "" : "s"}` : `via ${new URL(current.origin).host}`;
 }
 
 // Fails over to another server that is ready. If none is, and the current one does not answer, it picks any that
@@ -85,11 +128,11 @@ export function connectionText() {
 export function leave(server, { isAnswering = false } = {}) {
   if (server !== current) return Promise.resolve();
   search ??= (async () => {
-    const others = servers.filter((other) => other !== server && isTrusted(other));
+    const others = servers.filter((other) => other !== server && isTrusted(other) && !other.isProxy);
     const surveyed = survey({ skipped: server });
     const isReady = await Promise.all(others.map((other) => probe(other, "readyz").catch(() => null)));
     await surveyed;
-    const answering = others.filter((other) => isTrusted(other) && !other.isSilent);
+    const answering = others.filter(isUsable);
     const ready = answering.filter((other) => isReady[others.indexOf(other)]);
     // Choose at random, so that a lost server's users spread over all the others.
     const next = ready[Math.floor(Math.random() * ready.length)] ?? (isAnswering ? null : answering[0]);
@@ -108,6 +151,15 @@ export function leave(server, { isAnswering = false } = {}) {
 // waiting for unreachable nodes.
 export function leaveIfSilent(server) {
   if (isTrusted(server)) probe(server, "board/servers").catch(() => leave(server));
+}
+
+// Fails over after a server has refused the session, and returns false if no other is left to try. One server with
+// wrong settings or a wrong clock must not interrupt a dispatcher.
+export async function leaveRefusing(server) {
+  if (!account()) return false;
+  server.refusedAt = performance.now();
+  await leave(server, { isAnswering: true });
+  return current !== server;
 }
 
 export function ask(path, { signal = AbortSignal.timeout(8000), headers = {}, ...options } = {}) {

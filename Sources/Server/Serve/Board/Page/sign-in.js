@@ -1,0 +1,103 @@
+// The sign-in form of the board and of the cluster page. It takes a pasted token, or gets a session through
+// oauth2-proxy.
+import { button, byID, element, setText, timeOfDay } from "./elements.js";
+import { account, signInProxies, survey, useCredential } from "./servers.js";
+
+const EXPIRY_WARNING_MS = 30 * 60000;
+
+// The name under which the sign-in tab sends its session to this tab, and to no other.
+const tab = crypto.randomUUID();
+const channel = new BroadcastChannel(`sign-in ${tab}`);
+
+const page = { now: Date.now };
+
+// Signs in through a second tab. This one stays open, and keeps its claims and any half-typed call.
+function openProvider() {
+  open(`/oauth2/start?rd=${encodeURIComponent(`/board/signed-in?tab=${tab}`)}`, "_blank", "noopener");
+}
+
+// Another proxy has a page of its own. That opens in a new tab if this one still works, because the proxy may be down.
+function offer(proxy, text) {
+  if (proxy.isOwn) return button(text, openProvider, "main");
+  const href = `${proxy.origin}/${location.pathname.split("/").pop()}${location.hash}`;
+  return element("a", { href, target: account() ? "_blank" : "_self" }, `${text} at ${new URL(proxy.origin).host}`);
+}
+
+// Redraws only after a change, so that a control keeps the focus.
+function drawOffers(parent, proxies, text) {
+  const offered = JSON.stringify([proxies, location.hash, account()]);
+  if (parent.offered !== offered) parent.replaceChildren(...proxies.map((proxy) => offer(proxy, text)));
+  parent.offered = offered;
+}
+
+// A session that the servers have refused is kept until it expires or its holder signs out. The cause may be a mistake
+// in their settings, and the session cannot be replaced while the provider is down.
+function refusedSession() {
+  const session = JSON.parse(sessionStorage.getItem("refused session"));
+  return session?.expires > page.now() ? session : null;
+}
+
+function draw() {
+  const [person, proxies, refused] = [account(), signInProxies(), refusedSession()];
+  drawOffers(byID("providers"), proxies, "Use your organisation's account");
+  byID("retry").hidden = !refused;
+  setText(byID("retry"), refused ? `Try the session of ${refused.name} again` : "");
+  byID("sign-out").hidden = !sessionStorage.getItem("token") && !refused;
+  byID("account").hidden = !person;
+  if (!person) return;
+  const isEnding = person.expires - page.now() < EXPIRY_WARNING_MS;
+  byID("account").classList.toggle("warned", isEnding);
+  setText(byID("account-text"), isEnding ? `⚠ The session of ${person.name} ends at ${timeOfDay(person.expires)}` : person.name);
+  drawOffers(byID("renewal"), !isEnding ? [] : proxies[0]?.isOwn ? [proxies[0]] : proxies, "Sign in again");
+}
+
+// Stops using the credential, and shows the form. `refusal` is the server's reason, and is empty after signing out.
+export function showSignIn(refusal) {
+  const token = sessionStorage.getItem("token");
+  if (token || !refusal) setText(byID("sign-in-reason"), refusal);
+  if (!refusal) sessionStorage.removeItem("refused session");
+  else if (account()) sessionStorage.setItem("refused session", JSON.stringify({ token, ...account() }));
+  useCredential(null);
+  byID("sign-in").hidden = false;
+  draw();
+  (byID("providers").querySelector("button") ?? byID("token")).focus();
+}
+
+async function accept({ token, ...person }) {
+  const isRenewal = Boolean(account()) && account().issuer === person.issuer && account().subject === person.subject;
+  if (sessionStorage.getItem("token") && !isRenewal) await page.signOut();
+  await survey();
+  await useCredential(token, person.issuer ? person : null);
+  sessionStorage.removeItem("refused session");
+  const wasWorking = byID("sign-in").hidden;
+  byID("sign-in").hidden = true;
+  draw();
+  page.onSignedIn({ isRenewal: isRenewal && wasWorking });
+}
+
+// Connects the form to its page.
+// - `onSignedIn` is called once a new credential is in use.
+// - `signOut` ends the work of the person who is signed in.
+// - `onRefused` gets the reason why a sign-in failed while the form is hidden.
+// - `now` gives the time against which a session's end is measured.
+export function watchSignIn(handlers) {
+  Object.assign(page, handlers);
+  byID("sign-out").onclick = page.signOut;
+  byID("retry").onclick = () => refusedSession() && accept(refusedSession());
+  byID("sign-in").onsubmit = (event) => {
+    event.preventDefault();
+    const token = byID("token").value.trim();
+    byID("token").value = "";
+    if (!/^[!-~]+$/.test(token)) return setText(byID("sign-in-reason"), "That is not a valid token. Paste it again.");
+    accept({ token });
+  };
+  channel.onmessage = ({ data: { session, problem } }) => {
+    channel.postMessage("received");
+    if (session) return accept(session);
+    const text = `The sign-in failed: ${problem}.`;
+    setText(byID("sign-in-reason"), text);
+    if (byID("sign-in").hidden) page.onRefused(text);
+  };
+  draw();
+  setInterval(draw, 500);
+}

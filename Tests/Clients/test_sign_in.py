@@ -1,0 +1,198 @@
+"""Signing in through oauth2-proxy and a mock provider, with the two configurations of OIDC.md."""
+
+import json
+import os
+import re
+import secrets
+import subprocess
+import sys
+import tempfile
+import uuid
+from pathlib import Path
+
+import requests
+from cluster import PROGRAM, eventually, free_port
+from desk import DeskTest
+from playwright.sync_api import expect
+
+MANUAL = Path("../../cluster/OIDC.md").read_text()
+
+
+class SignIn(DeskTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.quartet("grant", "administrators/person/developer", "administrator", "administrators/service/serve", "serve")
+
+    def setUp(self):
+        super().setUp()
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.issuer = f"http://localhost:{free_port()}"
+        self.proxy, self.first, self.second, self.older = (f"https://127.0.0.1:{free_port()}" for _ in range(4))
+        self.processes = {}
+        subprocess.run(
+            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=web "
+            "-addext subjectAltName=IP:127.0.0.1 -keyout web.key -out web.crt".split(),
+            cwd=self.folder, check=True, capture_output=True)
+        self.start(f"{self.issuer}/jwks", sys.executable, "-m", "oidc_provider_mock", "--port", self.issuer.split(":")[2])
+        for name in ("first.conf", "second.conf"):
+            self.write_from_manual(name, "toml")
+        subprocess.run([PROGRAM, "oidc", "refresh", self.folder / "first.conf"], check=True, capture_output=True)
+        self.serve(self.first, "--oidc", "first.conf")
+        self.serve(self.second, "--oidc", "second.conf")
+        # Like a server of 0.5.0, this one knows no sessions. It accepts the proxy's page, so only that keeps it from use.
+        self.serve(self.older, "--other-server", self.proxy)
+        self.write_from_manual("proxy.conf", "ini")
+        self.start(f"{self.proxy}/ping", "oauth2-proxy", "--config", "proxy.conf")
+        self.context = self.browser.new_context(ignore_https_errors=True, viewport={"width": 1366, "height": 768})
+        # The mock provider's page links to a style sheet on the internet.
+        self.context.route("https://cdn.*/**", lambda route: route.abort())
+        self.context.on("weberror", lambda error: self.errors.append(error.error))
+
+    def write_from_manual(self, name, language):
+        text = re.search(f"```{language}\n(.*?)```", MANUAL, re.S)[1]
+        for example, value in {
+            "https://fhir-1.example.org:8443": self.proxy, "https://fhir-1.example.org": self.first,
+            "https://id.example.org": self.issuer, "0.0.0.0:8443": self.proxy.removeprefix("https://"),
+            "COOKIE-SECRET": secrets.token_hex(16),
+        }.items():
+            text = text.replace(example, value)
+        (self.folder / name).write_text(text)
+
+    def edit(self, name, old, new):
+        (self.folder / "edited").write_text((self.folder / name).read_text().replace(old, new))
+        (self.folder / "edited").replace(self.folder / name)
+
+    def answers(self, url, token=""):
+        try:
+            return requests.get(url, verify=str(self.folder / "web.crt"), headers={"Authorization": f"Bearer {token}"}).ok
+        except requests.ConnectionError:
+            return False
+
+    def start(self, probe, *command):
+        environment = {**os.environ, "SSL_CERT_FILE": "web.crt"}
+        process = subprocess.Popen(command, cwd=self.folder, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        self.processes[probe.rsplit("/", 1)[0]] = process
+        eventually(lambda: self.answers(probe))
+
+    def serve(self, url, *options):
+        others = [word for other in (self.first, self.older, self.second) for word in ("--other-server", other)]
+        self.start(
+            f"{url}/readyz", PROGRAM, "serve", "--listen", url.removeprefix("https://"), *others, *options,
+            "--http-certificate", "web.crt", "--http-key", "web.key", "--cluster", f"{self.directory}/cluster.json",
+            "--tls-certificate", f"{self.directory}/tls/administrators/serve/service.pem")
+
+    def person(self, **claims):
+        subject = f"Sub{uuid.uuid4().hex[:8]}"
+        claims = {"name": "Siân <b>Jones", "amr": ["pwd", "mfa"], "roles": ["Dispatcher"], **claims}
+        requests.put(f"{self.issuer}/users/{subject}", json=claims).raise_for_status()
+        return subject
+
+    def sign_in(self, page, subject, button="Use your organisation's account"):
+        with self.context.expect_page() as opened:
+            page.get_by_role("button", name=button).click()
+        provider = opened.value
+        provider.locator("input[name=sub]").fill(subject)
+        with provider.expect_event("close"):
+            provider.locator("input[name=sub]").press("Enter", no_wait_after=True)
+
+    def board(self, subject=None, path="board"):
+        page = self.context.new_page()
+        page.goto(f"{self.proxy}/{path}#{self.service}")
+        if subject:
+            self.sign_in(page, subject)
+            expect(page.locator("#link")).to_have_text("● Live")
+        return page
+
+    def expect_server(self, page, url):
+        expect(page.locator("#server")).to_have_text(f"via {url.removeprefix('https://')}", timeout=10000)
+        expect(page.locator("#link")).to_have_text("● Live")
+
+    def test_a_call_is_dispatched_after_the_provider_the_proxy_and_the_server_are_lost(self):
+        subject = self.person()
+        page = self.board(subject)
+        expect(page.locator("#account")).to_have_text("Siân <b>Jones")
+        expect(page.locator("#server")).to_have_text("1 other server")
+        self.assertEqual(self.context.cookies(self.proxy), [])
+        receivers = set()
+        page.on("request", lambda request: "authorization" in request.headers and receivers.add("/".join(request.url.split("/")[:3])))
+        self.take(page, "C1", place="Mill Lane")
+
+        for lost in (self.issuer, self.proxy, self.first):
+            self.processes[lost].kill()
+        self.expect_server(page, self.second)
+        page.keyboard.press("Escape")
+        page.get_by_role("button", name="Claim C1").click()
+        page.get_by_placeholder("Callsign").fill("A12")
+        page.keyboard.press("Enter")
+        expect(page.locator("#units")).to_contain_text("A12")
+
+        self.assertEqual(receivers, {self.first, self.second})
+        log = self.quartet("patient", "accesses", "--by", subject, "--since", "1h", "--all")["accesses"]
+        self.assertLessEqual({"claimTask", "allocateUnit"}, {entry["operation"] for entry in log})
+        self.assertEqual({(entry["user"], entry["user_name"]) for entry in log}, {(f"{self.issuer}#{subject}", "Siân <b>Jones")})
+
+    def test_a_refused_sign_in_says_why_and_a_pasted_token_still_works(self):
+        page = self.board()
+        for claims, cause in [({"amr": ["pwd"]}, "not strong enough"), ({"roles": ["Porter"]}, "has no role")]:
+            self.sign_in(page, self.person(**claims))
+            expect(page.locator("#sign-in-reason")).to_contain_text(cause)
+        self.processes[self.issuer].kill()
+        token = self.token("dispatch")[1]
+        eventually(lambda: self.answers(f"{self.first}/board/queues", token))
+        page.reload()
+        page.get_by_label("Your token").fill(token)
+        page.keyboard.press("Enter")
+        expect(page.locator("#link")).to_have_text("● Live")
+
+    def test_ending_the_sessions_closes_the_board_and_the_cluster_page(self):
+        subject = self.person()
+        self.call("Mill Lane")
+        pages = [self.board(subject), self.board(subject, "cluster")]
+        colleague = self.board(self.person())
+        self.quartet("oidc", "revoke", f"{self.issuer}#{subject}", "--reason", "has left")
+        for page in pages:
+            expect(page.locator("#sign-in-reason")).to_contain_text("an administrator ended")
+            self.assertNotIn("Mill Lane", page.content())
+        colleague.reload()
+        expect(colleague.locator("#tasks")).to_contain_text("Mill Lane")
+
+    def test_wrong_settings_cost_no_session(self):
+        page = self.board(self.person())
+        self.edit("first.conf", '"mfa"', '"mfb"')
+        self.expect_server(page, self.second)
+        session = page.evaluate("sessionStorage.token")
+        self.edit("second.conf", '"mfa"', '"mfb"')
+        expect(page.locator("#sign-in-reason")).to_contain_text("not strong enough")
+        self.edit("first.conf", '"mfb"', '"mfa"')
+        eventually(lambda: self.answers(f"{self.first}/board/queues", session))
+        page.get_by_role("button", name="Try the session").click()
+        expect(page.locator("#link")).to_have_text("● Live")
+        page.get_by_role("button", name="Sign out").click()
+        expect(page.locator("#sign-in")).to_be_visible()
+        self.assertNotIn(session, page.evaluate("JSON.stringify(sessionStorage)"))
+
+    def sign_in_near_expiry(self, page, subject):
+        account = json.loads(page.evaluate("sessionStorage.account"))
+        account["expires"] -= (11 * 60 + 45) * 60000
+        page.evaluate("text => sessionStorage.account = text", json.dumps(account))
+        self.sign_in(page, subject, "Sign in again")
+
+    def test_signing_in_again_keeps_the_work_of_the_same_person_only(self):
+        subject = self.person()
+        self.call("Mill Lane")
+        page = self.board(subject)
+        page.get_by_role("button", name="Claim C1").click()
+        self.open_call(page, "Mill Lane")
+        self.answer(page, "Amend", note="Side door")
+        expect(page.locator("#call-facts")).to_contain_text(re.compile("Side door.*Siân|Siân.*Side door"))
+        expect(page.locator("#call-facts")).not_to_contain_text(self.issuer)
+
+        self.sign_in_near_expiry(page, subject)
+        expect(page.locator("#account")).to_have_text("Siân <b>Jones")
+        expect(page.get_by_text("You have it.")).to_be_visible()
+        self.sign_in_near_expiry(page, self.person(name="Huw Rees"))
+        expect(page.locator("#account")).to_have_text("Huw Rees")
+        expect(page.get_by_role("button", name="Claim C1")).to_be_visible()

@@ -1,0 +1,28 @@
+import QuartetTopology
+import Testing
+
+@testable import QuartetServe
+
+@Suite("The OpenID Connect settings")
+struct OpenIDSettingsTests {
+  @Test func exampleIsValid() throws {
+    let settings = try OpenIDSettings(parsing: Array(OpenIDSettings.schema.example().utf8), directory: "/etc")
+    #expect(settings.issuers.map(\.keysPath) == ["/etc/entra.jwks"])
+  }
+
+  @Test(
+    "An unsafe setting is refused, with its line",
+    arguments: [
+      ("dispach", "Administrator", 13), ("dispach", "serve.administrator", 13), ("dispach", "booking,serve", 13),
+      ("https://second", "http://second", 15), ("https://second", "http://localhost@second", 15),
+      ("second.example.org", "id.example.org/K", 15), ("second.jwks", "./first.jwks", 17), ("high", ",", 19),
+      ("Typo", "Typo ", 12), ("\"groups\"", "\"groups\"\nsession = 13h", 21),
+      ("\"groups\"", "\"groups\"\nkeys-url = \"file:///keys\"", 21), ("strength = \"high\"", "", 14),
+    ])
+  func refusals(old: String, new: String, line: Int) {
+    let error = #expect(throws: SettingsError.self) {
+      try OpenIDSettings(parsing: Array(Fixture.text.replacing(old, with: new).utf8), directory: ".")
+    }
+    #expect(error?.problems.map(\.line) == [line])
+  }
+}
