@@ -389,6 +389,15 @@ groups:
           summary: At {{ $labels.instance }}, the timer's job {{ $labels.name }} has had no recent success.
           runbook: RECOVERY.md#a-timer-fails
 
+      - alert: QuartetSignInSettingsAreInvalid
+        expr: quartet_serve_oidc_problems > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The FHIR server at {{ $labels.instance }} cannot apply its OpenID Connect settings.
+          runbook: RECOVERY.md#sign-in-settings-are-invalid
+
       - alert: QuartetProviderKeysAreStale
         expr: time() - quartet_serve_oidc_keys_timestamp_seconds > 3600
         for: 15m

@@ -452,14 +452,27 @@ tests:
   - name: one FHIR server stops getting a provider's keys
     interval: 1m
     input_series:
-      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x80}
       - {series: 'quartet_serve_oidc_keys_timestamp_seconds{job="s", instance="c", issuer="i"}', values: 0x80}
       - {series: 'quartet_serve_oidc_keys_timestamp_seconds{job="s", instance="d", issuer="i"}', values: 0+60x80}
+    alert_rule_test:
+      - alertname: QuartetProviderKeysAreStale
+        eval_time: 70m
+      - alertname: QuartetProviderKeysAreStale
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: {job: s, instance: c, issuer: i, severity: warning}
+            exp_annotations:
+              summary: The FHIR server at c has no fresh keys of i.
+              runbook: RECOVERY.md#a-providers-keys-are-stale
+
+  - name: one FHIR server's sign-in settings stay invalid, and the other's are corrected
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x4}
+      - {series: 'quartet_serve_oidc_problems{job="s", instance="c"}', values: 1x4}
+      - {series: 'quartet_serve_oidc_problems{job="s", instance="d"}', values: 1 0x3}
     promql_expr_test:
       - expr: *firing
-        eval_time: 70m
-        exp_samples: []
-      - expr: *firing
-        eval_time: 80m
+        eval_time: 3m
         exp_samples:
-          - {labels: '{alertname="QuartetProviderKeysAreStale", instance="c"}', value: 1}
+          - {labels: '{alertname="QuartetSignInSettingsAreInvalid", instance="c"}', value: 1}

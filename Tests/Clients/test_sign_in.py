@@ -152,10 +152,13 @@ class SignIn(DeskTest):
         self.call("Mill Lane")
         pages = [self.board(subject), self.board(subject, "cluster")]
         colleague = self.board(self.person())
+        self.open_call(pages[0], "Mill Lane")
+        pages[0].get_by_role("button", name="Amend", exact=True).click()
         self.quartet("oidc", "revoke", f"{self.issuer}#{subject}", "--reason", "has left")
         for page in pages:
             expect(page.locator("#sign-in-reason")).to_contain_text("an administrator ended")
             self.assertNotIn("Mill Lane", page.content())
+        expect(pages[0].locator("#sign-in-reason")).to_contain_text("Not saved")
         colleague.reload()
         expect(colleague.locator("#tasks")).to_contain_text("Mill Lane")
 
@@ -193,6 +196,34 @@ class SignIn(DeskTest):
         self.sign_in_near_expiry(page, subject)
         expect(page.locator("#account")).to_have_text("Siân <b>Jones")
         expect(page.get_by_text("You have it.")).to_be_visible()
+        second_tab = self.board(subject)
+        self.call("Canal Walk")
+        expect(page.locator("#alert")).to_contain_text("Canal Walk")
         self.sign_in_near_expiry(page, self.person(name="Huw Rees"))
         expect(page.locator("#account")).to_have_text("Huw Rees")
-        expect(page.get_by_role("button", name="Claim C1")).to_be_visible()
+        expect(page.get_by_role("button", name="Claim C1")).to_have_count(2)
+        expect(page.locator("#alert")).to_contain_text("Canal Walk")
+        expect(second_tab.locator("#sign-in")).to_be_visible()
+
+    def test_a_board_from_an_unlisted_proxy_is_not_live(self):
+        self.call("Mill Lane")
+        page = self.board(self.person())
+        for name in ("first.conf", "second.conf"):
+            self.edit(name, "proxies =", "#")
+        expect(page.locator("#banner")).to_contain_text("NOT LIVE", timeout=10000)
+        expect(page.locator("#tasks")).to_contain_text("Mill Lane")
+        expect(page.locator("#not-started")).to_have_count(0)
+        expect(self.board().locator("#not-started")).to_be_visible()
+
+    def test_losing_the_role_hides_the_calls_until_it_is_back(self):
+        self.call("Mill Lane")
+        page = self.board(self.person())
+        self.open_call(page, "Mill Lane")
+        page.get_by_role("button", name="Amend", exact=True).click()
+        for name in ("first.conf", "second.conf"):
+            self.edit(name, "Dispatcher", "Nurse")
+        expect(page.locator("#banner")).to_contain_text("has no role", timeout=10000)
+        expect(page.locator("body")).not_to_contain_text("Mill Lane")
+        for name in ("first.conf", "second.conf"):
+            self.edit(name, "Nurse", "Dispatcher")
+        expect(page.locator("#tasks")).to_contain_text("Mill Lane", timeout=10000)

@@ -302,7 +302,14 @@ package final class FHIRServer: Sendable {
         timeout: settings.timeout, oversight: oversight, queues: queues, scheduler: scheduler)
     }
     if let preflight = (settings.otherServers + proxies).preflight(request) { return preflight }
-    let admit: @Sendable () throws -> AuthenticatedCaller? = { [callers] in try callers?.admit(request) }
+    let admit: @Sendable () throws -> AuthenticatedCaller? = { [self] in
+      let pass: AuthenticatedCaller? = try callers?.admit(request)
+      // A stream ends if its page's proxy is removed, or the board would look live while it cannot write.
+      guard (try? settings.address(seenBy: request, proxies: proxies)) != nil else {
+        throw Problem.unavailable("this page's proxy was removed from the server's settings: use another")
+      }
+      return pass
+    }
     switch route {
     case .redirect:
       return HTTPResponse(HTTPStatus(302), headers: ["location": path.first.map { "../\($0)" } ?? "board"])
@@ -425,7 +432,7 @@ package final class FHIRServer: Sendable {
         "certificate_expiry_timestamp_seconds", .gauge, "When the first of the server's certificates expires.",
         expiry / 1_000)
     }
-    callers?.openID?.writeMetrics(to: &text)
+    callers?.openID?.writeMetrics(to: &text, warningCount: openIDWarnings.count)
     let now = Clock.wall()
     text.write(expiriesOf: callers?.certificates(at: now) ?? [], at: now)
     return HTTPResponse(.ok, headers: ["content-type": PrometheusText.contentType], body: Array(text.text.utf8))

@@ -77,6 +77,11 @@ public struct SettingsSchema: Hashable, Sendable, CustomStringConvertible {
       } else if tables.contains(where: { $0.name.isEmpty && $0.knobs.contains { $0.key == entry.key } }) {
         let what = "the key '\(entry.key)' is a top-level setting, but is inside a table"
         problems.append(SettingsProblem(line: entry.line, .relation(what: what, mend: "move it above the first table")))
+      } else if let parent = tables.first(where: { declared.name.hasPrefix($0.name + ".") }),
+        parent.knobs.contains(where: { $0.key == entry.key })
+      {
+        let what = "the key '\(entry.key)' belongs to the table '\(parent.name)'"
+        problems.append(SettingsProblem(line: entry.line, .relation(what: what, mend: "move it up into that table")))
       } else {
         let nearest = Spelling.nearest(to: entry.key.lowercased(), in: declared.knobs.map(\.key))
         problems.append(SettingsProblem(line: entry.line, .unknownKey(key: entry.key, nearest: nearest)))

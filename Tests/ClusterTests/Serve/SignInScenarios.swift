@@ -33,11 +33,14 @@ extension ClusterScenarios {
           return text.contains("GET Slot") && text.contains("start of a session") ? entries : nil
         }
         #expect(Set(entries.map { $0["user"] }) == ["\(LabProvider.issuer)#Ann"])
+        #expect(Set(entries.map { $0["session"] }).map { $0?.string?.count } == [32])
+        let signed = try await lab.does("patient", "accesses", "--by", "B", "--refused", "--since", "1h")
+        #expect(signed.contains("GET Slot"), "the server that signed the session is named too")
 
         let mistyped = try await lab.quartet(words: ["oidc", "revoke", "\(LabProvider.issuer)#ann", "--reason", "left"])
         #expect(mistyped.code == 75)
         #expect(
-          try await lab.does("oidc", "revoke", "\(LabProvider.issuer)#Ann", "--reason", "left").contains("Dr Ann"))
+          try await lab.does("oidc", "revoke", "A <\(LabProvider.issuer)#Ann>", "--reason", "left").contains("Dr Ann"))
         for token in [ann, annsToken] { try await awaitStatus(401, of: token, at: first) }
         #expect(try await lab.does("oidc", "revoked").contains("#Ann"))
         #expect(try await !lab.does("cert", "revoked").contains("#Ann"))
@@ -46,7 +49,8 @@ extension ClusterScenarios {
         try await lab.does("cert", "revoke", "b/service/serve", "--reason", "stolen")
         try await awaitStatus(401, of: bea, at: first)
         try await awaitStatus(200, of: cat, at: first)
-        try await lab.does("oidc", "revoke", LabProvider.issuer, "--reason", "breach")
+        #expect(try await lab.quartet(words: ["oidc", "revoke", LabProvider.issuer, "--reason", "left"]).code == 64)
+        try await lab.does("oidc", "revoke", LabProvider.issuer, "--everybody", "--reason", "breach")
         try await awaitStatus(401, of: cat, at: first)
       }
     }
@@ -83,6 +87,8 @@ extension ClusterScenarios {
         for path in [old.settingsPath, old.keysPath] { try LocalFiles.replace(path, with: Array("broken".utf8)) }
         _ = try await eventually("the server warns") { LabFiles.text(of: server.log).firstRange(of: "is not a JWKS") }
         for token in [try new.token("Bea"), session] { try await awaitStatus(200, of: token, at: server) }
+        let metrics = try await FHIRCaller(address: server.address).send("GET", "/metrics")
+        #expect(metrics.text.contains(/quartet_serve_oidc_problems [12]/))
         try LocalFiles.replace(old.settingsPath, with: Array("# No issuer.".utf8))
         try await awaitStatus(401, of: session, at: server)
       }

@@ -10,6 +10,15 @@ struct OpenIDSettingsTests {
     #expect(settings.issuers.map(\.keysPath) == ["/etc/entra.jwks"])
   }
 
+  @Test("An issuer without a map is reported, and a setting below the map is not mistaken for an unknown one")
+  func advice() throws {
+    #expect(try Fixture().settings.warnings.map { $0.contains("second.example.org") } == [true])
+    let error = #expect(throws: SettingsError.self) {
+      try OpenIDSettings(parsing: Array((OpenIDSettings.schema.example() + "session = 8h").utf8), directory: ".")
+    }
+    #expect(error?.description.contains("move it up") == true)
+  }
+
   @Test(
     "An unsafe setting is refused, with its line",
     arguments: [

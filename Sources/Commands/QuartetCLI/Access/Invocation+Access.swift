@@ -4,12 +4,24 @@ import QuartetJSON
 import QuartetNetwork
 import QuartetOperating
 import QuartetRights
+import QuartetServe
 
 /// Helpers for the commands that manage permissions.
 extension Invocation {
   /// Normalises a principal's name or a certificate's URI to the lower-case form that `quartet audit` prints.
   static func principalText(_ word: String) -> String {
     TLSName(uri: word.trimmed)?.principal.description ?? word.trimmed.lowercased()
+  }
+
+  /// Takes `ISSUER#SUBJECT` out of `Name <ISSUER#SUBJECT>`, as the access log prints it. Other text is only trimmed.
+  static func accountText(_ text: String) -> String {
+    text.trimmed.wholeMatch(of: /.*<(https?:\/\/.+#.+)>(?: \(\S+\))?/).map { String($0.1) } ?? text.trimmed
+  }
+
+  /// Throws if a command for certificates or tokens is given an OpenID Connect account.
+  static func refuseAccount(_ name: String) throws(CommandFailure) {
+    guard SessionRevocation(accountText(name)) != nil else { return }
+    throw .usage("that name belongs to OpenID Connect: use 'quartet oidc revoke'")
   }
 
   func reason(_ what: String) throws(CommandFailure) -> String {

@@ -86,6 +86,7 @@ enum TokenCommands {
     options: options,
     examples: [.init("quartet token revoke booking-web", "Revoke the token. Its name can then be reused.")],
     action: .asynchronous { invocation in
+      try Invocation.refuseAccount(invocation.required(0))
       var name = invocation.required(0).trimmed.lowercased()
       _ = try await invocation.changeAccess { access in
         let (principal, changes) = try access.revokeToken(name)

@@ -52,6 +52,7 @@ enum RevokeCommands {
     action: .asynchronous { try await list($0) })
 
   private static func change(_ invocation: Invocation) async throws -> ExitCode {
+    try Invocation.refuseAccount(invocation.required(0))
     if access(invocation.required(0), F_OK) != 0, let name = Principal(Invocation.principalText(invocation.required(0)))
     {
       return try await RevokeByNameCommand.run(name, invocation)

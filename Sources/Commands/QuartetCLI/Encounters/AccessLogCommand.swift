@@ -49,7 +49,7 @@ extension EncounterDesk {
 
   private func accessQuery() async throws -> AccessQuery {
     var query = AccessQuery()
-    query.reader = invocation.text("--by").map(Invocation.principalText)
+    query.reader = invocation.text("--by").map { Invocation.principalText(Invocation.accountText($0)) }
     query.from = try AuditCommand.time("--since", invocation).flatMap { Instant(milliseconds: $0.milliseconds) }
     // `--until` is inclusive, so the exclusive bound is the start of the next second.
     query.before = try AuditCommand.time("--until", invocation).flatMap {
@@ -234,7 +234,9 @@ extension RecordedAccess {
       "break_glass": breakGlass.map { .string($0) } ?? .null, "unchecked": .bool(isUnchecked),
       "lifts_restriction": .bool(liftsRestriction), "certificate": certificate.map { .string($0) } ?? .null,
     ]
-    json.setMember("user_name", to: agent.displayName.map { .string($0) })
+    json.setMember("user_name", to: .text(agent.displayName))
+    json.setMember("session", to: .text(agent.session))
+    json.setMember("session_signer", to: .text(agent.sessionSigner))
     return json
   }
 }

@@ -183,6 +183,7 @@ enum SupplierCommands {
     return [
       "Remove the supplier's addresses from the services' settings, and block them in firewalls.",
       "Replace every token that the supplier held, or that passed through its nodes or servers: quartet token list",
+      "End the OpenID Connect sessions, if any passed through its servers or proxies: quartet oidc revoke --help",
       "List the patients whose records the supplier read: quartet patient accesses \(by) --group patient",
       "Reinstate any patient restrictions that the supplier lifted: quartet patient accesses \(by) --break-glass",
       "Audit the supplier's writes, and revert malicious ones: quartet audit \(by)",

@@ -91,10 +91,7 @@ enum ServeCommand {
       try shown.show(certificate: certificate, key: key, trustingAs: own)
       settings.https = shown
     }
-    if invocation.has("--check") {
-      if let warning = openID?.warnings.first { throw CommandFailure.badData(warning) }
-      return try check(settings, invocation)
-    }
+    if invocation.has("--check") { return try check(settings, invocation) }
     let options = QuartetClient.Options(
       name: "quartet serve", preferredNode: invocation.text("--prefer-node"), timeout: .seconds(1))
     let client = try QuartetClient(
@@ -162,6 +159,13 @@ enum ServeCommand {
     for certificate in settings.certificates {
       guard let problem = certificate.validity.problem(at: Clock.wall()) else { continue }
       throw .badData("\(certificate.title) \(problem)")
+    }
+    // These do not fail the check, because a provider's outage must not keep a server from being restarted.
+    if let warnings = settings.openID?.warnings, !warnings.isEmpty {
+      for warning in warnings { invocation.console.say("warning: \(warning)") }
+      return invocation.report(
+        ["valid": true, "warnings": .array(warnings.map { .string($0) })],
+        ["The server can start, but signing in will fail as the warnings say."])
     }
     return invocation.report(["valid": true], ["The options are valid, and their files can be used."])
   }

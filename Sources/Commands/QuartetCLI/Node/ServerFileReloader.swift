@@ -80,8 +80,12 @@ struct ServerFileReloader: Sendable {
   }
 
   private mutating func reloadOpenID() -> [String] {
-    if openID?.reload() == true, let settings = openID?.settings { server.reload(settings) }
-    return (openID?.warnings ?? []) + server.openIDWarnings
+    let previous: Digest? = openID?.settingsHash
+    if openID?.reload() == true, let openID {
+      server.reload(openID.settings)
+      if openID.settingsHash != previous { log.write(LogLine(.info, "reloaded the settings in '\(openID.path)'")) }
+    }
+    return server.openIDWarnings
   }
 
   private static func isRegularFile(_ path: String) -> Bool {

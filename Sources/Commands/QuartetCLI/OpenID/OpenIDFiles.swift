@@ -20,8 +20,8 @@ struct OpenIDFiles: Sendable {
   let path: String
   private let hasOtherServers: Bool
   private(set) var settings: OpenIDSettings
-  /// What is wrong with the files now. Each part that fails to load keeps its previous state.
-  private(set) var warnings: [String] = []
+  /// The hash of the settings file that is in use.
+  private(set) var settingsHash: Digest?
   private var loadedVersions: [String: FileVersion] = [:]
 
   /// Throws if the settings are invalid. Unusable keys are only a warning, because a server must be able to start, and
@@ -34,8 +34,12 @@ struct OpenIDFiles: Sendable {
   }
 
   static func settings(in path: String) throws(CommandFailure) -> OpenIDSettings {
+    try settings(in: FileVersion(path), at: path)
+  }
+
+  private static func settings(in file: FileVersion, at path: String) throws(CommandFailure) -> OpenIDSettings {
     do {
-      return try OpenIDSettings(parsing: FileVersion(path).contents.get(), directory: LocalFiles.directory(of: path))
+      return try OpenIDSettings(parsing: file.contents.get(), directory: LocalFiles.directory(of: path))
     } catch let error as SettingsError {
       throw .badData("'\(path)' is invalid: " + error.problems.map(\.description).joined(separator: ". "))
     } catch {
@@ -50,13 +54,19 @@ struct OpenIDFiles: Sendable {
       return false
     }
     let previous: [OpenIDSettings.Issuer] = settings.issuers
-    loadedVersions = [path: FileVersion(path)]
-    warnings = []
-    do { settings = try Self.settings(in: path) } catch {
-      warnings.append("cannot reload the OpenID Connect settings, so the previous ones stay in use: \(error.message)")
+    let file = FileVersion(path)
+    loadedVersions = [path: file]
+    settings.warnings = []
+    do {
+      settings = try Self.settings(in: file, at: path)
+      settingsHash = try? Digest(of: file.contents.get())
+    } catch {
+      settings.warnings.append(
+        "cannot reload the OpenID Connect settings, so the previous ones stay in use: \(error.message)")
     }
     if !settings.proxies.isEmpty, !hasOtherServers {
-      warnings.append("the board bypasses 'proxies', so list every server with --other-server, including this one")
+      settings.warnings.append(
+        "the board bypasses 'proxies', so list every server with --other-server, including this one")
     }
     for (index, issuer) in settings.issuers.enumerated() {
       settings.issuers[index] = loadingKeys(of: issuer, previous: previous.first { $0.url == issuer.url } ?? issuer)
@@ -78,7 +88,8 @@ struct OpenIDFiles: Sendable {
       issuer.keysWritten = previous.keysWritten
       let cause: String = error is FileProblem ? "\(error)" : "'\(issuer.keysPath)' \(error)"
       let effect: String = issuer.keys.count == 0 ? "its tokens are refused" : "the previous ones stay in use"
-      warnings.append("cannot load an issuer's keys, so \(effect): \(cause). Run 'quartet oidc refresh \(path)'")
+      settings.warnings.append(
+        "cannot load an issuer's keys, so \(effect): \(cause). Run 'quartet oidc refresh \(path)'")
     }
     return issuer
   }

@@ -17,18 +17,20 @@ enum SessionRevocationCommands {
       certificate.
 
       The name must be exact, including its letter case. To catch a mistake, the command then looks it up in the \
-      access log. It exits with 75 if it finds no recent session of that name, or cannot read the log.
+      access log. It exits with 75 if it finds no recent use of that name, or cannot read the log.
       """,
     arguments: [
       ArgumentSpec("WHO", "ISSUER#SUBJECT or oidc.user/token/HASH, as in 'quartet patient accesses'; or an ISSUER.")
     ],
     options: [
+      OptionSpec("--everybody", nil, "Confirm that WHO is an issuer, and that all its people must sign in again."),
       OptionSpec("--reason", "TEXT", "The reason, stored with your name and the time."), IndexKeyFile.option,
       CommandTree.timeoutOption, CommandTree.clusterOption,
     ],
     examples: [
       .init("quartet oidc revoke 'https://id.example.org#5550' --reason 'has left'", "End one person's sessions."),
-      .init("quartet oidc revoke https://id.example.org --reason breach", "End the sessions of a whole issuer."),
+      .init(
+        "quartet oidc revoke https://id.example.org --everybody --reason breach", "End the sessions of a whole issuer."),
     ],
     action: .asynchronous { try await end($0) })
 
@@ -44,11 +46,15 @@ enum SessionRevocationCommands {
   private static let removalsMax: Int = 20
 
   private static func end(_ invocation: Invocation) async throws -> ExitCode {
-    let typed: String = invocation.required(0).trimmed
+    let typed: String = Invocation.accountText(invocation.required(0))
     guard let target = SessionRevocation(typed) else {
       throw CommandFailure.usage(
         "give ISSUER#SUBJECT, oidc.user/token/HASH or an issuer's URL. "
           + "To find a person, run 'quartet patient accesses --since 13h --group user'")
+    }
+    let isIssuer: Bool = if case .issuer = target { true } else { false }
+    guard isIssuer == invocation.has("--everybody") else {
+      throw CommandFailure.usage("give ISSUER#SUBJECT for one person, or ISSUER with --everybody for all its people")
     }
     let reason: String = try invocation.reason("why the sessions must end")
     guard let caller = try invocation.credentials()?.name.principal else {
@@ -65,12 +71,12 @@ enum SessionRevocationCommands {
       let changes: [ControlRows.Change] = removals(from: editor.rows, at: now) + [.revoked(target.hash, row)]
       await invocation.warnOfNodesBehind(try await editor.write(changes, as: caller), editor)
 
-      var lines: [String] = ["Earlier sign-ins of \(typed) are revoked. New ones are still possible."]
       let seen: RecordedAccess? = await confirmName(of: target, at: now, client, invocation)
-      if let seen { lines.append("Last seen: \(seen.agent.displayName ?? seen.agent.user), at \(seen.at.shown).") }
+      let person: String = seen?.agent.displayName.map { "\($0) <\(typed)>" } ?? typed
+      let holders: String = isIssuer ? "everybody from \(typed)" : person
       var result: JSONValue = json(row)
-      result.setMember("last_seen", to: seen.map { .string("\($0.at)") } ?? .null)
-      _ = invocation.report(result, lines)
+      result.setMember("in_access_log", to: .bool(seen != nil))
+      _ = invocation.report(result, ["The earlier sign-ins of \(holders) are revoked. New ones are still possible."])
       return seen == nil ? .partly : .ok
     }
   }
@@ -90,18 +96,25 @@ enum SessionRevocationCommands {
   private static func confirmName(
     of target: SessionRevocation, at now: WallTime, _ client: QuartetClient, _ invocation: Invocation
   ) async -> RecordedAccess? {
-    var query = AccessQuery(patient: ResourceID(Access.everybody))
+    var query = AccessQuery()
     query.reader = target.name
     query.from = Instant(milliseconds: now.milliseconds - OpenIDSettings.lifetimeMax.milliseconds)
-    var doubt: String = "the access log has no session of that name in the last 12 hours"
+    var doubt: String = "the access log has no entry of that name in the last 12 hours"
     do {
       let store = EncounterStore(client, secrets: try IndexKeyFile(invocation).keys)
-      var cursor: String?
-      repeat {
-        let page = try await store.accesses(matching: query, after: cursor, limit: 1, timeout: invocation.timeout())
-        if let found = page.accesses.first(where: { isCovered($0.agent, by: target) }) { return found }
-        cursor = page.next
-      } while cursor != nil
+      let timeout: Interval = try invocation.timeout()
+      // Sessions start under `everybody`, which is quick to search. A provider's token may appear under any patient.
+      for patient in [ResourceID(Access.everybody), nil] {
+        query.patient = patient
+        let deadline: Moment = Clock.now() + timeout
+        var cursor: String?
+        repeat {
+          let page = try await store.accesses(matching: query, after: cursor, limit: 1, timeout: timeout)
+          if let found = page.accesses.first(where: { isCovered($0.agent, by: target) }) { return found }
+          cursor = page.next
+        } while cursor != nil && Clock.now() < deadline
+        if cursor != nil { doubt = "the search of the access log found no entry of that name within --timeout" }
+      }
     } catch {
       doubt = "the access log cannot be read (\(CommandFailure(error).message))"
     }

@@ -7,8 +7,8 @@ package struct AccessQuery: Sendable {
   /// The patient whose entries to select. The id ``Access/everybody`` selects the entries that have no single patient,
   /// such as reads of multi-patient lists.
   package var patient: ResourceID?
-  /// Selects by who made the access: a user, a display name, an OpenID Connect issuer, a principal's full name or last
-  /// component, a principal prefix that ends with a slash, or a supplier.
+  /// Selects by who made the access: a user, a display name, an OpenID Connect issuer or session, a principal's full
+  /// name or last component, a principal prefix that ends with a slash, or a supplier.
   package var reader: String?
   package var from: Instant?
   package var before: Instant?
@@ -37,17 +37,19 @@ package struct AccessQuery: Sendable {
     return time < from.adding(seconds: -3_600).milliseconds
   }
 
-  /// Returns true if the access matches the `reader` filter. An access through a server also matches that server's
-  /// name, because whoever controls the server has seen the same data.
+  /// Returns true if the access matches the `reader` filter. It also matches the server that it went through, which has
+  /// seen the same data, and the server that signed its session.
   func admitsReader(of access: RecordedAccess) -> Bool {
     guard let reader = reader?.lowercased() else { return true }
     let supplier = reader.contains("/") ? reader : Principal.label(ofSupplier: reader)
     let prefix = supplier.hasSuffix("/") ? supplier : supplier + "/"
-    let principals = [access.agent.software, access.certificate].compactMap { $0?.lowercased() }
+    let principals = [access.agent.software, access.certificate, access.agent.sessionSigner].compactMap {
+      $0?.lowercased()
+    }
     let user: String = access.agent.user.lowercased()
     // A person from an identity provider is logged as ISSUER#SUBJECT, and is found by either part.
     return user == reader || user.hasPrefix(reader + "#") || user.hasSuffix("#" + reader)
-      || access.agent.displayName?.lowercased() == reader
+      || access.agent.displayName?.lowercased() == reader || access.agent.session == reader
       || principals.contains { $0 == reader || $0.hasPrefix(prefix) || $0.hasSuffix("/" + reader) }
   }
 }

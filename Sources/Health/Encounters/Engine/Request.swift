@@ -79,6 +79,9 @@ public struct Agent: Hashable, Sendable {
   public var software: String
   /// The person's name according to an identity provider, whose `user` is not readable. It need not be unique.
   package var displayName: String?
+  /// The id of the person's session, and the server that signed it. A compromised server can sign for anybody.
+  package var session: String?
+  package var sessionSigner: String?
   /// The name that colleagues see beside a note.
   var noteAuthor: String { displayName ?? user }
   public init(user: String, role: String, organisation: String, software: String) {

@@ -35,7 +35,8 @@ package struct RequestRecord: Hashable, Sendable {
       "operation": .string(operation), "arguments": .string(arguments.description), "result": result,
       "writes": .array(writes.map { [.string($0.type), .string($0.id.text), .integer($0.version)] }),
       "user": .string(agent.user), "role": .string(agent.role), "organisation": .string(agent.organisation),
-      "software": .string(agent.software), "name": agent.displayName.map { .string($0) },
+      "software": .string(agent.software), "name": .text(agent.displayName),
+      "session": .text(agent.session), "signer": .text(agent.sessionSigner),
       "correlation": correlation.isZero ? nil : .string(correlation.hex), "at": .integer(at.milliseconds),
       "patient": patient.map { .string($0.text) }, "encounter": encounter.map { .string($0.text) },
       "cluster": clusterTime.map { .integer($0.milliseconds) }, "stated": statedTime.map { .integer($0.milliseconds) },
@@ -76,6 +77,8 @@ package struct RequestRecord: Hashable, Sendable {
       user: json["user"]?.string ?? "", role: json["role"]?.string ?? "",
       organisation: json["organisation"]?.string ?? "", software: json["software"]?.string ?? "")
     agent.displayName = json["name"]?.string
+    agent.session = json["session"]?.string
+    agent.sessionSigner = json["signer"]?.string
     self.init(
       request: request, operation: operation, arguments: arguments, result: result, writes: writes, agent: agent,
       correlation: json["correlation"]?.string.flatMap { Identifier($0) } ?? .zero, at: at,

@@ -18,9 +18,11 @@ struct UndoneChange {
   let before: JSONValue?
   let after: JSONValue
 
-  /// Returns the changes to calls, tasks, prescription items and appointments.
-  static func all(in rows: [StateRow], of nation: Nation) -> [UndoneChange] {
-    let types = [R4.Task.type, R4.MedicationRequest.type, R4.Appointment.type, R4.Encounter.type]
+  /// Returns the changes to resources of these types, by default calls, tasks, prescription items and appointments.
+  static func all(
+    in rows: [StateRow], of nation: Nation,
+    types: [String] = [R4.Task.type, R4.MedicationRequest.type, R4.Appointment.type, R4.Encounter.type]
+  ) -> [UndoneChange] {
     var bodies: [(type: String, id: String, row: StateRow)] = []
     var earlier: [[String]: StateRow] = [:]
 
@@ -65,6 +67,10 @@ struct UndoneChange {
   /// The real-world effects of this change, which people may have acted on but the restored cluster has lost.
   var effects: [RealWorldEffect] {
     guard let before else { return effectsOfCreation }
+    if let patient = R4.Patient(json: after), let earlier = R4.Patient(json: before) {
+      let changed: [PatientAlert] = patient.alerts(missingIn: earlier) + earlier.alerts(missingIn: patient)
+      return changed.map { $0 == .restricted ? .restriction : .death }
+    }
     var effects: [RealWorldEffect] = []
 
     if let old = Self.urgency(of: before).rank, let new = rank, old != new {

@@ -23,6 +23,8 @@ package struct UndoneOperation {
     case handOver = "hand-over"
     case unitWithdrawn = "unit withdrawn"
     case completion
+    case restriction
+    case death
   }
 
   /// The name shown for an operation whose request record cannot be decrypted.
@@ -89,7 +91,8 @@ package struct UndoneOperation {
       // files impossible to import again.
       marker = nil
     } else {
-      let found = Set(Self.effects(of: record.operation, rows: rows) + changes.flatMap(\.effects))
+      let patients = UndoneChange.all(in: rows, of: nation, types: [R4.Patient.type])
+      let found = Set(Self.effects(of: record.operation, rows: rows) + (changes + patients).flatMap(\.effects))
       effects = RealWorldEffect.allCases.filter(found.contains)
       marker = (row.key, Value(Self.marked(record, id: id, undoneAt: row.revision).bytes))
     }

@@ -51,12 +51,14 @@ final class AccessRecorder: Sendable {
     access.isRefused = true
     let count: Int? = refusals.withLock { refusals in
       if .now - refusals.since > .seconds(60) { refusals = (.now, 0) }
-      // Omit the user and target once half of this minute's log entries are used, so that a caller's refusals look
-      // alike and are deduplicated. Otherwise one caller could vary those fields to use up the limit, and keep other
-      // callers' refusals out of the log.
+      // Omit the user, target and session once half of this minute's log entries are used, so that a caller's refusals
+      // look alike and are deduplicated. Otherwise one caller could vary those fields to use up the limit, and keep
+      // other callers' refusals out of the log.
       if refusals.count < Self.refusalsPerMinuteMax / 2 {
         if let user { access.agent.user = caller?.agent(statingUser: user).user ?? user }
         if let target { access.shown += ", \(target)" }
+      } else {
+        access.agent.session = nil
       }
       guard refusals.count < Self.refusalsPerMinuteMax, note(access) else { return nil }
       refusals.count += 1

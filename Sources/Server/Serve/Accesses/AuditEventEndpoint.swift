@@ -122,6 +122,7 @@ extension RecordedAccess {
     ])
     let others = [
       ("organisation", agent.organisation), ("software", agent.software), ("certificate", certificate ?? ""),
+      ("session", agent.session ?? ""), ("session signer", agent.sessionSigner ?? ""),
     ].compactMap { kind, name in
       filled(name).map { name -> JSONValue in
         ["type": ["text": .string(kind)], "who": ["identifier": ["value": name]], "requestor": false]

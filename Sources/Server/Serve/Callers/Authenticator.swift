@@ -24,7 +24,10 @@ struct AuthenticatedCaller: Sendable {
     // knows them, and makes the exact check when this server sends it the write under the server's own role.
     let anyRevision = Revision.zero...Revision(.max)
     let failure = rules.refusal(of: act, in: keyspace, by: caller, restoreRevisions: anyRevision)
-    return failure.map { Problem(.forbidden, "unauthorised", $0.message) }
+    guard var message = failure?.message else { return nil }
+    // An account's principal is a hash, which means nothing to its holder.
+    if signIn != nil { message.replace("\(caller.writer)", with: "this account") }
+    return Problem(.forbidden, "unauthorised", message)
   }
 }
 
@@ -72,10 +75,7 @@ final class Authenticator: Sendable {
   /// The labels of the suppliers that are isolated.
   var isolatedSuppliers: [String] { known.withLock { (try? $0.get().isolated) ?? [] } }
 
-  var openIDWarnings: [String] {
-    guard let openID, let snapshot = known.withLock({ try? $0.get() }) else { return [] }
-    return openID.warnings(given: snapshot.metadata)
-  }
+  var openIDWarnings: [String] { openID?.warnings(given: known.withLock { try? $0.get() }?.metadata) ?? [] }
 
   private var revocations: Revocations { known.withLock { (try? $0.get().revocations) ?? Revocations() } }
 
@@ -152,8 +152,12 @@ final class Authenticator: Sendable {
     return try? admit(request)
   }
 
-  func accepts(session: String) -> Bool {
-    (try? admit(HTTPRequest(method: .get, path: "/", headers: ["authorization": "Bearer \(session)"]))) != nil
+  /// Returns the holder of a new session and their roles, or nil if this server would refuse it.
+  func holder(of session: String) -> (name: CallerName, roles: [String])? {
+    guard let signIn = try? openID?.signIn(of: Array(session.utf8)), let snapshot = known.withLock({ try? $0.get() }),
+      let roles = try? signIn.roles(by: snapshot.metadata, at: Clock.wall())
+    else { return nil }
+    return CallerName(signIn.account.principal, signIn: signIn).map { ($0, roles) }
   }
 
   /// Authenticates a request for patient data. Nodes' certificates are refused: the access rules let a node read the

@@ -18,6 +18,8 @@ struct CallerName: Sendable {
     var agent = Agent(
       user: person ?? stated ?? principal.description, role: "", organisation: "", software: principal.description)
     agent.displayName = signIn?.name
+    agent.session = signIn?.sessionID?.hex
+    agent.sessionSigner = signIn?.signer?.name.principal.description
     return agent
   }
 }

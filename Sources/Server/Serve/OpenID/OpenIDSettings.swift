@@ -25,6 +25,8 @@ package struct OpenIDSettings: Sendable {
   package static let lifetimeMax: Interval = .seconds(12 * 3_600)
 
   package var issuers: [Issuer] = []
+  /// What is wrong with the files now. Each part that fails to load keeps its previous state.
+  package var warnings: [String] = []
   package private(set) var proxies: [FailoverServer] = []
 
   init() {}
@@ -43,6 +45,8 @@ package struct OpenIDSettings: Sendable {
       }
     }
     guard problems.isEmpty else { throw SettingsError(problems) }
+    // This is not an error, because removing the last mapping must take effect.
+    warnings = issuers.filter(\.roles.isEmpty).map { "nobody from \($0.url) gets a role: add an [[issuer.map]]" }
   }
 
   func issuer(named url: String?) -> Issuer? { issuers.first { $0.url.utf8.elementsEqual((url ?? "").utf8) } }

@@ -50,14 +50,17 @@ final class OpenIDVerifier: Sendable {
     return signIn
   }
 
-  /// Returns a warning for each mapped role that the cluster lacks.
-  func warnings(given metadata: ControlRows) -> [String] {
-    Set(settings.issuers.flatMap { $0.roles.values.joined() }).filter { !metadata.hasRole($0) }.sorted().map {
+  /// Returns what is wrong with the files, and the mapped roles that the cluster lacks, if its metadata is known.
+  func warnings(given metadata: ControlRows?) -> [String] {
+    let mapped = Set(settings.issuers.flatMap { $0.roles.values.joined() })
+    let unknown: [String] = mapped.filter { metadata?.hasRole($0) == false }.sorted().map {
       "the OpenID Connect settings map to an unknown role, '\($0)': correct it, or define it with 'quartet role set'"
     }
+    return settings.warnings + unknown
   }
 
-  func writeMetrics(to text: inout PrometheusText) {
+  func writeMetrics(to text: inout PrometheusText, warningCount: Int) {
+    text.single("serve_oidc_problems", .gauge, "Problems with the OpenID Connect settings and keys.", warningCount)
     let refreshed: [OpenIDSettings.Issuer] = settings.issuers.filter { $0.keysURL != nil }
     guard !refreshed.isEmpty else { return }
     text.begin("serve_oidc_keys_timestamp_seconds", .gauge, "When an issuer's keys were last downloaded.")

@@ -16,11 +16,12 @@ enum SessionEndpoint {
       )
     }
     // Try the session here, so that a fault shows at once, with its cause.
-    guard let session = signIn.session(signedBy: server), callers.accepts(session: session) else {
+    guard let session = signIn.session(signedBy: server), let holder = callers.holder(of: session) else {
       throw .unavailable(
         "this server cannot sign sessions: it needs a valid P-256 or RSA certificate, and a grant of the role serve")
     }
-    await call.oversight?.record([try call.access(to: .everybody(.england), shown: "the start of a session")])
+    let shown: String = "the start of a session, as \(holder.roles.joined(separator: " and "))"
+    await call.oversight?.record([Access(to: .everybody(.england), by: holder.name.agent(), shown: shown)])
     let end: Int64 = server.chain.map(\.validity.until.milliseconds).reduce(signIn.sessionEnd.milliseconds, min)
     return [
       "token": .string(session), "issuer": .string(signIn.account.issuer), "subject": .string(signIn.account.subject),

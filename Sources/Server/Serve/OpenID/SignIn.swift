@@ -25,7 +25,8 @@ struct SignIn: Sendable {
   /// The name to show. It is the subject if the token has no name.
   let name: String
   /// The server that signed this session. Nil for a provider's token.
-  private let signer: TLSIdentity?
+  let signer: TLSIdentity?
+  let sessionID: Identifier?
   private let issuer: OpenIDSettings.Issuer
   private let claims: JSONValue
   private let isStrongEnough: Bool
@@ -45,11 +46,13 @@ struct SignIn: Sendable {
     guard let issuer = settings.issuer(named: claims["iss"]?.string) else { throw .issuer }
     if token.type == Self.sessionType {
       signer = try Self.signer(of: token, roots: roots)
+      sessionID = claims["jti"]?.string.flatMap { Identifier($0) }
     } else {
       try issuer.keys.verify(token)
       // Providers sign logout tokens with the same key and audience. Those have the claim `events`.
       guard Self.providerTypes.contains(token.type), claims["events"] == nil else { throw .kind }
       signer = nil
+      sessionID = nil
     }
     // Any further audience could replay the token here (OpenID Connect Core §3.1.3.7).
     guard claims.values(of: "aud").map({ Array($0.utf8) }) == [Array(issuer.audience.utf8)] else { throw .audience }
@@ -76,14 +79,14 @@ struct SignIn: Sendable {
   func roles(by metadata: ControlRows, at now: WallTime) throws(TokenRefusal) -> [String] {
     let tolerance: Int64 = Self.clockTolerance.milliseconds
     guard validFrom <= now.milliseconds + tolerance else { throw .early }
-    guard now.milliseconds < validUntil else { throw .expired(at: WallTime(milliseconds: validUntil)) }
+    guard now.milliseconds < validUntil else { throw .expired }
     if let signer, !Self.maySignSessions(signer, by: metadata, at: now) { throw .signer }
     for revocation in SessionRevocation.all(covering: account) {
       guard let row = metadata.revoked[revocation.hash] else { continue }
       let ended: WallTime = SessionRevocation.time(of: row) ?? now
       // Compare the time of authentication, because a refresh token yields new tokens without the person. The tolerance
       // covers tokens that were accepted before the revocation, but are dated after it.
-      guard authenticated > ended.milliseconds + tolerance else { throw .ended(at: ended) }
+      guard authenticated > ended.milliseconds + tolerance else { throw .ended }
     }
     guard isStrongEnough else { throw .strength(claim: issuer.strengthClaim) }
     let roles: [String] = Set(mappedValues.flatMap { issuer.roles[Array($0.utf8)] ?? [] }).filter(metadata.hasRole)
@@ -108,6 +111,7 @@ struct SignIn: Sendable {
       claims.setMember(issuer.roleClaim, to: .array(mappedValues.map { .string($0) }))
     }
     claims.setMember("name", to: .string(name))
+    claims.setMember("jti", to: .string(Identifier.random().hex))
     claims.setMember("exp", to: .integer(sessionEnd.milliseconds / 1_000))
     let header: JSONValue = ["typ": .string(Self.sessionType), "x5c": .array(server.chain.map { .base64($0.der) })]
     return JSONWebToken.text(header: header, claims: claims, signedBy: key)

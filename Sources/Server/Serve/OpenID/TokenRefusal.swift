@@ -1,16 +1,12 @@
-import QuartetBase
 import QuartetHTTP
 
 /// Why a provider's token or a session is refused. The messages repeat no text from the token.
 enum TokenRefusal: Error, Equatable {
   case tooLarge, malformed, algorithm, kind, issuer, audience, unknownKey, signature
   case invalidClaim(String)
-  case early
-  case expired(at: WallTime)
+  case early, expired, ended, signer
   case strength(claim: String)
   case unmapped(claim: String)
-  case ended(at: WallTime)
-  case signer
 
   var message: String {
     switch self {
@@ -25,13 +21,11 @@ enum TokenRefusal: Error, Equatable {
     case .signature: "the token's signature is invalid: sign in again"
     case .invalidClaim(let name): "the token's claim '\(name)' is missing or invalid: check the provider's settings"
     case .early: "the token is not valid yet: check the clocks of this server and of the provider"
-    case .expired(let time): "the sign-in expired at \(UTCText.time(time)): sign in again"
+    case .expired: "the sign-in has expired: sign in again"
     case .strength(let claim):
       "the sign-in was not strong enough (claim '\(claim)'): sign in again, with a smartcard or a second factor"
     case .unmapped(let claim): "this account has no role here (claim '\(claim)'): ask an administrator for one"
-    case .ended(let time):
-      "an administrator ended this sign-in at \(UTCText.time(time)): "
-        + "a new one works a minute after that, or six minutes with Entra ID"
+    case .ended: "an administrator ended this sign-in: wait a minute, or six with Entra ID, and sign in again"
     case .signer:
       "the session was made by a server that is revoked, isolated, expired or without the role serve: "
         + "sign in at another server"

@@ -3,6 +3,7 @@ import QuartetClient
 import QuartetModel
 import QuartetTesting
 import QuartetWire
+import Synchronization
 import Testing
 
 @testable import QuartetEncounters
@@ -114,6 +115,32 @@ struct AccessLogTests {
       .page.rows
     #expect(rows.count == 2 && UndoneOperation(rows, in: .england) == nil)
     #expect(ward.keyspace(.scotland).rows.isEmpty)
+  }
+
+  @Test("A search of everybody's recent entries finds them all, without reading the older ones")
+  func recentEntries() async throws {
+    _ = try await ward.incident(at: ward.store)
+    let later = Ward.now.adding(seconds: 86_400)
+    for (time, count) in [(Ward.now, 1_500), (later, 600)] {
+      let log = AccessLog(EncounterStore(clock: { time }) { ward.keyspace($0) })
+      for number in 0..<count { log.note(access(.everybody(.england), "\(number)")) }
+      try await log.flush(timeout: patience)
+    }
+    let rounds = Atomic(0)
+    ward.keyspace(.wales).intercept { _ in
+      rounds.add(1, ordering: .relaxed)
+      return .normal
+    }
+    func search(from: Instant) async throws -> (found: Int, rounds: Int) {
+      var query = AccessQuery(patient: ResourceID(Access.everybody))
+      query.from = from
+      let page = try await ward.store.accesses(matching: query, after: nil, limit: 9_999, timeout: patience)
+      return (page.accesses.count, rounds.exchange(0, ordering: .relaxed))
+    }
+    let recent = try await search(from: later.adding(seconds: -600))
+    let all = try await search(from: Ward.now.adding(seconds: -600))
+    #expect([recent.found, all.found] == [600, 2_100])
+    #expect(recent.rounds < all.rounds)
   }
 
   @Test("Pages give each entry once, also after a key rotation and a compaction", arguments: [true, false])

@@ -28,6 +28,18 @@ struct UndoneTests {
     }
   }
 
+  @Test("A restriction or death needs follow-up, and another amendment does not", arguments: 0...2)
+  func patientAlerts(index: Int) async throws {
+    let ward = Ward()
+    let record = R4.Patient(Demographics(given: "Ada", family: "Quillfeather"))
+    let patient = try await ward.run(RegisterPatient(at: .wales, record)).id
+    let amended = [record.with(.restricted), record.with(.dead), record.with(["gender": "female"])][index]
+    let point = ward.keyspaces.map(\.rows)
+    try await ward.run(AmendPatient(patient, to: amended))
+    let expected: [[UndoneOperation.RealWorldEffect]] = [[.restriction], [.death], []]
+    #expect(restore(ward, to: point).map(\.effects) == [expected[index]])
+  }
+
   @Test("A booking is listed and refused, and an import runs again")
   func listed() async throws {
     let ward = Ward()

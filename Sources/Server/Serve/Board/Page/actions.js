@@ -1,6 +1,6 @@
 // Sends operations to the server. Retries reuse the request's id, so an operation is never applied twice.
 import { pause, tell } from "./elements.js";
-import { ask, currentServer, leave, leaveRefusing, reason } from "./servers.js";
+import { account, ask, currentServer, leave, leaveRefusing, reason } from "./servers.js";
 import { knownCalls, reference, state } from "./state.js";
 
 const RESEND_MAX_MS = 30000;
@@ -74,6 +74,8 @@ export async function perform(path, values, unansweredID) {
   const request = { method: "POST", headers: { "content-type": "application/fhir+json", "x-request-id": id }, body };
   const end = performance.now() + RESEND_MAX_MS;
   let refusal = "";
+  // Retries stop once another person has signed in, because they would be logged under that name.
+  const sender = account()?.subject;
   underWay += 1;
   try {
     do {
@@ -98,7 +100,7 @@ export async function perform(path, values, unansweredID) {
         isUnknown = true;
         await leave(server);
       }
-    } while (performance.now() < end);
+    } while (performance.now() < end && account()?.subject === sender);
     return isUnknown ? { isUnknown, id } : { refusal };
   } finally {
     underWay -= 1;

@@ -8,7 +8,7 @@ import { askedTask, closeQuestion, drawQuestion } from "./dialogs.js";
 import { byID, element, hidePanel, pause, setText, span, tell, timeOfDay } from "./elements.js";
 import { drawLists } from "./lists.js";
 import "./paper.js";
-import { account, ask, canReload, connectionText, currentServer, isTrusted, leave, leaveRefusing, noteIsolated, reason, survey } from "./servers.js";
+import { account, ask, canReload, connectionText, currentServer, forgetRefusals, isTrusted, leave, leaveRefusing, noteIsolated, reason, survey } from "./servers.js";
 import { showSignIn, watchSignIn } from "./sign-in.js";
 import { SILENCE_MAX_MS, clusterNow, departedCalls, forgetView, isFound, isStale, service, state, takeView } from "./state.js";
 import { clearForm, drawForm, hasDraft, openForm } from "./taking.js";
@@ -61,6 +61,8 @@ async function handleRefusal(server, status, text) {
   const token = sessionStorage.getItem("token");
   if ((await leaveRefusing(server)) || token !== sessionStorage.getItem("token")) return;
   if (status === 401 || !account()) return askForToken(text);
+  const loss = closeUnsaved();
+  if (state.view) tell(loss, loss ? "refused" : "");
   forgetView();
   closeCall();
   state.refusal = text;
@@ -160,6 +162,7 @@ function show(name) {
 }
 
 function begin() {
+  forgetRefusals();
   forgetView();
   recallClaims();
   clearSearch();
@@ -171,11 +174,18 @@ function begin() {
   draw();
 }
 
+// Closes any open dialog, which may show patient data. Returns a warning if there was one.
+function closeUnsaved() {
+  const warning = byID("question").open ? `⚠ Not saved: ${byID("question-title").textContent}. Enter it again.` : "";
+  closeQuestion();
+  return warning;
+}
+
 // Shows the sign-in form. The new-call form is not cleared, so a half-typed call survives an expired token.
 function askForToken(text) {
   byID("desk").hidden = byID("cluster").hidden = true;
-  closeQuestion();
-  showSignIn(text);
+  const loss = closeUnsaved();
+  showSignIn(text && loss ? `${text}. ${loss}` : text);
   begin();
 }
 
@@ -204,12 +214,15 @@ function onSignedIn({ isRenewal }) {
   byID("waiting").focus();
 }
 
-async function signOut() {
+async function signOut({ isHandover = false } = {}) {
   // Wait two seconds at most. Claims that cannot be released expire by themselves.
   await Promise.race([releaseAll(), pause(2000)]);
   clearForm();
-  forgetAlerts();
-  compared = null;
+  // The person who takes over needs the unseen alerts, because a crew may not have been told yet.
+  if (!isHandover) {
+    forgetAlerts();
+    compared = null;
+  }
   askForToken("");
 }
 

@@ -36,8 +36,12 @@ function takesCredential(server) {
 
 const isUsable = (server) => isTrusted(server) && !server.isSilent && takesCredential(server);
 
-export async function useCredential(token, person = null) {
+export function forgetRefusals() {
   for (const server of servers) delete server.refusedAt;
+}
+
+export async function useCredential(token, person = null) {
+  forgetRefusals();
   for (const key of ["token", "account"]) sessionStorage.removeItem(key);
   if (token) sessionStorage.setItem("token", token);
   if (!person) return;

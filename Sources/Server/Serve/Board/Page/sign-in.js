@@ -1,15 +1,21 @@
 // The sign-in form of the board and of the cluster page. It takes a pasted token, or gets a session through
 // oauth2-proxy.
-import { button, byID, element, setText, timeOfDay } from "./elements.js";
+import { button, byID, element, setText } from "./elements.js";
 import { account, signInProxies, survey, useCredential } from "./servers.js";
 
-const EXPIRY_WARNING_MS = 30 * 60000;
+const EXPIRY_WARNING_MINUTES = 30;
 
 // The name under which the sign-in tab sends its session to this tab, and to no other.
 const tab = crypto.randomUUID();
 const channel = new BroadcastChannel(`sign-in ${tab}`);
+// Signing out also ends the person's other tabs, which the next person at the desk could otherwise use.
+const signOuts = new BroadcastChannel("sign-out");
 
 const page = { now: Date.now };
+const isSamePerson = (one, other) => Boolean(one && other) && one.issuer === other.issuer && one.subject === other.subject;
+
+// The person who is signed in, or was until their session expired or was refused.
+const lastPerson = () => account() ?? JSON.parse(sessionStorage.getItem("refused session"));
 
 // Signs in through a second tab. This one stays open, and keeps its claims and any half-typed call.
 function openProvider() {
@@ -30,8 +36,8 @@ function drawOffers(parent, proxies, text) {
   parent.offered = offered;
 }
 
-// A session that the servers have refused is kept until it expires or its holder signs out. The cause may be a mistake
-// in their settings, and the session cannot be replaced while the provider is down.
+// A session that the servers have refused can be tried again until it expires. The cause may be a mistake in
+// their settings, and the session cannot be replaced while the provider is down.
 function refusedSession() {
   const session = JSON.parse(sessionStorage.getItem("refused session"));
   return session?.expires > page.now() ? session : null;
@@ -45,9 +51,10 @@ function draw() {
   byID("sign-out").hidden = !sessionStorage.getItem("token") && !refused;
   byID("account").hidden = !person;
   if (!person) return;
-  const isEnding = person.expires - page.now() < EXPIRY_WARNING_MS;
+  const minutes = Math.max(Math.floor((person.expires - page.now()) / 60000), 0);
+  const isEnding = minutes < EXPIRY_WARNING_MINUTES;
   byID("account").classList.toggle("warned", isEnding);
-  setText(byID("account-text"), isEnding ? `⚠ The session of ${person.name} ends at ${timeOfDay(person.expires)}` : person.name);
+  setText(byID("account-text"), isEnding ? `⚠ The session of ${person.name} ends in ${minutes || "under 1"} min` : person.name);
   drawOffers(byID("renewal"), !isEnding ? [] : proxies[0]?.isOwn ? [proxies[0]] : proxies, "Sign in again");
 }
 
@@ -64,8 +71,9 @@ export function showSignIn(refusal) {
 }
 
 async function accept({ token, ...person }) {
-  const isRenewal = Boolean(account()) && account().issuer === person.issuer && account().subject === person.subject;
-  if (sessionStorage.getItem("token") && !isRenewal) await page.signOut();
+  const isRenewal = isSamePerson(account(), person);
+  if (person.issuer && !isSamePerson(lastPerson(), person)) signOuts.postMessage({ person: lastPerson(), isHandover: true });
+  if (sessionStorage.getItem("token") && !isRenewal) await page.signOut({ isHandover: true });
   await survey();
   await useCredential(token, person.issuer ? person : null);
   sessionStorage.removeItem("refused session");
@@ -77,12 +85,16 @@ async function accept({ token, ...person }) {
 
 // Connects the form to its page.
 // - `onSignedIn` is called once a new credential is in use.
-// - `signOut` ends the work of the person who is signed in.
+// - `signOut` ends the work of the person who is signed in. With `isHandover`, another takes over at once.
 // - `onRefused` gets the reason why a sign-in failed while the form is hidden.
 // - `now` gives the time against which a session's end is measured.
 export function watchSignIn(handlers) {
   Object.assign(page, handlers);
-  byID("sign-out").onclick = page.signOut;
+  byID("sign-out").onclick = () => {
+    signOuts.postMessage({ person: lastPerson() });
+    page.signOut();
+  };
+  signOuts.onmessage = ({ data: { person, isHandover } }) => isSamePerson(lastPerson(), person) && page.signOut({ isHandover });
   byID("retry").onclick = () => refusedSession() && accept(refusedSession());
   byID("sign-in").onsubmit = (event) => {
     event.preventDefault();
