@@ -81,8 +81,6 @@ class Operation(unittest.TestCase):
 
     def test_provider_keys_are_refreshed(self):
         server = SERVERS[0]
-        keys = (Path(__file__).parent / "../Server/OpenIDTests/tokens.json").read_text()
-        (HOME / "keys.json").write_text(keys)
         self.addCleanup(admin, "rm -f oidc.conf")
         admin("echo broken > oidc.conf")
         self.assertIn("line 1", admin(f"quartet-deploy servers {server}", code=65))
@@ -90,8 +88,9 @@ class Operation(unittest.TestCase):
         self.assertIn("is not refreshed", admin(f"quartet-deploy servers {server} 2>&1"))
 
         # This provider answers every connection with the keys.
-        admin(f"""{{ printf 'HTTP/1.0 200 OK\\r\\nContent-Length: {len(keys)}\\r\\n\\r\\n'; cat keys.json; }} | ssh {server} 'cat > /srv/answer'""")
-        on(server, "systemd-run -u provider systemd-socket-activate -l 127.0.0.1:8000 -a --inetd sh -c 'cat /srv/answer; cat > /dev/null'")
+        keys = (Path(__file__).parent / "../Server/OpenIDTests/tokens.json").read_text()
+        (HOME / "answer").write_text(f"HTTP/1.0 200 OK\r\nContent-Length: {len(keys)}\r\n\r\n{keys}")
+        on(server, "systemd-run -u provider systemd-socket-activate -l 127.0.0.1:8000 -a --inetd sh -c 'cat /share/answer; cat > /dev/null'")
         self.addCleanup(on, server, "systemctl stop provider quartet-oidc-refresh.timer")
         self.assertEqual(unit_property(server, "quartet-oidc-refresh.timer", "ActiveState"), "active")
         eventually("the job succeeds", lambda: on(server, "systemctl start quartet-oidc-refresh"))

@@ -76,7 +76,8 @@ enum SessionRevocationCommands {
       let holders: String = isIssuer ? "everybody from \(typed)" : person
       var result: JSONValue = json(row)
       result.setMember("in_access_log", to: .bool(seen != nil))
-      _ = invocation.report(result, ["The earlier sign-ins of \(holders) are revoked. New ones are still possible."])
+      let success: String = "The earlier sign-ins of \(holders) are revoked. New ones are still possible."
+      _ = invocation.report(result, seen == nil ? [] : [success])
       return seen == nil ? .partly : .ok
     }
   }
