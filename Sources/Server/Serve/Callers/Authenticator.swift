@@ -140,8 +140,8 @@ final class Authenticator: Sendable {
     return share.isBounded ? share.name : nil
   }
 
-  /// Like ``admit(_:)``, for the network thread, which a flood of forged tokens must not stall. Beyond a few new tokens a
-  /// second, a request is scheduled as unauthenticated, and its own task verifies the signature.
+  /// Like ``admit(_:)``, for the network thread, which a flood of forged tokens must not stall. Beyond a few new tokens
+  /// a second, a request is scheduled as unauthenticated, and its own task verifies the signature.
   private func admitForScheduling(_ request: HTTPRequest) -> AuthenticatedCaller? {
     if let openID, case let token = request.bearerToken, JSONWebToken.resembles(token),
       openID.cachedSignIn(of: token) == nil,

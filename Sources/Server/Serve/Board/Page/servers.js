@@ -53,7 +53,7 @@ export async function useCredential(token, person = null) {
 // too, because it gets no credential from this page, and its own page checks its supplier.
 export function signInProxies() {
   const others = proxies.filter(({ origin, supplier }) => origin !== own.origin && !isolated.includes(supplier));
-  return own.isProxy && isTrusted(own) && !own.isSilent ? [{ isOwn: true }, ...others] : others;
+  return own.isProxy && isTrusted(own) ? [{ isOwn: true }, ...others] : others;
 }
 
 // True if the place that the page came from still serves it.

@@ -1,12 +1,12 @@
 // The sign-in form of the board and of the cluster page. It takes a pasted token, or gets a session through
 // oauth2-proxy.
 import { button, byID, element, setText } from "./elements.js";
-import { account, signInProxies, survey, useCredential } from "./servers.js";
+import { account, canReload, signInProxies, survey, useCredential } from "./servers.js";
 
 const EXPIRY_WARNING_MINUTES = 30;
 
 // The name under which the sign-in tab sends its session to this tab, and to no other.
-const tab = crypto.randomUUID();
+const tab = crypto.getRandomValues(new Uint32Array(4)).join("-");
 const channel = new BroadcastChannel(`sign-in ${tab}`);
 // Signing out also ends the person's other tabs, which the next person at the desk could otherwise use.
 const signOuts = new BroadcastChannel("sign-out");
@@ -55,7 +55,7 @@ function draw() {
   const isEnding = minutes < EXPIRY_WARNING_MINUTES;
   byID("account").classList.toggle("warned", isEnding);
   setText(byID("account-text"), isEnding ? `⚠ The session of ${person.name} ends in ${minutes || "under 1"} min` : person.name);
-  drawOffers(byID("renewal"), !isEnding ? [] : proxies[0]?.isOwn ? [proxies[0]] : proxies, "Sign in again");
+  drawOffers(byID("renewal"), !isEnding ? [] : proxies[0]?.isOwn && canReload() ? [proxies[0]] : proxies, "Sign in again");
 }
 
 // Stops using the credential, and shows the form. `refusal` is the server's reason, and is empty after signing out.
