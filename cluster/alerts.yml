@@ -405,7 +405,7 @@ groups:
           severity: warning
         annotations:
           summary: The FHIR server at {{ $labels.instance }} has no fresh keys of {{ $labels.issuer }}.
-          runbook: RECOVERY.md#a-providers-keys-are-stale
+          runbook: RECOVERY.md#provider-keys-are-stale
 
       - alert: QuartetArchivingIsBehind
         # FHIR servers export this metric once the cluster has an archive. With 36 hours, one missed nightly run raises

@@ -463,7 +463,7 @@ tests:
           - exp_labels: {job: s, instance: c, issuer: i, severity: warning}
             exp_annotations:
               summary: The FHIR server at c has no fresh keys of i.
-              runbook: RECOVERY.md#a-providers-keys-are-stale
+              runbook: RECOVERY.md#provider-keys-are-stale
 
   - name: one FHIR server's sign-in settings stay invalid, and the other's are corrected
     interval: 1m

@@ -6,7 +6,8 @@ struct HelpHeading {
 
   static let all: [HelpHeading] = [
     HelpHeading(title: "Try it", commands: ["dev", "kv", "generate", "simulate", "version", "help"]),
-    HelpHeading(title: "Run a cluster", commands: ["cluster", "node", "serve", "cert", "grant", "role", "token"]),
+    HelpHeading(
+      title: "Run a cluster", commands: ["cluster", "node", "serve", "cert", "grant", "role", "token", "oidc"]),
     HelpHeading(
       title: "Recover",
       commands: [
