@@ -89,6 +89,9 @@ extension ClusterScenarios {
         for token in [try new.token("Bea"), session] { try await awaitStatus(200, of: token, at: server) }
         let metrics = try await FHIRCaller(address: server.address).send("GET", "/metrics")
         #expect(metrics.text.contains(/quartet_serve_oidc_problems [12]/))
+        for name in LabFiles.text(of: Lab.package + "/cluster/alerts.yml").matches(of: /quartet_serve_oidc_\w+/) {
+          #expect([" ", "{"].contains { metrics.text.contains("\n\(name.output)\($0)") }, "an alert rule names it")
+        }
         try LocalFiles.replace(old.settingsPath, with: Array("# No issuer.".utf8))
         try await awaitStatus(401, of: session, at: server)
       }
