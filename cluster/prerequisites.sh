@@ -1,6 +1,6 @@
 # Sourced by the scripts that build Quartet. It installs the system libraries that they need, and the tools that they name.
 
-# The tools that Tests/Machines, cluster/package and cluster/deploy need.
+# The tools that Tests/EndToEnd/Machines, cluster/package and cluster/deploy need.
 machine_tools=(
   ip:iproute2 nft:nftables vde_switch:vde-switch wirefilter:vde-wirefilter dpkg-shlibdeps:dpkg-dev curl jq openssl
 )

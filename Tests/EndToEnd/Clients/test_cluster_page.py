@@ -114,7 +114,7 @@ class Isolation(ClusterPageTest):
 
 
 class NineNodesWithoutTLS(ClusterPageTest):
-    options = ["--topology", str(pathlib.Path(__file__).parents[2] / "cluster/nine-nodes.topology")]
+    options = ["--topology", str(pathlib.Path(__file__).parents[3] / "cluster/nine-nodes.topology")]
 
     @classmethod
     def token(cls, *roles):

@@ -18,7 +18,7 @@ from pathlib import Path
 import requests
 from cluster import ClusterTest, eventually
 
-EXAMPLE = Path(__file__).resolve().parents[2] / "Sources/Server/Serve/Example"
+EXAMPLE = Path(__file__).resolve().parents[3] / "Sources/Server/Serve/Example"
 
 
 class Example(ClusterTest):

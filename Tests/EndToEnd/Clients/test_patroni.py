@@ -21,7 +21,7 @@ from typing import Any
 import yaml
 from cluster import PROGRAM, ClusterTest, eventually
 
-PAGE = Path(__file__).resolve().parents[2] / "Sources/Server/Gateway/README.md"
+PAGE = Path(__file__).resolve().parents[3] / "Sources/Server/Gateway/README.md"
 # These ports are below the ephemeral range, so no outgoing connection takes one before PostgreSQL listens.
 PORTS = iter(range(25000, 26000))
 # PostgreSQL refuses to run as root.

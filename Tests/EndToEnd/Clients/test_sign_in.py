@@ -15,7 +15,7 @@ from cluster import PROGRAM, eventually, free_port
 from desk import DeskTest
 from playwright.sync_api import expect
 
-MANUAL = Path("../../cluster/OIDC.md").read_text()
+MANUAL = Path("../../../cluster/OIDC.md").read_text()
 
 
 class SignIn(DeskTest):

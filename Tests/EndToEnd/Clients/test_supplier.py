@@ -16,7 +16,7 @@ from cluster import PROGRAM, ClusterTest, eventually
 
 Resource = dict[str, Any]
 
-GUIDE = (Path(__file__).resolve().parents[2] / "Sources/Server/Serve/SUPPLIER.md").read_text()
+GUIDE = (Path(__file__).resolve().parents[3] / "Sources/Server/Serve/SUPPLIER.md").read_text()
 PROVIDER = json.loads(re.search(r'`"serviceProvider": (.*?)`', GUIDE)[1])
 OURS, NEIGHBOUR, WELSH = "england/RX6", "england/RX7", "wales/RT4"
 OUTCOME = {"system": "https://fhir.nhs.uk/CodeSystem/pathways-dx-codes", "code": "Dx012"}

@@ -1,4 +1,4 @@
-"""The hosts of Tests/Systemd/hosts, set up by MACHINES.md. HOME is /share on each of them."""
+"""The hosts of Tests/EndToEnd/Systemd/hosts, set up by MACHINES.md. HOME is /share on each of them."""
 
 import json
 import re
@@ -11,7 +11,7 @@ from urllib.parse import quote
 from desks import SERVERS, Desk, Shift
 from machines import HOME, PROJECT, eventually, sections
 
-HOSTS = PROJECT / "Tests/Systemd/hosts"
+HOSTS = PROJECT / "Tests/EndToEnd/Systemd/hosts"
 NODES = re.findall(r'^name = "(.*)"', (HOME / "nodes.topology").read_text(), flags=re.M)
 WRITERS = ["england-1", "wales-2"]
 
@@ -82,7 +82,7 @@ def undisturbed(desk):
 
 
 def provide_prerequisites(package):
-    """Does what 'Before you begin' asks for, with the files of Tests/Machines/equip."""
+    """Does what 'Before you begin' asks for, with the files of Tests/EndToEnd/Machines/equip."""
     for host in ["admin", "monitor"]:
         on(host, "cp /share/net/web-ca.pem /usr/local/share/ca-certificates/web.crt && update-ca-certificates")
     for node in WRITERS:

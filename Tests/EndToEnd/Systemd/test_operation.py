@@ -88,7 +88,7 @@ class Operation(unittest.TestCase):
         self.assertIn("is not refreshed", admin(f"quartet-deploy servers {server} 2>&1"))
 
         # This provider answers every connection with the keys.
-        keys = (Path(__file__).parent / "../Server/OpenIDTests/tokens.json").read_text()
+        keys = (Path(__file__).parent / "../../Server/OpenIDTests/tokens.json").read_text()
         (HOME / "answer").write_text(f"HTTP/1.0 200 OK\r\nContent-Length: {len(keys)}\r\n\r\n{keys}")
         on(server, "systemd-run -u provider systemd-socket-activate -l 127.0.0.1:8000 -a --inetd sh -c 'cat /share/answer; cat > /dev/null'")
         self.addCleanup(on, server, "systemctl stop provider quartet-oidc-refresh.timer")

@@ -1,4 +1,4 @@
-"""The machines of Tests/Machines/net with one wall clock, and the manual that operates them."""
+"""The machines of Tests/EndToEnd/Machines/net with one wall clock, and the manual that operates them."""
 
 import mmap
 import os
@@ -7,7 +7,7 @@ import subprocess
 import time
 from pathlib import Path
 
-PROJECT = Path(__file__).resolve().parents[2]
+PROJECT = Path(__file__).resolve().parents[3]
 HOME = Path(os.environ["MACHINES"])
 DAY = 86400
 
