@@ -32,5 +32,14 @@ public struct SplitMix64: RandomNumberGenerator, Hashable, Sendable {
   /// True once in `count` times.
   public mutating func oneIn(_ count: Int) -> Bool { below(count) == 0 }
 
+  /// Returns the next `count` bytes. The loop is in this target because every build optimises it.
+  package mutating func nextBytes(_ count: Int) -> [UInt8] {
+    [UInt8](unsafeUninitializedCapacity: (count + 7) & ~7) { buffer, filled in
+      let raw = UnsafeMutableRawBufferPointer(buffer)
+      for place in stride(from: 0, to: count, by: 8) { raw.storeBytes(of: next(), toByteOffset: place, as: UInt64.self) }
+      filled = count
+    }
+  }
+
   public mutating func identifier() -> Identifier { Identifier(high: next(), low: next()) }
 }

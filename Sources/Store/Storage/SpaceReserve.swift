@@ -63,14 +63,7 @@ struct SpaceReserve {
     var offset = 0
     while offset < bytes {
       let count = min(Self.pieceBytes, bytes - offset)
-      var piece = [UInt8](unsafeUninitializedCapacity: (count + 7) & ~7) { buffer, filled in
-        let raw = UnsafeMutableRawBufferPointer(buffer)
-        for place in stride(from: 0, to: raw.count, by: 8) {
-          raw.storeBytes(of: generator.next(), toByteOffset: place, as: UInt64.self)
-        }
-        filled = raw.count
-      }
-      piece.removeLast(piece.count - count)
+      var piece = generator.nextBytes(count)
       if offset == 0 { piece.replaceSubrange(0..<min(Self.header.count, count), with: Self.header.prefix(count)) }
       try file.write(piece, at: Int64(offset))
       offset += count

@@ -125,9 +125,18 @@ struct DevStartup: Sendable {
     let deadline = Clock.now() + Self.leaderTimeout
     let names = ClusterFounder.keyspaces.map(\.name)
     for (position, name) in names.enumerated() {
-      try await Polling.retry(until: deadline, every: .milliseconds(50), if: { _ in !Task.isCancelled }) {
-        let query = RangeQuery(range: .all, limit: 1, keysOnly: true)
-        _ = try await client.keyspace(name).range(query, options: ReadOptions(timeout: .seconds(5)))
+      do {
+        try await Polling.retry(until: deadline, every: .milliseconds(50), if: { _ in !Task.isCancelled }) {
+          let query = RangeQuery(range: .all, limit: 1, keysOnly: true)
+          _ = try await client.keyspace(name).range(query, options: ReadOptions(timeout: .seconds(5)))
+        }
+      } catch let error as QuartetError where !Task.isCancelled {
+        // The error's own message gives the time of the last attempt alone.
+        let last = CommandFailure(error)
+        throw CommandFailure(
+          last.exit, last.code,
+          "after \(Self.leaderTimeout.milliseconds / 1_000) s the keyspace \(name) does not answer; the nodes' logs "
+            + "are in \(plan.layout.directory). The last attempt failed with: \(last.message)")
       }
       console.progress(
         "\(position + 1) of \(names.count) keyspaces have a leader and answer", isMilestone: position + 1 == names.count
