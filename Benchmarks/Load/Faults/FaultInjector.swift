@@ -8,8 +8,8 @@ import QuartetSystem
 /// Carries out the steps of a fault on a cluster, and undoes them.
 final class FaultInjector {
   private static let warmUp = Interval.seconds(1)
-  /// The minimum lifetime of the expiring certificate. Quartet rereads its certificate once a second, and would not
-  /// load one that has already expired.
+  /// The minimum lifetime of the expiring certificate in the first attempt. Quartet rereads its certificate once a
+  /// second, and would not load one that has already expired.
   private static let certificateNotice = Interval.milliseconds(1_500)
   /// How long after the expiry to check for it. TLS implementations disagree on whether a certificate is valid during
   /// its last second.
@@ -22,7 +22,8 @@ final class FaultInjector {
   private let leader: FaultTopology.Node
   private var tracers: [Int32] = []
 
-  init(_ steps: [Fault.Step], on cluster: FaultCluster, leader: FaultTopology.Node) throws {
+  /// - Parameter slack: multiplies the time that the leader has to load an expiring certificate.
+  init(_ steps: [Fault.Step], on cluster: FaultCluster, leader: FaultTopology.Node, slack: Int64) throws {
     self.steps = steps
     self.cluster = cluster
     self.leader = leader
@@ -32,7 +33,7 @@ final class FaultInjector {
     }
     // Round the expiry up, because a certificate's dates are whole seconds.
     let now = Clock.wall().milliseconds
-    let expiry = ((now + Self.certificateNotice.milliseconds) / 1_000 + 1) * 1_000
+    let expiry = ((now + Self.certificateNotice.milliseconds * slack) / 1_000 + 1) * 1_000
     start = Clock.now() + .milliseconds(expiry - now)
     try cluster.certificates.issue(to: leader, expiring: WallTime(milliseconds: expiry))
   }
@@ -84,7 +85,7 @@ final class FaultInjector {
     let client = try cluster.makeClient()
     let answer = try? client.post("maintenance/status", [:], to: [leader], until: Clock.now() + .seconds(1))
     guard answer == nil else {
-      throw Problem("\(leader.name) did not load the short-lived certificate, so the expiry fault had no effect")
+      throw FaultRun.MissedLeaderError(description: "\(leader.name) did not load the certificate before it expired")
     }
   }
 }

@@ -6,10 +6,10 @@ import QuartetNetwork
 /// A single run of `quartet-bench faults`. It starts a new cluster and a writing client, injects the fault, removes it,
 /// and checks for lost or duplicated writes.
 struct FaultRun {
-  /// Thrown if the leader changes during the warm-up, as it can on a busy machine. The fault would then miss the
-  /// leader.
-  struct LeaderChangedError: Error, CustomStringConvertible {
-    let description = "leadership moved before the fault began"
+  /// Thrown if the fault would miss the leader. On a busy machine, leadership can move during the warm-up, and the
+  /// leader can be too slow to load an expiring certificate.
+  struct MissedLeaderError: Error, CustomStringConvertible {
+    let description: String
   }
 
   /// How long before the fault to check who leads. The leader cannot be queried once its certificate has expired.
@@ -19,6 +19,8 @@ struct FaultRun {
   let options: FaultOptions
   let quartet: String
   let files: FaultRunDirectories
+  /// Multiplies the times before the fault. It doubles with each attempt, and does not affect the measured pause.
+  let slack: Int64
 
   private var leader: FaultTopology.Node { subject.supplier.nodes[0] }
 
@@ -29,13 +31,15 @@ struct FaultRun {
     try cluster.start(ledBy: leader)
 
     let steps = subject.fault.steps(at: subject.supplier, lasting: options.duration)
-    let injector = try FaultInjector(steps, on: cluster, leader: leader)
+    let injector = try FaultInjector(steps, on: cluster, leader: leader, slack: slack)
     defer { injector.stopTracers() }
     let probe = try startProbe(on: cluster)
     defer { probe.stop() }
 
-    System.block(until: injector.start - Self.checkLead)
-    guard try cluster.isLeader(leader) else { throw LeaderChangedError() }
+    System.block(until: injector.start - Self.checkLead * slack)
+    guard (try? cluster.isLeader(leader)) == true else {
+      throw MissedLeaderError(description: "\(leader.name) did not confirm its leadership before the fault began")
+    }
     try injector.run()
     System.block(until: injector.start + options.duration)
     let record = try probe.finish()

@@ -5,7 +5,7 @@ import QuartetSystem
 /// Implements `quartet-bench faults`. It checks for root and the required tools, and then runs each selected
 /// combination of fault, supplier and system.
 struct FaultsCommand {
-  private static let setUpRetries = 2
+  private static let setUpRetries = 3
 
   private let options: FaultOptions
   private let quartet: String
@@ -47,21 +47,21 @@ struct FaultsCommand {
   }
 
   private func measure(_ subject: FaultCase, number: Int) async throws -> FaultReport.Run {
-    for _ in 0..<Self.setUpRetries {
+    for attempt in 0..<Self.setUpRetries {
       do {
-        return try await measureOnce(subject, number: number)
-      } catch let error as FaultRun.LeaderChangedError {
+        return try await measureOnce(subject, number: number, slack: 1 << attempt)
+      } catch let error as FaultRun.MissedLeaderError {
         System.say("retrying run \(number): \(error)")
       }
     }
-    return try await measureOnce(subject, number: number)
+    return try await measureOnce(subject, number: number, slack: 1 << Self.setUpRetries)
   }
 
-  private func measureOnce(_ subject: FaultCase, number: Int) async throws -> FaultReport.Run {
+  private func measureOnce(_ subject: FaultCase, number: Int, slack: Int64) async throws -> FaultReport.Run {
     defer { removeTree(directory) }
     let name = "\(number)-\(subject.fault.rawValue)-\(subject.supplier.rawValue)-\(subject.system.rawValue)"
     let files = try FaultRunDirectories(data: directory, logs: options.logs.map { "\($0)/\(name)" })
-    let run = FaultRun(subject: subject, options: options, quartet: quartet, files: files)
+    let run = FaultRun(subject: subject, options: options, quartet: quartet, files: files, slack: slack)
     return try await onItsOwnThread { try run.measure() }
   }
 
