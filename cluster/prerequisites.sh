@@ -28,7 +28,17 @@ install_prerequisites() {
   fi
   echo "Installing ${missing[*]} …"
   "${root[@]}" apt-get update -qq
-  "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "${missing[@]}"
+  # Recommended packages are left out, because Chromium's alone are a hundred, and include daemons.
+  "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
+}
+
+# Installs packages from PyPI into the virtual environment in a directory. The other arguments are those of pip.
+install_python_packages() {
+  local environment=$1
+  install_prerequisites python3
+  python3 -c 'import ensurepip' 2>/dev/null || install_prerequisites python3-venv
+  [ -x "$environment/bin/pip" ] || python3 -m venv "$environment"
+  "$environment/bin/pip" install --quiet --disable-pip-version-check "${@:2}"
 }
 
 # All scripts must pass these same options to share one build. Debug information and the separate emit-module pass are

@@ -484,7 +484,7 @@ class FullBoard(DeskTest):
             list(desks.map(lambda number: self.call(f"{number} Mill Lane", f"C{number % 2 + 2}"), range(1000)))
         page = self.open()
         expect(page.locator("#counts strong")).to_have_text(["500", "500"])
-        expect(page.locator("#tasks")).not_to_contain_text(re.compile("not read yet|not known"), timeout=15000)
+        expect(page.locator("#tasks")).not_to_contain_text(re.compile("not read yet|not known"))
         for number in range(3):
             self.call(f"Urgent {number}")
             self.measure("a call shows among 1,000", page, "#tasks", f"Urgent {number}")

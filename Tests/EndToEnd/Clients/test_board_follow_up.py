@@ -63,7 +63,7 @@ class FollowUp(DeskTest):
         encounter, task = row(page, "Id").inner_text().split()[:2]
         expect(page.get_by_role("button", name="End call")).to_have_count(0)
         self.send("A1", task, "on-scene", "clear")
-        expect(page.locator("#call .main")).to_have_text(["End call"], timeout=10000)
+        expect(page.locator("#call .main")).to_have_text(["End call"])
         self.answer(page, "End call")
         expect(page.locator("#call .main")).to_have_text(["Queue again"])
         self.assertEqual(self.get(encounter)["status"], "finished")

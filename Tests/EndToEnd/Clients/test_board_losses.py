@@ -6,8 +6,8 @@ import re
 import signal
 
 import requests
-from cluster import eventually
 from desk import DeskTest
+from harness import eventually
 from playwright.sync_api import expect
 
 
@@ -76,7 +76,7 @@ class Losses(DeskTest):
         page.keyboard.type("943 476 5919\n")
         expect(page.locator("#question")).to_contain_text("Test Patient")
         page.keyboard.type(" \n")
-        expect(page.locator("#notice")).to_contain_text("has its patient", timeout=15000)
+        expect(page.locator("#notice")).to_contain_text("has its patient")
         expect(facts).to_contain_text("Test Patient")
         expect(page.locator("#server")).to_contain_text("via")
         self.press(page, "Amend")
@@ -109,21 +109,21 @@ class Losses(DeskTest):
         self.call("Canal Walk")
         self.expect_within(5, "the board leaves a dead server", page, "#tasks", "Canal Walk")
         page.get_by_role("button", name="Cluster").click()
-        expect(page.locator(".node.down")).to_have_count(2, timeout=10000)
+        expect(page.locator(".node.down")).to_have_count(2)
         expect(page.locator("#cluster h2").first).to_contain_text("One more failure stops them")
         expect(page.locator("#cluster")).not_to_contain_text("errno")
         page.get_by_role("button", name="Dispatch").click()
         self.kill("C")
         self.expect_within(4, "the banner comes", page, "#banner", "NOT LIVE")
         expect(page.get_by_role("button", name="Claim C1")).to_be_disabled()
-        expect(page.locator("#service")).to_contain_text("england does not answer", timeout=30000)
+        expect(page.locator("#service")).to_contain_text("england does not answer")
         self.kill("B")
         page.evaluate("dispatchEvent(new Event('beforeprint'))")
         for text in ("Canal Walk", "Chest pain", "A1", "Mill Lane", "NOT LIVE", "old when it was printed"):
             expect(page.locator("#paper")).to_contain_text(text)
         for supplier in "BC":
             self.quartet("dev", "restart", "--supplier", supplier)
-        expect(page.locator("#banner")).to_be_hidden(timeout=20000)
+        expect(page.locator("#banner")).to_be_hidden()
 
     def test_a_call_stays_readable_without_a_quorum(self):
         for place, name in [("Mill Lane", "Opened"), ("Canal Walk", "Unopened")]:
@@ -135,29 +135,29 @@ class Losses(DeskTest):
         self.open_call(page, "Mill Lane")
         self.kill("B")
         self.kill("C")
-        expect(facts).to_contain_text(re.compile("These details are .* old.*Opened.*Latex.*07700 900123"), timeout=20000)
+        expect(facts).to_contain_text(re.compile("These details are .* old.*Opened.*Latex.*07700 900123"))
         page.get_by_role("button", name=re.compile("^Open .*Canal Walk")).click()
-        expect(facts).to_contain_text(re.compile("These details are .* old.*Unopened.*Latex.*07700 900123"), timeout=20000)
+        expect(facts).to_contain_text(re.compile("These details are .* old.*Unopened.*Latex.*07700 900123"))
         self.assertNotIn("X-Max-Age", page.content())
         for supplier in "BC":
             self.quartet("dev", "restart", "--supplier", supplier)
-        expect(facts).not_to_contain_text("Not live", timeout=30000)
+        expect(facts).not_to_contain_text("Not live")
 
 
 class Isolation(DeskTest):
     def test_no_token_goes_to_an_isolated_supplier(self):
         page = self.open(origin=self.server_of("B"))
         # This page has not signed in yet, so it has no event stream from which to learn of the isolation.
-        late = self.browser.new_page()
+        late = self.new_context().new_page()
         late.goto(f"{self.server_of('B')}/board#{self.service}")
         late.get_by_label("Your token").fill(self.token("dispatch")[1])
         with_token = []
         late.on("request", lambda request: "authorization" in request.headers and with_token.append(request.url))
         self.quartet("cluster", "isolate", "supplier", "B", "--reason", "ransomware", "--yes")
-        expect(page.locator("#server")).to_contain_text("via", timeout=15000)
+        expect(page.locator("#server")).to_contain_text("via")
         isolated = tuple(self.origins[name] for name, node in self.nodes.items() if node["supplier"] == "B")
         for supplier in "AC":
-            eventually(lambda: requests.get(f"{self.server_of(supplier)}/board/servers").json()["isolated"] == ["b"])
+            eventually("the server knows of the isolation", lambda: requests.get(f"{self.server_of(supplier)}/board/servers").json()["isolated"] == ["b"])
         late.keyboard.press("Enter")
         expect(late.locator("#link")).to_have_text("● Live")
         self.assertEqual([url for url in with_token if url.startswith(isolated)], [])

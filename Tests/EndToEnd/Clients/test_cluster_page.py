@@ -2,12 +2,12 @@
 
 import json
 import os
-import pathlib
 import re
 import signal
 
 from axe_playwright_python.sync_playwright import Axe
 from desk import DeskTest
+from harness import PROJECT
 from playwright.sync_api import expect
 
 WRITTEN = """async (name) => {
@@ -19,15 +19,14 @@ WRITTEN = """async (name) => {
 class ClusterPageTest(DeskTest):
     def open_page(self, token=None):
         """Opens the page on a server of supplier A, which the tests then lose."""
-        page = self.browser.new_page(viewport={"width": 1366, "height": 768})
-        page.on("pageerror", lambda error: self.errors.append(error))
+        page = self.new_context().new_page()
         self.requests = []
         page.on("request", lambda request: self.requests.append(request))
         page.goto(f"{self.server_of('A')}/cluster")
         if token := token or self.token("booking")[1]:
             page.get_by_label("Your token").fill(token)
             page.keyboard.press("Enter")
-        expect(page.locator("#verdict")).to_contain_text(f"all {len(self.nodes)} nodes are up", timeout=30000)
+        expect(page.locator("#verdict")).to_contain_text(f"all {len(self.nodes)} nodes are up")
         return page
 
     def check_accessibility(self, page):
@@ -47,16 +46,16 @@ class FiveNodes(ClusterPageTest):
         self.check_accessibility(page)
 
         self.kill("C")
-        expect(page.locator("#events")).to_contain_text("Writes to wales have stopped", timeout=15000)
+        expect(page.locator("#events")).to_contain_text("Writes to wales have stopped")
         expect(page.locator("#verdict")).to_contain_text("Unavailable")
         self.check_accessibility(page)
         self.kill("B")
-        expect(page.locator("#verdict")).to_contain_text(re.compile("Not live.*is from"), timeout=10000)
+        expect(page.locator("#verdict")).to_contain_text(re.compile("Not live.*is from"))
         self.check_accessibility(page)
 
         for supplier in "ABC":
             self.quartet("dev", "restart", "--supplier", supplier, check=False)
-        expect(page.locator("#events")).to_contain_text("Writes to wales work again.", timeout=30000)
+        expect(page.locator("#events")).to_contain_text("Writes to wales work again.")
         self.assertEqual({request.method for request in self.requests}, {"GET"})
         self.assertEqual([one.url for one in self.requests if not one.url.startswith(tuple(self.origins.values()))], [])
 
@@ -71,7 +70,7 @@ class FiveNodes(ClusterPageTest):
         self.expect_within(5, "the page shows a frozen supplier", page, "#verdict", "supplier A is")
         for pid in frozen:
             os.kill(pid, signal.SIGCONT)
-        expect(page.locator("#events")).to_contain_text("england-2 (supplier A) works again after", timeout=30000)
+        expect(page.locator("#events")).to_contain_text("england-2 (supplier A) works again after")
 
     def test_the_chart_counts_the_writes_of_each_nation(self):
         page = self.open_page()
@@ -108,13 +107,13 @@ class Isolation(ClusterPageTest):
     def test_the_page_leaves_an_isolated_supplier(self):
         page = self.open_page()
         self.quartet("cluster", "isolate", "supplier", "A", "--reason", "ransomware", "--yes")
-        expect(page.locator("#events")).to_contain_text("Supplier A is isolated", timeout=15000)
+        expect(page.locator("#events")).to_contain_text("Supplier A is isolated")
         expect(page.locator("#server")).to_contain_text("via")
         expect(page.locator("tr.lost th")).to_have_text(["Supplier A, isolated"])
 
 
 class NineNodesWithoutTLS(ClusterPageTest):
-    options = ["--topology", str(pathlib.Path(__file__).parents[3] / "cluster/nine-nodes.topology")]
+    options = ["--topology", str(PROJECT / "cluster/nine-nodes.topology")]
 
     @classmethod
     def token(cls, *roles):

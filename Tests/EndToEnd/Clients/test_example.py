@@ -16,9 +16,10 @@ import uuid
 from pathlib import Path
 
 import requests
-from cluster import ClusterTest, eventually
+from cluster import ClusterTest
+from harness import HANG_LIMIT, PROJECT, eventually
 
-EXAMPLE = Path(__file__).resolve().parents[3] / "Sources/Server/Serve/Example"
+EXAMPLE = PROJECT / "Sources/Server/Serve/Example"
 
 
 class Example(ClusterTest):
@@ -32,7 +33,7 @@ class Example(ClusterTest):
         Path(cls.directory, "token").write_text(token)
         cls.headers = {"Authorization": f"Bearer {token}"}
         for server in cls.servers:
-            eventually(lambda: requests.get(f"{server}/fhir/R4/Encounter/none", headers=cls.headers).status_code == 404)
+            eventually("the server knows the token", lambda: requests.get(f"{server}/fhir/R4/Encounter/none", headers=cls.headers).status_code == 404)
 
     def setUp(self):
         unique = uuid.uuid4()
@@ -43,7 +44,7 @@ class Example(ClusterTest):
     def run_case(self, *words, status=0):
         Path(self.directory, "case.json").write_text(json.dumps(self.case))
         command = [sys.executable, EXAMPLE / "service.py", "--token-file", "token", "case.json", *words]
-        done = subprocess.run(command, cwd=self.directory, capture_output=True, text=True, timeout=120)
+        done = subprocess.run(command, cwd=self.directory, capture_output=True, text=True, timeout=HANG_LIMIT)
         self.assertEqual(done.returncode, status, done.stderr)
         return done
 

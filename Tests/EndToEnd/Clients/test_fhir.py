@@ -9,6 +9,7 @@ import requests
 from cluster import ClusterTest
 from fhirclient import server
 from fhirclient.models import encounter, observation, patient, task
+from harness import HANG_LIMIT
 
 NHS = "https://fhir.nhs.uk/Id/nhs-number"
 OUTCOME = {"system": "https://fhir.nhs.uk/CodeSystem/pathways-dx-codes", "code": "Dx012"}
@@ -28,7 +29,7 @@ class Clients(ClusterTest):
         send = requests.Session.send
 
         def recording(session, request, **options):
-            answer = send(session, request, **options)
+            answer = send(session, request, **options | {"timeout": HANG_LIMIT})
             self.answers.append(answer)
             return answer
 

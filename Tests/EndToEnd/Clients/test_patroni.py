@@ -19,9 +19,10 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from cluster import PROGRAM, ClusterTest, eventually
+from cluster import PROGRAM, ClusterTest
+from harness import HANG_LIMIT, PROJECT, code_blocks, eventually, sections
 
-PAGE = Path(__file__).resolve().parents[3] / "Sources/Server/Gateway/README.md"
+SECTION = sections((PROJECT / "Sources/Server/Gateway/README.md").read_text())["Patroni"]
 # These ports are below the ephemeral range, so no outgoing connection takes one before PostgreSQL listens.
 PORTS = iter(range(25000, 26000))
 # PostgreSQL refuses to run as root.
@@ -31,17 +32,16 @@ AS_ACCOUNT = {"user": ACCOUNT.pw_uid, "group": ACCOUNT.pw_gid, "extra_groups": [
 
 def from_page(pattern: str) -> str:
     """Returns the pattern's group from the page's section on Patroni."""
-    section = PAGE.read_text().partition("\n### Patroni\n")[2].partition("\n##")[0]
-    match = re.search(pattern, section, re.DOTALL)
+    match = re.search(pattern, SECTION, re.DOTALL)
     if not match:
-        raise AssertionError(f"nothing under 'Patroni' in {PAGE} matches {pattern}")
+        raise AssertionError(f"nothing under 'Patroni' in the gateway's page matches {pattern}")
     return match[1]
 
 
 KEYSPACE = from_page(r'`etcd-keyspace = "(.*?)"`')
-COMMANDS = from_page(r"```sh\n(.*?)```")
+COMMANDS = code_blocks(SECTION)[0]
 CERTIFICATES = from_page(r"files in `(.*?)`")
-CONFIGURATION = from_page(r"```yaml\n(.*?)```")
+CONFIGURATION = code_blocks(SECTION, "yaml")[0]
 
 
 def free_port():
@@ -95,7 +95,7 @@ class Member:
     def is_(self, role):
         """Checks the member's role through Patroni's REST API, as a load balancer does."""
         try:
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{self.api}/{role}", timeout=5):
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{self.api}/{role}", timeout=HANG_LIMIT):
                 return True
         except OSError:
             return False
@@ -103,7 +103,7 @@ class Member:
     def sql(self, statement):
         """Returns the output, or None if the statement fails."""
         command = [f"{self.programs}/psql", "-XAt", "-h", "127.0.0.1", "-p", str(self.port), "-U", "postgres"]
-        done = subprocess.run([*command, "-c", statement], capture_output=True, text=True, timeout=30)
+        done = subprocess.run([*command, "-c", statement], capture_output=True, text=True, timeout=HANG_LIMIT)
         return done.stdout.strip() if done.returncode == 0 else None
 
     def crash(self):
@@ -111,7 +111,7 @@ class Member:
         self.patroni.send_signal(signal.SIGKILL)
         self.patroni.wait()
         stop = [f"{self.programs}/pg_ctl", "stop", "--mode", "immediate", "--pgdata", f"{self.directory}/data"]
-        subprocess.run(stop, cwd=self.directory, capture_output=True, timeout=90, **AS_ACCOUNT)
+        subprocess.run(stop, cwd=self.directory, capture_output=True, timeout=HANG_LIMIT, **AS_ACCOUNT)
 
     def log(self):
         with open(f"{self.directory}/log") as file:
@@ -133,7 +133,7 @@ class Patroni(ClusterTest):
         """Waits for a condition, and prints how long that took. A failure includes Patroni's logs."""
         begun = time.monotonic()
         try:
-            eventually(probe, seconds=90)
+            eventually(what, probe)
         except AssertionError:
             self.fail("\n".join([f"waited in vain until {what}", *(member.log()[-4000:] for member in self.members)]))
         print(f"\n  {time.monotonic() - begun:4.1f} s until {what}", end=" ", file=sys.stderr, flush=True)
@@ -144,7 +144,7 @@ class Patroni(ClusterTest):
     def test_failover_while_a_supplier_is_lost(self):
         self.members = []
         # Wait until supplier B leads the keyspace. It also runs both nodes in Patroni's configuration.
-        eventually(lambda: self.leader(KEYSPACE) == "wales-1")
+        eventually("supplier B leads", lambda: self.leader(KEYSPACE) == "wales-1")
         first = self.start("first", "wales-1")
         self.wait("the first is primary", lambda: first.is_("primary"))
         self.assertIsNotNone(first.sql("create table calls as select 1 as number"))
@@ -178,6 +178,6 @@ class PatroniWithTLS(Patroni):
         environment = os.environ | {"QUARTET_CLUSTER": f"{self.directory}/cluster.json"}
         for line in COMMANDS.splitlines():
             command = [PROGRAM, *shlex.split(line.removeprefix("quartet "))]
-            done = subprocess.run(command, cwd=self.directory, env=environment, capture_output=True, text=True, timeout=120)
+            done = subprocess.run(command, cwd=self.directory, env=environment, capture_output=True, text=True, timeout=HANG_LIMIT)
             self.assertEqual(done.returncode, 0, f"{line}: {done.stderr}")
         self.certificates = Path(self.directory, CERTIFICATES)

@@ -7,8 +7,9 @@ import shutil
 import subprocess
 
 import requests
-from cluster import PROGRAM, eventually, free_port
+from cluster import PROGRAM
 from desk import DeskTest
+from harness import HANG_LIMIT, eventually, free_port
 from playwright.sync_api import expect
 
 NGINX = """
@@ -52,7 +53,7 @@ class Proxy(DeskTest):
             "--cluster", f"{folder}/cluster.json", "--tls-certificate", f"{folder}/tls/administrators/serve/service.pem")
         cls.start(shutil.which("nginx") or "/usr/sbin/nginx", "-p", folder, "-c", "nginx.conf", "-e", "stderr")
         cls.origins = {"proxy": cls.url}
-        eventually(lambda: cls.status(f"{cls.url}/readyz", "") == 200)
+        eventually("the proxy serves", lambda: cls.status(f"{cls.url}/readyz", "") == 200)
 
     def server_of(self, supplier):
         return self.url
@@ -67,7 +68,7 @@ class Proxy(DeskTest):
 
     def events(self, **headers):
         url = f"{self.fhir}/Task/$feed?dispatch-queue={self.service}&_include=Task:location"
-        answer = self.enterContext(self.session.get(url, stream=True, timeout=10, headers={"Accept": "text/event-stream", **headers}))
+        answer = self.enterContext(self.session.get(url, stream=True, timeout=HANG_LIMIT, headers={"Accept": "text/event-stream", **headers}))
         event = {}
         for line in answer.iter_lines(chunk_size=None):
             if line:

@@ -11,11 +11,12 @@ import uuid
 from pathlib import Path
 
 import requests
-from cluster import PROGRAM, eventually, free_port
+from cluster import PROGRAM
 from desk import DeskTest
+from harness import code_blocks, eventually, free_port, page as manual_page
 from playwright.sync_api import expect
 
-MANUAL = Path("../../../cluster/OIDC.md").read_text()
+MANUAL = manual_page("OIDC")
 
 
 class SignIn(DeskTest):
@@ -44,13 +45,12 @@ class SignIn(DeskTest):
         self.serve(self.older, "--other-server", self.proxy)
         self.write_from_manual("proxy.conf", "ini")
         self.start(f"{self.proxy}/ping", "oauth2-proxy", "--config", "proxy.conf")
-        self.context = self.browser.new_context(ignore_https_errors=True, viewport={"width": 1366, "height": 768})
+        self.context = self.new_context(ignore_https_errors=True)
         # The mock provider's page links to a style sheet on the internet.
         self.context.route("https://cdn.*/**", lambda route: route.abort())
-        self.context.on("weberror", lambda error: self.errors.append(error.error))
 
     def write_from_manual(self, name, language):
-        text = re.search(f"```{language}\n(.*?)```", MANUAL, re.S)[1]
+        text = code_blocks(MANUAL, language)[0]
         for example, value in {
             "https://fhir-1.example.org:8443": self.proxy, "https://fhir-1.example.org": self.first,
             "https://id.example.org": self.issuer, "0.0.0.0:8443": self.proxy.removeprefix("https://"),
@@ -75,7 +75,7 @@ class SignIn(DeskTest):
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         self.processes[probe.rsplit("/", 1)[0]] = process
-        eventually(lambda: self.answers(probe))
+        eventually(f"{probe} answers", lambda: self.answers(probe))
 
     def serve(self, url, *options):
         others = [word for other in (self.first, self.older, self.second) for word in ("--other-server", other)]
@@ -107,7 +107,7 @@ class SignIn(DeskTest):
         return page
 
     def expect_server(self, page, url):
-        expect(page.locator("#server")).to_have_text(f"via {url.removeprefix('https://')}", timeout=10000)
+        expect(page.locator("#server")).to_have_text(f"via {url.removeprefix('https://')}")
         expect(page.locator("#link")).to_have_text("● Live")
 
     def test_a_call_is_dispatched_after_the_provider_the_proxy_and_the_server_are_lost(self):
@@ -141,7 +141,7 @@ class SignIn(DeskTest):
             expect(page.locator("#sign-in-reason")).to_contain_text(cause)
         self.processes[self.issuer].kill()
         token = self.token("dispatch")[1]
-        eventually(lambda: self.answers(f"{self.first}/board/queues", token))
+        eventually("the server accepts the token", lambda: self.answers(f"{self.first}/board/queues", token))
         page.reload()
         page.get_by_label("Your token").fill(token)
         page.keyboard.press("Enter")
@@ -170,7 +170,7 @@ class SignIn(DeskTest):
         self.edit("second.conf", '"mfa"', '"mfb"')
         expect(page.locator("#sign-in-reason")).to_contain_text("not strong enough")
         self.edit("first.conf", '"mfb"', '"mfa"')
-        eventually(lambda: self.answers(f"{self.first}/board/queues", session))
+        eventually("the server accepts the token", lambda: self.answers(f"{self.first}/board/queues", session))
         page.get_by_role("button", name="Try the session").click()
         expect(page.locator("#link")).to_have_text("● Live")
         page.get_by_role("button", name="Sign out").click()
@@ -210,7 +210,7 @@ class SignIn(DeskTest):
         page = self.board(self.person())
         for name in ("first.conf", "second.conf"):
             self.edit(name, "proxies =", "#")
-        expect(page.locator("#banner")).to_contain_text("NOT LIVE", timeout=10000)
+        expect(page.locator("#banner")).to_contain_text("NOT LIVE")
         expect(page.locator("#tasks")).to_contain_text("Mill Lane")
         expect(page.locator("#not-started")).to_have_count(0)
         expect(self.board().locator("#not-started")).to_be_visible()
@@ -222,8 +222,8 @@ class SignIn(DeskTest):
         page.get_by_role("button", name="Amend", exact=True).click()
         for name in ("first.conf", "second.conf"):
             self.edit(name, "Dispatcher", "Nurse")
-        expect(page.locator("#banner")).to_contain_text("has no role", timeout=10000)
+        expect(page.locator("#banner")).to_contain_text("has no role")
         expect(page.locator("body")).not_to_contain_text("Mill Lane")
         for name in ("first.conf", "second.conf"):
             self.edit(name, "Nurse", "Dispatcher")
-        expect(page.locator("#tasks")).to_contain_text("Mill Lane", timeout=10000)
+        expect(page.locator("#tasks")).to_contain_text("Mill Lane")

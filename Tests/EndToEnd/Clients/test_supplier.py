@@ -12,11 +12,12 @@ from typing import Any
 
 import fhirpy
 import requests
-from cluster import PROGRAM, ClusterTest, eventually
+from cluster import PROGRAM, ClusterTest
+from harness import HANG_LIMIT, PROJECT, code_blocks, eventually
 
 Resource = dict[str, Any]
 
-GUIDE = (Path(__file__).resolve().parents[3] / "Sources/Server/Serve/SUPPLIER.md").read_text()
+GUIDE = (PROJECT / "Sources/Server/Serve/SUPPLIER.md").read_text()
 PROVIDER = json.loads(re.search(r'`"serviceProvider": (.*?)`', GUIDE)[1])
 OURS, NEIGHBOUR, WELSH = "england/RX6", "england/RX7", "wales/RT4"
 OUTCOME = {"system": "https://fhir.nhs.uk/CodeSystem/pathways-dx-codes", "code": "Dx012"}
@@ -95,7 +96,7 @@ class Supplier(ClusterTest):
 
     def command(self, line: str) -> str:
         words = [PROGRAM, *shlex.split(line)[1:], "--cluster", f"{self.directory}/cluster.json"]
-        done = subprocess.run(words, cwd=self.directory, capture_output=True, text=True, timeout=300)
+        done = subprocess.run(words, cwd=self.directory, capture_output=True, text=True, timeout=HANG_LIMIT)
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout.strip()
 
@@ -119,8 +120,8 @@ class Supplier(ClusterTest):
         # Load the history.
         records = [resource for number in range(20) for resource in history(number)]
         Path(self.directory, "history.ndjson").write_text("\n".join(map(json.dumps, records)))
-        token, _ = map(self.command, re.search(r"```sh\n(.*?)```", GUIDE, re.DOTALL)[1].splitlines())
-        eventually(lambda: requests.get(f"{base}/Patient/0", headers={"Authorization": f"Bearer {token}"}).ok)
+        token, _ = map(self.command, code_blocks(GUIDE)[0].splitlines())
+        eventually("the server knows the token", lambda: requests.get(f"{base}/Patient/0", headers={"Authorization": f"Bearer {token}"}).ok)
         client = fhirpy.SyncFHIRClient(base, f"Bearer {token}")
 
         # Go live. The supplier's database keeps each call's resources by their stored ids.

@@ -4,46 +4,22 @@ import json
 import math
 import os
 import re
-import socket
 import subprocess
 import tempfile
-import time
 import unittest
 import urllib.parse
 import urllib.request
 from pathlib import Path
 
-CLUSTER = Path(__file__).resolve().parents[3] / "cluster"
+from harness import HANG_LIMIT, PROJECT, eventually, free_base_port, free_port
+
+CLUSTER = PROJECT / "cluster"
 QUARTET = os.environ["QUARTET"]
 
 
-def free_base_port():
-    for base in range(24000, 30000, 100):
-        try:
-            for port in range(base, base + 50):
-                socket.create_server(("127.0.0.1", port)).close()
-            return base
-        except OSError:
-            continue
-    raise AssertionError("there are no 50 free ports in a row")
-
-
 def get(url):
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=10) as answer:
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=HANG_LIMIT) as answer:
         return answer.read().decode()
-
-
-def eventually(what, check, seconds=60):
-    end = time.monotonic() + seconds
-    last = None
-    while time.monotonic() < end:
-        try:
-            if last := check():
-                return last
-        except OSError as error:
-            last = error
-        time.sleep(0.25)
-    raise AssertionError(f"not within {seconds} s: {what}; the last result was {last!r}")
 
 
 class Monitoring(unittest.TestCase):
@@ -64,8 +40,7 @@ class Monitoring(unittest.TestCase):
             ],
         }
         (self.home / "prometheus.yml").write_text(json.dumps(configuration))
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            self.address = f"127.0.0.1:{free.getsockname()[1]}"
+        self.address = f"127.0.0.1:{free_port()}"
         self.start(
             "prometheus",
             "--config.file=prometheus.yml",
@@ -106,18 +81,18 @@ class Monitoring(unittest.TestCase):
         for panel in dashboard["panels"]:
             for target in panel["targets"]:
                 expression = re.sub(r"\$(\w+)", lambda match: variables[match[1]], target["expr"])
-                eventually(panel["title"], lambda: has_numbers(expression), seconds=20)
+                eventually(panel["title"], lambda: has_numbers(expression))
 
     def test_alerts_name_a_lost_supplier_and_turn_critical_when_dispatch_stops(self):
         self.quartet("dev", "kill", "--supplier", "A")
         wanted = {"No node of supplier A answers its peers.", "england-1 (supplier A) does not answer Prometheus."}
-        eventually(wanted, lambda: wanted <= set(self.firing("warning")), seconds=90)
+        eventually(wanted, lambda: wanted <= set(self.firing("warning")))
         self.assertEqual(self.firing("critical"), [])
         self.assertEqual(len(self.query('ALERTS{alertname="QuartetHasNoSpareNode", alertstate="pending"}')), 1)
 
         self.quartet("dev", "kill", "--supplier", "C")
         stopped = "No FHIR server can run operations in wales."
-        eventually(stopped, lambda: stopped in self.firing("critical"), seconds=30)
+        eventually(stopped, lambda: stopped in self.firing("critical"))
         self.assertEqual({rule["health"] for rule in self.api("rules")["groups"][0]["rules"]}, {"ok"})
 
 

@@ -4,7 +4,8 @@ import json
 import struct
 from pathlib import Path
 
-from lab import ENDPOINT, NODES, REGION, WORK, blocks, eventually, is_refused, s3_client_of, shell
+from harness import blocks, eventually, shell
+from lab import ENDPOINT, NODES, REGION, WORK, is_refused, s3_client_of
 
 HOST = "archive-1.example.org"
 JOB = f"ssh {HOST} systemctl run quartet-archive"
@@ -12,9 +13,9 @@ BUCKET = "quartet-archive-a"
 
 
 def follow(block, copy="a", check=True):
-    settings = blocks("S3.md", "Buckets for the archive")[0].replace("copy=a", f"copy={copy}")
+    settings = blocks("S3", "Buckets for the archive")[0].replace("copy=a", f"copy={copy}")
     settings += f"region={REGION} s3={ENDPOINT} iam={ENDPOINT}\n"
-    return shell(settings + blocks("S3.md", "Define the functions")[0] + block, check)
+    return shell(settings + blocks("S3", "Define the functions")[0] + block, check)
 
 
 def files(storage, copy="a"):
@@ -29,8 +30,8 @@ def set_up(storage, machines):
         quartet cert authority care --root pki
         quartet grant health/person/on-call administrator""")
     for copy in "ab":
-        follow(blocks("S3.md", "Buckets for the archive")[1], copy)
-    *preparation, first_run = blocks("ARCHIVE.md", "Set it up")
+        follow(blocks("S3", "Buckets for the archive")[1], copy)
+    *preparation, first_run = blocks("ARCHIVE", "Set it up")
     shell("".join(preparation) + f"if {JOB}; then echo the timer began an archive; exit 1; fi\n" + first_run)
     assert len(files(storage)) == 1
 
@@ -58,10 +59,10 @@ def no_user_destroys_a_version(storage, writer):
 
 
 def erase(storage, writer):
-    mount, destroy, finish = blocks("S3.md", "Erase from the archive's buckets")
+    mount, destroy, finish = blocks("S3", "Erase from the archive's buckets")
     calls = map(json.loads, shell("quartet fhir export --type Encounter").stdout.splitlines())
     patients = [call["subject"]["reference"] for call in calls if "SUBSETTED" in str(call) and "subject" in call]
-    plan, command = blocks("ERASURE.md", "Erase")[0].splitlines()
+    plan, command = blocks("ERASURE", "Erase")[0].splitlines()
     follow("mount -t tmpfs none /mnt\n" + mount)
     patient = next(one for one in patients if shell(plan.replace("ID", one), check=False).returncode == 0)
     command = command.replace("ID", patient) + " --yes"
@@ -83,9 +84,9 @@ def erase(storage, writer):
         assert min(replaced) in files(storage)
 
     for copy in "ab":
-        eventually("the mount shows the repair", lambda: follow(destroy, copy, check=False).returncode == 0, 30)
+        eventually("the mount shows the repair", lambda: follow(destroy, copy, check=False).returncode == 0)
         assert files(storage, copy) == sorted(set(everything) - replaced)
-    shell(blocks("ARCHIVE.md", "Verify and repair")[0])
+    shell(blocks("ARCHIVE", "Verify and repair")[0])
     follow(finish)
 
 

@@ -5,7 +5,6 @@ import configparser
 import itertools
 import json
 import os
-import re
 import secrets
 import shutil
 import subprocess
@@ -16,36 +15,15 @@ from pathlib import Path
 import botocore.config
 import botocore.exceptions
 import botocore.session
+from harness import HANG_LIMIT, eventually, shell
 
-WORK, PROJECT, PORT = Path(os.environ["WORK"]), Path(os.environ["PROJECT"]), int(os.environ["PORT"])
+WORK, PORT = Path(os.environ["WORK"]), int(os.environ["PORT"])
 ENDPOINT, REGION = f"http://127.0.0.1:{PORT}", "eu-west-2"
 NODES = ["england-1", "scotland-1", "wales-2"]
 
 
-def eventually(what, probe, seconds=120):
-    """Returns the first true value of the probe."""
-    deadline = time.monotonic() + seconds
-    while not (value := probe()):
-        assert time.monotonic() < deadline, f"not within {seconds} s: {what}"
-        time.sleep(0.2)
-    return value
-
-
-def shell(script, check=True):
-    command = ["bash", "-euo", "pipefail", "-c", script]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=240)
-    assert not check or done.returncode == 0, f"{script}\nended with {done.returncode}:\n{done.stdout}{done.stderr}"
-    return done
-
-
-def blocks(page, heading):
-    """Returns the code blocks under a heading of a page in cluster/."""
-    text = (PROJECT / "cluster" / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return re.findall(r"```sh\n(.*?)```", text, re.S)
-
-
 def s3_client(key, secret):
-    config = botocore.config.Config(retries={"total_max_attempts": 1}, read_timeout=30)
+    config = botocore.config.Config(retries={"total_max_attempts": 1}, read_timeout=HANG_LIMIT)
     return botocore.session.Session().create_client(
         "s3", REGION, endpoint_url=ENDPOINT, aws_access_key_id=key, aws_secret_access_key=secret, config=config)
 
@@ -94,7 +72,7 @@ class Storage:
 
     def stop(self):
         self.process.terminate()
-        self.process.wait(60)
+        self.process.wait(HANG_LIMIT)
 
     def versions(self, bucket, kind="Versions"):
         pages = self.administrator.get_paginator("list_object_versions").paginate(Bucket=bucket)

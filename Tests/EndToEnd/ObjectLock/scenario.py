@@ -10,8 +10,8 @@ import time
 from pathlib import Path
 
 import archive
-from lab import (
-    ENDPOINT, NODES, REGION, WORK, Callers, Machines, Storage, blocks, eventually, is_refused, s3_client_of, shell)
+from harness import blocks, eventually, shell
+from lab import ENDPOINT, NODES, REGION, WORK, Callers, Machines, Storage, is_refused, s3_client_of
 
 # Only one node writes backups, because a second could mask a loss in this bucket.
 WRITER = "wales-2"
@@ -24,7 +24,7 @@ RANSOM = b"pay us"
 def follow(block):
     """Runs a code block of S3.md with the test's settings."""
     settings = f"node={WRITER} region={REGION} s3={ENDPOINT} iam={ENDPOINT} bucket={BUCKET}\n"
-    functions = blocks("S3.md", "Define the functions")[0] + blocks("S3.md", "Download the backups")[0]
+    functions = blocks("S3", "Define the functions")[0] + blocks("S3", "Download the backups")[0]
     return shell(settings + functions + block)
 
 
@@ -76,7 +76,7 @@ def set_up():
         quartet encounters seal
         quartet generate --encounters 100 | quartet fhir import -""")
     for heading in ["Create the bucket", "Create the users", "Mount the bucket"]:
-        follow(blocks("S3.md", heading)[0])
+        follow(blocks("S3", heading)[0])
     machines.make_writer(WRITER)
     assert row_files(), "a finished backup is not in the bucket"
     # The test needs a file over 100 KiB, which rclone would upload in parts by default.
@@ -138,7 +138,7 @@ def the_server_is_down():
 
 
 def a_read_only_mount_shows_the_plan():
-    assert WRITER in follow(blocks("S3.md", "Download the backups")[1]).stdout
+    assert WRITER in follow(blocks("S3", "Download the backups")[1]).stdout
 
 
 def verify_and_prune():
@@ -147,7 +147,7 @@ def verify_and_prune():
     shell("quartet backup create --base; quartet backup create --base")
     everything = series()
     wait_until(time.time() + 12)
-    weekly = blocks("S3.md", "Verify and prune")[0]
+    weekly = blocks("S3", "Verify and prune")[0]
     follow(weekly)
     assert series() == everything, "pruning removed a series of the last 35 days"
     follow(weekly.replace("--keep 35d", "--keep 1s"))
@@ -217,7 +217,7 @@ def attack_and_restore():
     follow(f"download {utc(time.time())}")
     assert shell(f"quartet restore {BUCKET}/repository --key backup.key --into restored", check=False).returncode != 0
 
-    find, restore = blocks("S3.md", "Restore after an attack")
+    find, restore = blocks("S3", "Restore after an attack")
     changes = [line.split() for line in follow(find).stdout.splitlines()]
     assert any(kind == "deleted" and at >= utc(destroyed) for at, kind in changes), changes
     overwritten = [datetime.datetime.fromisoformat(at).timestamp() for at, kind in changes if kind == "overwritten"]
@@ -226,7 +226,7 @@ def attack_and_restore():
     assert added in report, report
 
     machines.prepare()
-    shell(blocks("BACKUP.md", "Bootstrap the new cluster")[0])
+    shell(blocks("BACKUP", "Bootstrap the new cluster")[0])
     resources = map(json.loads, shell("quartet fhir export --type Encounter").stdout.splitlines())
     restored = {"Encounter/" + one["id"] for one in resources}
     lost = [call for call in backed_up if call.reference not in restored]

@@ -9,7 +9,8 @@ from contextlib import contextmanager
 from urllib.parse import quote
 
 from desks import SERVERS, Desk, Shift
-from machines import HOME, PROJECT, eventually, sections
+from harness import PROCEDURE_LIMIT, PROJECT, blocks, eventually, retry
+from machines import HOME, set_up_steps
 
 HOSTS = PROJECT / "Tests/EndToEnd/Systemd/hosts"
 NODES = re.findall(r'^name = "(.*)"', (HOME / "nodes.topology").read_text(), flags=re.M)
@@ -18,7 +19,9 @@ WRITERS = ["england-1", "wales-2"]
 
 def hosts(*words, code=0):
     """Returns the standard output or, if the expected exit code is a failure, the standard error."""
-    done = subprocess.run([HOSTS, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900)
+    done = subprocess.run(
+        [HOSTS, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PROCEDURE_LIMIT
+    )
     assert done.returncode == code, f"exit code {done.returncode}, not {code}: {words}\n{done.stdout}{done.stderr}"
     return (done.stderr if code else done.stdout).strip()
 
@@ -33,17 +36,10 @@ def admin(script, code=0):
 
 def manual(page, heading, node=None):
     """Runs the commands under a heading, for the node if one is given."""
-    script = sections(page)[heading]
+    script = blocks(page, heading)[0]
     if node:
         script = re.sub(r"^node=.*", f"node={node}", script, flags=re.M)
     return admin(script)
-
-
-def expect(what, condition, seconds=90):
-    def probe():
-        assert condition()
-
-    eventually(what, probe, seconds)
 
 
 def unit_property(host, unit, name):
@@ -62,7 +58,7 @@ def query(expression):
 def await_health():
     """Waits for new scrapes in which every node serves and every FHIR server answers."""
     fresh = f"(quartet_node_serving == 1 or quartet_serve_boards_open) and timestamp(up) > {time.time()}"
-    expect("all nodes and servers are healthy", lambda: len(query(fresh)) == len(NODES + SERVERS))
+    eventually("all nodes and servers are healthy", lambda: len(query(fresh)) == len(NODES + SERVERS))
 
 
 @contextmanager
@@ -75,7 +71,7 @@ def undisturbed(desk):
     (group,) = prometheus("rules")["groups"]
     broken = [rule for rule in group["rules"] if rule["health"] != "ok"]
     assert not broken, broken
-    expect("no critical alert is pending", lambda: not query('ALERTS{severity="critical"}'))
+    eventually("no critical alert is pending", lambda: not query('ALERTS{severity="critical"}'))
     seconds = round(time.time() - begun)
     fired = query(f'count_over_time(ALERTS{{severity="critical", alertstate="firing"}}[{seconds}s])')
     assert not fired, fired
@@ -104,11 +100,10 @@ def install(package):
 def set_up(package):
     """Deploys a package from HOME, and returns a dispatcher who is signed in."""
     provide_prerequisites(package)
-    steps = list(sections("MACHINES"))
-    for heading in steps[steps.index("Make certificates") : steps.index("Sign in a dispatcher")]:
+    for heading in set_up_steps():
         manual("MACHINES", heading)
     token = manual("MACHINES", "Sign in a dispatcher")
     for server in SERVERS:
         url = f"https://{server}/fhir/R4/Task?dispatch-queue=england/RX6"
-        eventually("the token works", lambda: admin(f"curl -sSf --oauth2-bearer {token} {url}"))
+        retry("the token works", lambda: admin(f"curl -sSf --oauth2-bearer {token} {url}"))
     return Desk("j.jones", token)

@@ -4,11 +4,11 @@ import subprocess
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 from desks import SERVERS
-from lab import NODES, admin, await_health, expect, hosts, manual, on, query, set_up, undisturbed, unit_property
-from machines import HOME, eventually
+from harness import HANG_LIMIT, PROJECT, eventually, retry
+from lab import NODES, admin, await_health, hosts, manual, on, query, set_up, undisturbed, unit_property
+from machines import HOME
 
 
 def warnings(host, since=0):
@@ -25,7 +25,7 @@ class Operation(unittest.TestCase):
         cls.desk = set_up("quartet.deb")
         cls.desk.dispatch()
         # A node holds its warnings back for the first 15 seconds.
-        expect("the nodes have run for 20 s", lambda: len(query("quartet_node_uptime_seconds > 20")) == len(NODES))
+        eventually("the nodes have run for 20 s", lambda: len(query("quartet_node_uptime_seconds > 20")) == len(NODES))
         cls.first_warnings = [line for host in NODES + SERVERS for line in warnings(host)]
 
     def setUp(self):
@@ -44,7 +44,7 @@ class Operation(unittest.TestCase):
         begun = time.time()
         self.addCleanup(hosts, "link", "scotland-2", "up")
         hosts("link", "scotland-2", "down")
-        eventually("a peer warns", lambda: self.assertIn("scotland-2", str(warnings("wales-1", begun))))
+        retry("a peer warns", lambda: self.assertIn("scotland-2", str(warnings("wales-1", begun))))
 
     def test_rolling_restart(self):
         with undisturbed(self.desk):
@@ -65,19 +65,19 @@ class Operation(unittest.TestCase):
             """
         )
         due = "quartet_certificate_expiry_timestamp_seconds - time() < 40 * 86400"
-        expect("a node and a server are due", lambda: len(query(due)) == 2)
+        eventually("a node and a server are due", lambda: len(query(due)) == 2)
         with undisturbed(self.desk):
             admin("systemctl start quartet-renew")
-            expect("both have renewed certificates", lambda: not query(due))
+            eventually("both have renewed certificates", lambda: not query(due))
         stamp = 'time() - node_textfile_mtime_seconds{file=~".*/quartet-renew.prom"} < 600'
-        expect("Prometheus sees the success", lambda: query(stamp))
+        eventually("Prometheus sees the success", lambda: query(stamp))
 
     def test_prometheus_uses_its_renewed_certificate(self):
         admin("quartet cert service prometheus --authority pki/care --days 200")
         admin("quartet-deploy renew")
         expiry = 'quartet_caller_certificate_expiry_timestamp_seconds{caller="care/service/prometheus"}'
         renewed = f"{expiry} - time() > 199 * 86400"
-        expect("every target has seen it", lambda: len(query(renewed)) == len(NODES + SERVERS), 30)
+        eventually("every target has seen it", lambda: len(query(renewed)) == len(NODES + SERVERS))
 
     def test_provider_keys_are_refreshed(self):
         server = SERVERS[0]
@@ -88,17 +88,17 @@ class Operation(unittest.TestCase):
         self.assertIn("is not refreshed", admin(f"quartet-deploy servers {server} 2>&1"))
 
         # This provider answers every connection with the keys.
-        keys = (Path(__file__).parent / "../../Server/OpenIDTests/tokens.json").read_text()
+        keys = (PROJECT / "Tests/Server/OpenIDTests/tokens.json").read_text()
         (HOME / "answer").write_text(f"HTTP/1.0 200 OK\r\nContent-Length: {len(keys)}\r\n\r\n{keys}")
         on(server, "systemd-run -u provider systemd-socket-activate -l 127.0.0.1:8000 -a --inetd sh -c 'cat /share/answer; cat > /dev/null'")
         self.addCleanup(on, server, "systemctl stop provider quartet-oidc-refresh.timer")
         self.assertEqual(unit_property(server, "quartet-oidc-refresh.timer", "ActiveState"), "active")
-        eventually("the job succeeds", lambda: on(server, "systemctl start quartet-oidc-refresh"))
+        retry("the job succeeds", lambda: on(server, "systemctl start quartet-oidc-refresh"))
         admin(f"quartet-deploy restart {server}")
         fresh = "time() - quartet_serve_oidc_keys_timestamp_seconds < 600"
-        expect("the server has fresh keys", lambda: query(fresh))
+        eventually("the server has fresh keys", lambda: query(fresh))
         admin(f"rm oidc.conf && quartet-deploy servers {server}")
-        expect("the running server has dropped the issuer", lambda: not query(fresh))
+        eventually("the running server has dropped the issuer", lambda: not query(fresh))
 
     def test_failed_backup_test_alerts_after_a_reboot(self):
         job = "quartet-verify-backups@wales-2"
@@ -109,13 +109,13 @@ class Operation(unittest.TestCase):
 
         first_boot = unit_property("admin", "ssh", "InvocationID")
         admin("systemctl reboot")
-        expect("it has booted", lambda: unit_property("admin", "ssh", "InvocationID") not in ("", first_boot))
+        eventually("it has booted", lambda: unit_property("admin", "ssh", "InvocationID") not in ("", first_boot))
         scraped = f"timestamp(node_textfile_mtime_seconds) > {time.time()}"
-        expect("the alert is active after a new scrape", lambda: query(f"{alert} and on (file) {scraped}"), 150)
+        eventually("the alert is active after a new scrape", lambda: query(f"{alert} and on (file) {scraped}"))
 
-        eventually("the backups are up to date", lambda: admin("quartet backup create"))
+        retry("the backups are up to date", lambda: admin("quartet backup create"))
         admin(f"systemctl start {job}")
-        expect("a success ends the alert", lambda: not query(alert))
+        eventually("a success ends the alert", lambda: not query(alert))
 
     def test_start_gives_the_cause_of_a_failure(self):
         # systemd gives up on the first, keeps retrying the second, and skips the third.
@@ -137,8 +137,8 @@ class Operation(unittest.TestCase):
         self.addCleanup(on, "england-2", "rm /root/quartet.deb")
         self.addCleanup(hosts, "link", "england-2", "up")
         with ThreadPoolExecutor() as pool:
-            preparing = pool.submit(admin, "timeout 90 quartet-deploy prepare england-2", code=255)
-            eventually("the copy has begun", lambda: on("england-2", "pgrep -f 'cat [>] quartet.deb'"))
+            preparing = pool.submit(admin, f"timeout {HANG_LIMIT} quartet-deploy prepare england-2", code=255)
+            retry("the copy has begun", lambda: on("england-2", "pgrep -f 'cat [>] quartet.deb'"))
             hosts("link", "england-2", "down")
             self.assertIn("not responding", preparing.result())
 
@@ -181,7 +181,7 @@ class Operation(unittest.TestCase):
             on("wales-1", f"mkdir -p {directory}")
             on("wales-1", f"printf '[bucket]\\ntype = alias\\nremote = /srv\\n' > /etc/quartet/{file}")
             on("wales-1", f"systemctl start {unit}")
-            eventually("the bucket is mounted", lambda: on("wales-1", f"mountpoint {directory} && ls {directory}"))
+            retry("the bucket is mounted", lambda: on("wales-1", f"mountpoint {directory} && ls {directory}"))
             on("wales-1", f"systemctl stop {unit}")
             self.assertEqual(unit_property("wales-1", unit, "ActiveState"), "inactive")
 

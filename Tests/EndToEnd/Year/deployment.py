@@ -6,7 +6,8 @@ import time
 import unittest
 
 from desks import SERVERS, Desk
-from machines import DAY, HOME, PROJECT, Machines, eventually, page, sections
+from harness import HANG_LIMIT, PROJECT, page, retry
+from machines import DAY, HOME, Machines, set_up_steps
 
 # The days by which the clock advances at each step. Timers fire less often than in real time, which is the harder case.
 STEP = 14
@@ -22,8 +23,7 @@ class DeploymentTest(unittest.TestCase):
         self.machines = Machines()
         self.shell = self.machines.shell
         self.shell("ssh cad.example.org mkdir /etc/cad")
-        steps = list(sections("MACHINES"))
-        for heading in steps[steps.index("Make certificates") : steps.index("Sign in a dispatcher")]:
+        for heading in set_up_steps():
             self.machines.manual("MACHINES", heading)
         token = self.machines.manual("MACHINES", "Sign in a dispatcher").strip()
         self.machines.manual("MACHINES", "Connect a service")
@@ -55,7 +55,7 @@ class DeploymentTest(unittest.TestCase):
             status = self.shell("quartet cluster status || true")
             assert "its clock is" not in status and "node's clock is" not in status, status
 
-        eventually("cluster time follows", clocks_agree)
+        retry("cluster time follows", clocks_agree)
 
     # What the operator is told
 
@@ -74,7 +74,7 @@ class DeploymentTest(unittest.TestCase):
             files = " ".join(f"{options[name]} {path}" for name, path in re.findall(r"(\w+_file): (\S+)", job))
             targets = [target for line in re.findall(r"targets: (.*)", job) for target in json.loads(line)]
             urls = " ".join(f"-o metrics/{target} https://{target}/metrics" for target in targets)
-            self.shell(f"ssh {MONITOR} curl -sSfZ -m 10 --fail-early --create-dirs {files} {urls}")
+            self.shell(f"ssh {MONITOR} curl -sSfZ -m {HANG_LIMIT} --fail-early --create-dirs {files} {urls}")
             metrics |= {target: (HOME / MONITOR / "metrics" / target).read_text() for target in targets}
         return metrics
 
@@ -103,7 +103,7 @@ class DeploymentTest(unittest.TestCase):
             warnings = self.expiry_alerts() + self.warnings()
             assert not warnings, warnings
 
-        eventually(f"day {self.machines.day} has no warning", is_quiet)
+        retry(f"day {self.machines.day} has no warning", is_quiet)
 
     # What the operator does
 
@@ -152,7 +152,7 @@ class DeploymentTest(unittest.TestCase):
         """The servers learn of a new secret within a second."""
         for server in SERVERS:
             url = f"https://{server}/fhir/R4/Task?dispatch-queue=england/RX6"
-            eventually("the secret works", lambda: self.shell(f"curl -sSf --oauth2-bearer {token} {url}"))
+            retry("the secret works", lambda: self.shell(f"curl -sSf --oauth2-bearer {token} {url}"))
         return token
 
     def restore(self):
@@ -161,4 +161,4 @@ class DeploymentTest(unittest.TestCase):
 
     def await_backups(self):
         """Stands in for the ten seconds after which the writers have saved the last call."""
-        eventually("the backups are up to date", lambda: self.shell("quartet backup create"))
+        retry("the backups are up to date", lambda: self.shell("quartet backup create"))

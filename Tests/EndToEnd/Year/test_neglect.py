@@ -4,7 +4,8 @@ import re
 
 from deployment import PEOPLE, STEP, TOKENS, DeploymentTest
 from desks import SERVERS, Shift
-from machines import HOME, eventually, sections
+from harness import blocks, retry
+from machines import HOME
 
 
 class Neglect(DeploymentTest):
@@ -70,10 +71,10 @@ class Neglect(DeploymentTest):
 
     def repair(self, kind):
         if kind == "persons":
-            self.shell(sections("CALENDAR")[PEOPLE].strip() + " --offline")
+            self.shell(blocks("CALENDAR", PEOPLE)[0].strip() + " --offline")
         elif kind == "nodes":
             self.shell("quartet-deploy renew --offline")
-            eventually("the cluster takes writes", self.status)
+            retry("the cluster takes writes", self.status)
         elif kind in ("services", "servers"):
             self.shell("systemctl start quartet-renew")
             self.shell(f"quartet-deploy restart {' '.join(SERVERS)}")

@@ -2,7 +2,8 @@
 
 import unittest
 
-from machines import HOME, Machines, eventually, sections
+from harness import blocks, retry
+from machines import HOME, Machines
 
 NODES = ["england-2", "wales-1"]
 
@@ -23,7 +24,7 @@ class Supplier(unittest.TestCase):
 
     def test_it_keeps_its_key(self):
         shell = self.machines.shell
-        *authorities, nodes = sections("MACHINES")["Make certificates"].splitlines()
+        *authorities, nodes = blocks("MACHINES", "Make certificates")[0].splitlines()
         shell("\n".join(authorities))
         self.supplier("openssl ecparam -genkey -noout -name prime256v1 -out b.key")
         self.supplier("openssl req -new -key b.key -subj /CN=b -out b.csr")
@@ -48,6 +49,6 @@ class Supplier(unittest.TestCase):
 
         before = self.certificates()
         self.machines.advance(56)
-        eventually("the supplier renews", lambda: self.supplier("quartet-deploy renew"))
+        retry("the supplier renews", lambda: self.supplier("quartet-deploy renew"))
         self.assertFalse(set(before) & set(self.certificates()))
         self.assertIn("unauthorised", self.supplier("quartet kv get r/Patient/x --keyspace wales 2>&1 || true"))

@@ -4,7 +4,8 @@ import json
 
 from deployment import UNITS, DeploymentTest
 from desks import SERVERS, Shift
-from machines import HOME, PROJECT, eventually, page
+from harness import PROJECT, page, retry
+from machines import HOME
 
 
 class Year(DeploymentTest):
@@ -55,14 +56,14 @@ class Year(DeploymentTest):
             up = {one["metric"]["instance"] for one in series}
             assert up == {*self.nodes, *(f"{server}:443" for server in SERVERS)}, self.prometheus("targets")
 
-        eventually("Prometheus scrapes every node and server", all_are_up)
+        retry("Prometheus scrapes every node and server", all_are_up)
         rules = self.prometheus("rules")["groups"][0]["rules"]
         self.assertEqual(len(rules), (PROJECT / "cluster/alerts.yml").read_text().count("- alert:"))
 
         # Prometheus must present a renewed certificate, although it keeps its connections open.
         renewed = json.loads(self.shell("quartet cert service prometheus --authority pki/care --days 100 --json"))
         self.shell("systemctl start quartet-renew")
-        eventually(
+        retry(
             "the nodes see the monitor's new certificate",
             lambda: self.assertIn(renewed["valid_until"], self.shell("quartet cluster credentials --json")),
         )

@@ -7,7 +7,8 @@ import ssl
 import threading
 import uuid
 
-from machines import HOME, eventually
+from harness import retry
+from machines import HOME
 
 SERVERS = sorted(path.name for path in (HOME / "servers").iterdir())
 SERVICES = ["england/RX6", "scotland/SN924", "wales/7A1AU", "northern-ireland/ZT001"]
@@ -63,7 +64,7 @@ class Desk:
         def attempt():
             return self.send(next(self.servers), f"/fhir/R4/{path}", body, request)
 
-        return json.loads(eventually(f"{self.name}, {path}", attempt, self.patience))
+        return json.loads(retry(f"{self.name}, {path}", attempt, self.patience))
 
     def operate(self, path, **values):
         parameters = [{"name": name, kind: value} for name, (kind, value) in values.items()]

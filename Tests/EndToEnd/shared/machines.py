@@ -2,39 +2,19 @@
 
 import mmap
 import os
-import re
-import subprocess
 import time
 from pathlib import Path
 
-PROJECT = Path(__file__).resolve().parents[3]
+from harness import blocks, page, sections, shell
+
 HOME = Path(os.environ["MACHINES"])
 DAY = 86400
 
 
-def eventually(what, probe, seconds=60):
-    """Returns the first result of the probe that is not an AssertionError."""
-    deadline = time.monotonic() + seconds
-    while True:
-        try:
-            return probe()
-        except AssertionError as error:
-            if time.monotonic() > deadline:
-                raise AssertionError(f"not within {seconds} s: {what}: {error}") from None
-        time.sleep(0.2)
-
-
-def page(name):
-    return (PROJECT / "cluster" / f"{name}.md").read_text()
-
-
-def sections(name):
-    """Returns each heading of a page with its first block of commands, or with None."""
-    found = {}
-    for section in re.split(r"^##+ ", page(name), flags=re.M)[1:]:
-        block = re.search(r"^```sh\n(.*?)^```", section, flags=re.M | re.S)
-        found[section.partition("\n")[0]] = block and block[1]
-    return found
+def set_up_steps():
+    """Returns the headings of MACHINES.md whose commands set up a cluster, its servers and its monitoring."""
+    steps = list(sections(page("MACHINES")))
+    return steps[steps.index("Make certificates") : steps.index("Sign in a dispatcher")]
 
 
 class Machines:
@@ -56,21 +36,14 @@ class Machines:
 
     def shell(self, script):
         """Runs commands on the administrator's machine, and returns their output."""
-        done = subprocess.run(
-            ["bash", "-euo", "pipefail", "-c", script],
-            env=self.environment,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=600,
-        )
-        report = f"day {self.day}: exit code {done.returncode}\n{script}\n{done.stdout}{done.stderr}"
-        assert done.returncode == 0, report
-        return done.stdout
+        try:
+            return shell(script, env=self.environment).stdout
+        except AssertionError as error:
+            raise AssertionError(f"day {self.day}: {error}") from None
 
     def manual(self, name, heading):
         """Runs the commands under a heading. Later commands see what they export."""
-        script = sections(name)[heading] + "printf '\\0%s' \"${QUARTET_INDEX_KEYS:-}\""
+        script = blocks(name, heading)[0] + "printf '\\0%s' \"${QUARTET_INDEX_KEYS:-}\""
         output, _, exported = self.shell(script).rpartition("\0")
         if exported:
             self.environment["QUARTET_INDEX_KEYS"] = exported
