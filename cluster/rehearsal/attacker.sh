@@ -9,7 +9,7 @@ with_stolen_key() { quartet "$@" --tls-certificate stolen/service.pem; }
 details_read_by() {
   local nation
   for nation in "${nations[@]}"; do
-    "$1" kv range r/Patient/ --prefix --keyspace "$nation" --index-keys stolen/index-keys.json
+    "$1" kv range r/Patient/ --prefix --keyspace "$nation" --index-keys stolen/index-keys.json --timeout ${hang_limit}s
   done > patient-rows 2> output
   [ -s patient-rows ] || give_up "no patient's row was read: $(cat output)"
   { grep -aoFf patients-details patient-rows || true; } | sort -u
@@ -39,7 +39,7 @@ overwrite_records() {
   overwritten=0
   for nation in "${nations[@]}"; do
     for type in Patient Encounter Task; do
-      with_stolen_key kv range "r/$type/" --prefix --keys-only --keyspace "$nation"
+      with_stolen_key kv range "r/$type/" --prefix --keys-only --keyspace "$nation" --timeout ${hang_limit}s
     done > keys
     # A transaction holds 128 operations at most.
     while mapfile -t -n 128 keys && ((${#keys[@]} > 0)); do
@@ -54,7 +54,8 @@ overwrite() {
   local nation=$1 key puts=()
   shift
   for key in "$@"; do puts+=("{\"put\": \"$key\", \"value\": \"$ransom_note\"}"); done
-  (IFS=,; echo "{\"success\": [${puts[*]}]}") | with_stolen_key kv txn - --keyspace "$nation" &> output ||
+  (IFS=,; echo "{\"success\": [${puts[*]}]}") |
+    with_stolen_key kv txn - --keyspace "$nation" --timeout ${hang_limit}s &> output ||
     give_up "the attack did not succeed: $(cat output)"
 }
 
@@ -70,8 +71,12 @@ start_flood() {
 # Stops the flood and counts its writes. Call this once the stolen key is refused, so that the count is final.
 end_flood() {
   end_group "$flooder"
-  flooded=$(quartet kv range r/Communication/flood- --prefix --count --keyspace england)
+  flooded=$(count_flood)
 }
+
+count_flood() { quartet kv range r/Communication/flood- --prefix --count --keyspace england --timeout ${hang_limit}s; }
+
+has_flooded() { (($(count_flood) >= $1)); }
 
 # Writes 1 MiB values with the stolen key. It ignores errors, because the cluster may throttle or refuse a put.
 flood() {

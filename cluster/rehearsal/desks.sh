@@ -10,18 +10,35 @@ declare -A priorities=([england]=C2 [scotland]=red [wales]=red [northern-ireland
 
 # The number of calls in progress at once. A call with a refused operation is put aside, and does not count.
 desk_count=5
+# Calls are admitted in batches, one for each step of the rehearsal, so that a slow machine does not get more of them.
+batch_size=6
 
 open_desks() {
   touch journal desks-are-open
   mkdir put-aside
+  admit_calls
   in_background take_calls
   desks=$!
 }
 
-# Stops taking new calls, and waits for those in progress. Operations that still fail after a minute are abandoned.
+# Lets the services take one more batch of calls, if they have begun to work. Each batch is a line of the file 'batches'.
+admit_calls() { [ ! -e desks-are-open ] || echo >> batches; }
+
+count_done() { awk -v operation="$1" '$2 == operation && $6 == "done" { count++ } END { print count + 0 }' journal; }
+
+has_done() { (($(count_done "$1") >= $2)); }
+
+# Waits until the services have completed an operation for four more calls. They take calls in the nations in turn.
+await_calls() {
+  local wanted=$(($(count_done "$1") + 4))
+  admit_calls
+  await "the services $1 more calls" has_done "$1" "$wanted"
+}
+
+# Stops taking new calls, and waits for those in progress. Operations that still fail at the hang limit are abandoned.
 close_desks() {
   rm desks-are-open
-  local deadline=$((SECONDS + 60))
+  local deadline=$((SECONDS + hang_limit))
   while is_running "$desks"; do
     ((SECONDS < deadline)) || touch desks-give-up
     sleep 0.2
@@ -31,7 +48,7 @@ close_desks() {
 take_calls() {
   local call=0
   while [ -e desks-are-open ] && is_running $$; do
-    if (($(jobs -pr | wc -l) - $(ls put-aside | wc -l) < desk_count)); then
+    if ((call < $(wc -l < batches) * batch_size && $(jobs -pr | wc -l) - $(ls put-aside | wc -l) < desk_count)); then
       call=$((call + 1))
       work_on_call "$call" "${nations[call % 4]}" &
     fi

@@ -5,7 +5,7 @@
 rows() {
   local nation prefix
   for nation in "${nations[@]}"; do
-    for prefix in "$@"; do quartet kv range "$prefix" --prefix --keyspace "$nation"; done
+    for prefix in "$@"; do quartet kv range "$prefix" --prefix --keyspace "$nation" --timeout ${hang_limit}s; done
   done
 }
 

@@ -2,12 +2,23 @@
 
 nations=(england scotland wales northern-ireland)
 failed_checks=0
+# The limit of every wait, in seconds. It only detects hangs, so it is far longer than a slow machine needs.
+hang_limit=180
 
 quartet() { "$quartet" "$@"; }
 
 give_up() {
   echo "cluster/rehearse: $1" >&2
   exit 70
+}
+
+# Repeats a command until it succeeds. The first argument says what the rehearsal is waiting for.
+await() {
+  local deadline=$((SECONDS + hang_limit))
+  until "${@:2}"; do
+    ((SECONDS < deadline)) || give_up "waited in vain until $1; --keep keeps the logs of the nodes"
+    sleep 0.2
+  done
 }
 
 # Changes to a new temporary directory, and points all quartet commands at the cluster in it.
@@ -88,6 +99,7 @@ clock() {
 # Prints the timestamped heading of the rehearsal's next step.
 act() {
   print_desks
+  admit_calls
   printf '\n%s  %s\n' "$(clock "$(milliseconds)")" "$1"
 }
 
@@ -98,9 +110,9 @@ show() { say "\$ $*"; }
 # Prints a command, runs it, and prints the first $lines lines of its output. Exit codes 0 and $accept are successes. If
 # the cluster is not ready, the command is retried, as an administrator would do.
 run() {
-  local attempt
-  for attempt in 1 2 3 4 5; do
-    show "$@"
+  local attempt deadline=$((SECONDS + hang_limit))
+  show "$@"
+  for ((attempt = 1; ; attempt++)); do
     status=0
     "$@" < /dev/null > output 2>&1 || status=$?
     { echo "\$ $*"; cat output; } >> commands.log
@@ -108,11 +120,15 @@ run() {
       print_start_of "${lines:-8}" < output
       return
     fi
-    print_start_of 10 < output
     # Retry only failures that may be temporary. See 'quartet help exit-codes'.
-    [[ $status =~ ^(2|3|4|69|75)$ ]] || break
+    [[ $status =~ ^(2|3|4|69|75)$ ]] && ((SECONDS < deadline)) || break
+    if ((attempt == 1)); then
+      print_start_of 10 < output
+      say "  … again, until it works"
+    fi
     sleep 2
   done
+  print_start_of 10 < output
   give_up "'$*' ended with $status at attempt $attempt; --keep keeps the logs of the nodes"
 }
 
@@ -129,6 +145,8 @@ show_status() {
   quietly quartet cluster status
   sed '/^NODE /,$d' output | print_start_of 15
 }
+
+all_nodes_work() { [[ $(quartet cluster status 2>&1) == *'nodes are up. Writes work.'* ]]; }
 
 # Runs a check whose exit code 1 means corrupt data. It counts that failure and continues, so that results are printed.
 check() {
