@@ -77,6 +77,32 @@ struct FaultPlan {
     self.timing = timing
   }
 
+  /// A plan without random faults, and with a node's default limits.
+  init(undisturbed topology: SimulatedTopology, timing: Timing, clients: Int) {
+    self.topology = topology
+    self.timing = timing
+    self.clients = clients
+    callsPerSecond = 20
+    weather = SimulatedNetwork.Weather()
+    fsyncMin = .milliseconds(1)
+    fsyncMax = .milliseconds(5)
+    applyMax = .milliseconds(1)
+    readMax = .milliseconds(1)
+    retainedEntries = 10_000
+    knobs = Knobs()
+    votersMin = 3
+    checkpointCommits = 200
+    clocks = ClockPlan()
+    mischief = []
+    haltEvery = nil
+    hasUnevenTimers = false
+    faultEvery = .seconds(2)
+    relapseAfter = nil
+    earlierClusterRunsOlderProgram = nil
+    isPlaced = false
+    healsBareMajority = false
+  }
+
   /// Time-outs leave room for several round trips and writes, or nobody would ever lead; how much room differs.
   private static func drawTiming(_ random: inout SplitMix64) -> (timing: Timing, isQuick: Bool) {
     let drift = [0, 10, 10, 10, 30][random.below(5)] as Int64

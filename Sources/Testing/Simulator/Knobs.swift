@@ -18,6 +18,8 @@ struct Knobs {
   var followerRest = Interval.milliseconds(250)
   var followerRestEntries: UInt64 = 4_096
 
+  init() {}
+
   init(_ random: inout SplitMix64) {
     // One knob in three is turned.
     func turned<Value>(_ value: inout Value, _ values: [Value]) { if random.oneIn(3) { value = values[random.below(values.count)] } }

@@ -43,6 +43,13 @@ struct SimulatedTopology {
     }
   }
 
+  /// A cluster at the usual distances, in which every node votes in every group.
+  init(_ places: [Place]) {
+    self.places = places
+    distance = 1_000
+    roles = Self.keyspaces.map { _ in places.map { _ in .voter } }
+  }
+
   /// Three voters or more; the others learn, or are spare.
   private static func drawRoles(
     _ count: Int, sparesAreMembers: Bool, _ random: inout SplitMix64

@@ -119,6 +119,14 @@ struct ClockPlan {
   /// Clocks are at one of the two ends more often than between them.
   let isExtreme: Bool
 
+  /// Clocks that are exact.
+  init() {
+    slowest = 0
+    fastest = 0
+    stepMax = .zero
+    isExtreme = false
+  }
+
   /// - Parameters:
   ///   - lasting: the shortest election time-out.
   ///   - drift: what two clocks may differ by over it.

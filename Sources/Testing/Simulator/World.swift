@@ -170,12 +170,17 @@ public final class World {
   static let underWayMax = 100_000
 
   /// - Parameter onLine: takes the trace; nil: the report does.
-  public init(_ options: SimulationOptions, onLine: ((String) -> Void)? = nil) throws(StorageError) {
+  public convenience init(_ options: SimulationOptions, onLine: ((String) -> Void)? = nil) throws(StorageError) {
+    try self.init(options, plan: nil, onLine: onLine)
+  }
+
+  /// - Parameter given: replaces the plan that the seed draws.
+  init(_ options: SimulationOptions, plan given: FaultPlan?, onLine: ((String) -> Void)?) throws(StorageError) {
     self.options = options
     self.onLine = onLine
     turn = options.profile == .disk ? try SQLiteTurn(seed: options.seed) : nil
     random = SplitMix64(seed: options.seed)
-    var drawn = FaultPlan(&random, everybodyVotes: options.profile == .members)
+    var drawn = given ?? FaultPlan(&random, everybodyVotes: options.profile == .members)
     if options.profile == .members { drawn.knobs.makeRoomForQuestions(of: drawn.topology.count) }
     plan = drawn
     disks = World.diskFaults(options, nodes: plan.topology.count, turn)
@@ -276,6 +281,14 @@ public final class World {
     for node in nodes where node.isUp { node.end(.killed) }
     turn = nil
     return report()
+  }
+
+  /// Carries out the next event, for a test that injects its own faults.
+  func step() {
+    guard let next = queue.pop() else { return }
+    now = max(now, next.at)
+    eventCount += 1
+    carryOut(next.what)
   }
 
   private func report() -> SimulationReport {
