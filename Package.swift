@@ -65,6 +65,11 @@ func tests(
   .testTarget(name: name, dependencies: dependencies(uses), exclude: exclude, swiftSettings: settings)
 }
 
+// Code that test targets share. It is a test target itself, so that it may import Testing.
+func support(_ folder: String, _ uses: [String], path: String) -> Target {
+  .testTarget(name: name(folder), dependencies: dependencies(uses), path: path, swiftSettings: neverOptimised)
+}
+
 func program(_ name: String, _ uses: [String], path: String? = nil, _ settings: [SwiftSetting]) -> Target {
   .executableTarget(name: name, dependencies: dependencies(uses), path: path, swiftSettings: settings)
 }
@@ -85,7 +90,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("Logging", ["Base", "JSON", "Network"], neverOptimised),
     tests("BaseTests", ["Base"]),
     tests("JSONTests", ["JSON", "Base", "TestSupport"]),
-    tests("NetworkTests", ["Network", "Base", "CQuartetTLS"]),
+    tests("NetworkTests", ["Network", "Base", "CQuartetTLS", "TestSupport"]),
     tests("SystemTests", ["System", "Base", "TestSupport"]),
     tests("HTTPTests", ["HTTP", "Network", "Base", "TestSupport"]),
   ],
@@ -127,7 +132,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "Operating",
       ["Base", "JSON", "Network", "System", "Raft", "Model", "Wire", "Topology", "Administration", "Rights", "QuartetClient"], neverOptimised),
     tests("ClientCoreTests", ["ClientCore", "Model", "Wire", "Base"]),
-    tests("QuartetClientTests", ["QuartetClient", "QuartetTesting", "ClientCore", "Network", "Wire", "Raft", "Model", "Base"]),
+    tests("QuartetClientTests", ["QuartetClient", "QuartetTesting", "ClientCore", "Network", "Wire", "Raft", "Model", "Base", "TestSupport"]),
   ],
   "Health": [
     library("Identifiers", ["Base"]),
@@ -173,6 +178,12 @@ let layers: KeyValuePairs<String, [Target]> = [
         "Encounters", "Import", "CQuartetBoard", "Logging", "Topology",
       ], optimisedOnlyIfFull, exclude: ["README.md", "board.png", "Board/README.md", "Board/Page", "Example"]),
     tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "QuartetTesting", "HTTP", "Network", "JSON", "Wire", "Model", "Base", "TestSupport", "System"]),
+    tests(
+      "ServeTests",
+      [
+        "Serve", "Import", "Encounters", "FHIR", "Identifiers", "Gateway", "Rights", "QuartetClient", "QuartetTesting",
+        "HTTP", "Network", "JSON", "Wire", "Model", "Base", "System", "TestSupport", "ServerSupport",
+      ]),
     tests(
       "OpenIDTests",
       [
@@ -220,7 +231,8 @@ let layers: KeyValuePairs<String, [Target]> = [
     program(
       "quartet-drill", ["Base", "QuartetCLI", "Drill", "Network", "Node", "Rig", "Storage", "Topology"], optimisedUnlessQuick),
     tests(
-      "SimulatorTests", ["Simulator", "Replica", "Rig", "Storage", "SQLite", "Raft", "Model", "Wire", "Base", "TestSupport", "System"],
+      "SimulatorTests",
+      ["Simulator", "ClientCore", "Topology", "Replica", "Rig", "Storage", "SQLite", "Raft", "Model", "Wire", "Base", "TestSupport", "System"],
       exclude: ["Seeds.txt"]),
     tests(
       "DrillTests", ["Drill", "QuartetCLI", "Simulator", "System", "Topology", "JSON", "Base", "TestSupport"], exclude: ["Golden"]),
@@ -268,8 +280,15 @@ let package = Package(
     // a prescribing service that tests kill
     program(
       "quartet-prescriber", ["Base", "Encounters", "Identifiers", "Network", "QuartetClient"], path: "Tests/Prescriber", neverOptimised),
-    // what several test targets need: threads, the project's files, temporary directories
-    .target(name: name("TestSupport"), dependencies: dependencies(["Base", "JSON", "Network", "System"]), path: "Tests/Support", swiftSettings: neverOptimised),
+    // what several test targets need: threads, the project's files, temporary directories, the limit of all waits
+    support("TestSupport", ["Base", "JSON", "Network", "System"], path: "Tests/Support"),
+    // what ServeTests and ClusterTests share: child processes, and callers of HTTP and FHIR
+    support(
+      "ServerSupport",
+      [
+        "Serve", "Encounters", "Identifiers", "Rights", "HTTP", "JSON", "Network", "System", "Base", "QuartetClient",
+        "QuartetTesting", "TestSupport",
+      ], path: "Tests/ServerSupport"),
     // the pages against the code
     tests(
       "ManualTests",
@@ -279,11 +298,15 @@ let package = Package(
       [
         "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "Simulator", "Gateway", "Node", "JSON", "HTTP",
         "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport", "System", "Serve", "Operating", "FHIR", "Logging",
-        "Import",
+        "Rights", "ServerSupport",
       ], exclude: ["Stored"]),
   ]
 )
 
 if let wantedTests {
-  package.targets.removeAll { $0.isTest && !wantedTests.contains($0.name[...]) }
+  var kept: Set<String> = Set(wantedTests.map(String.init))
+  for target in package.targets where kept.contains(target.name) {
+    for case .targetItem(let used, _) in target.dependencies { kept.insert(used) }
+  }
+  package.targets.removeAll { $0.isTest && !kept.contains($0.name) }
 }

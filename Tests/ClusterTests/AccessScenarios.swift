@@ -6,8 +6,10 @@ import QuartetNetwork
 import QuartetTestSupport
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("A stolen key, and a supplier that is shut out", .serialized, .timeLimit(.minutes(5)))
+  @Suite("A stolen key, and a supplier that is shut out", .serialized)
   struct Access {
     private static let secret: Key = "r/MedicationRequest/9434765919"
 
@@ -255,14 +257,14 @@ extension ClusterScenarios {
     }
 
     private func lead(_ keyspace: String, at node: String, _ lab: LabCluster) async throws {
-      _ = try await eventually("\(node) leads \(keyspace)", within: .seconds(60)) {
+      _ = try await eventually("\(node) leads \(keyspace)") {
         try? await lab.does("cluster", "transfer", keyspace, node)
       }
     }
 
     private func drill(_ lab: LabCluster) async throws {
       try await lead("system", at: "wales-1", lab)
-      _ = try await eventually("B may be lost", within: .seconds(60)) {
+      _ = try await eventually("B may be lost") {
         try? await lab.does("cluster", "drill", "supplier", "B", "--plan")
       }
       #expect(try await lab.does("cluster", "drill", "supplier", "b", "--for", "1s").contains("Proven"))

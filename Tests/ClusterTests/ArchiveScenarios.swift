@@ -7,6 +7,8 @@ import QuartetNetwork
 import QuartetTestSupport
 import Testing
 
+@testable import QuartetServerSupport
+
 /// A fixture with one patient's ended call, on a cluster with TLS and backups. Its methods are the archiving test's
 /// steps.
 private struct ArchivedCall {
@@ -155,7 +157,7 @@ private struct ArchivedCall {
 
   func readWithoutQuartet() async throws {
     guard (try? LabFiles.run("sqlite3", "-version")) != nil else {
-      return try Missing("the shell sqlite3", remedy: "apt-get install sqlite3").skip()
+      throw Missing("the shell sqlite3", remedy: "apt-get install sqlite3")
     }
     let preamble = try "archive=a reader=desk since=2020-01-01\n" + Self.manual("openssl cms")
     try await shell(preamble + Self.manual("archive.ndjson"))
@@ -212,9 +214,8 @@ private struct ArchivedCall {
     try #require(try await !files(holding: Self.name).isEmpty)
     try await compact()
     // Later writes push the record out of the Raft log.
-    _ = try? await eventually("the name is gone", within: .seconds(60)) {
+    for _ in 0..<40 where try await !files(holding: Self.name).isEmpty {
       for keyspace in ["england", "wales"] { try await lab.put(700, in: keyspace) { _ in ("filler", [1]) } }
-      return try await files(holding: Self.name).isEmpty ? true : nil
     }
     #expect(try await files(holding: Self.name) == [])
     #expect(try await files(holding: Self.otherName).count >= lab.nodes.count)
@@ -286,7 +287,7 @@ private struct ArchivedCall {
 }
 
 extension ClusterScenarios {
-  @Suite("Calls are archived and patients erased", .serialized, .timeLimit(.minutes(5)))
+  @Suite("Calls are archived and patients erased", .serialized)
   struct Archiving {
     private func withOldCall(_ body: (ArchivedCall) async throws -> Void) async throws {
       let place = try LabFiles.temporaryDirectory()
@@ -295,7 +296,7 @@ extension ClusterScenarios {
       options.settings.merge(["log.retention-entries": "1000", "storage.checkpoint-pages": "100"]) { $1 }
       options.usesTLS = true
       options.program = try #require(Lab.binary) + "-drill"
-      options.nodes = [("england-1", "england", "A"), ("scotland-1", "scotland", "B"), ("wales-1", "wales", "C")]
+      options.nodes = LabCluster.threeNodes
       try await LabCluster.with(options) { lab in
         var call = try await ArchivedCall(lab, place: place)
         try await call.take()
@@ -325,7 +326,7 @@ extension ClusterScenarios {
     @Test("A revert brings an archived call back although its patient has called again, and keeps the inventory")
     func partialRevert() async throws { try await withOldCall { try await $0.revertAfterNextCall() } }
 
-    @Test("A restored cluster recalls a call as it was", .enabled(if: Lab.isLong))
+    @Test("A restored cluster recalls a call as it was", .long("clusters"))
     func recallAfterRestore() async throws {
       try await withOldCall { call in
         try await call.archive()

@@ -5,9 +5,12 @@ import QuartetEncounters
 import QuartetJSON
 import QuartetModel
 import QuartetNetwork
+import QuartetTopology
 import QuartetWire
 import Synchronization
 import Testing
+
+@testable import QuartetServerSupport
 
 /// A thread-safe list in which a background task collects its results.
 final class Collected<Item: Sendable>: Sendable {
@@ -48,7 +51,7 @@ extension LabCluster {
       let result = try await quartet(words: all + ["--restored"])
       guard result.code == 0 else { throw LabFailure(result.errors) }
     }
-    _ = try await eventually("all nodes have the restored states", within: .seconds(60), every: .milliseconds(300)) {
+    _ = try await eventually("all nodes have the restored states", every: .milliseconds(300)) {
       try await self.quartet("cluster", "verify").code == 0 ? true : nil
     }
     return try QuartetClient(nodes: nodes.map(\.client), options: .init(tls: certificates?.person))
@@ -56,7 +59,7 @@ extension LabCluster {
 }
 
 extension ClusterScenarios {
-  @Suite("Backups are written and restored", .serialized, .timeLimit(.minutes(10)))
+  @Suite("Backups are written and restored", .serialized)
   struct Backups {
     private struct Sent: Sendable {
       let work: AllocateUnit
@@ -65,22 +68,25 @@ extension ClusterScenarios {
       let acknowledged: WallTime
     }
 
-    /// Opens calls and dispatches ambulances to them, until the cluster is gone.
-    private func dispatch(_ client: QuartetClient, sent: @Sendable (Sent) -> Void) async throws {
-      let store = EncounterStore(client)
-      for number in 0... where !Task.isCancelled {
-        let call = try await store.openCall(at: EncounterLab.services[0])
-        let priority = try #require(Priority(.england, "C2"))
-        let asked = try await store.settle(
-          RequestAmbulance(for: call, from: EncounterLab.ambulance, priority, at: R4.Location("here")))
-        let task = try #require(asked.result.task)
-        let lease = try await store.settle(ClaimTask(task, holder: "desk")).result.lease
-        let (work, request) = (
-          AllocateUnit(EncounterLab.unit("U\(number)"), to: task, lease: lease), EncounterLab.request()
-        )
-        guard let revision = try await store.settle(work, as: request).revision else { continue }
-        sent(Sent(work: work, request: request, revision: revision, acknowledged: Clock.wall()))
-        guard !Task.isCancelled else { return }
+    /// Opens a call, and dispatches an ambulance to it.
+    private func dispatch(_ store: EncounterStore<Keyspace>, unit number: Int) async throws -> Sent? {
+      let call = try await store.openCall(at: EncounterLab.services[0])
+      let priority = try #require(Priority(.england, "C2"))
+      let asked = try await store.settle(
+        RequestAmbulance(for: call, from: EncounterLab.ambulance, priority, at: R4.Location("here")))
+      let task = try #require(asked.result.task)
+      let lease = try await store.settle(ClaimTask(task, holder: "desk")).result.lease
+      let (work, request) = (
+        AllocateUnit(EncounterLab.unit("U\(number)"), to: task, lease: lease), EncounterLab.request()
+      )
+      guard let revision = try await store.settle(work, as: request).revision else { return nil }
+      return Sent(work: work, request: request, revision: revision, acknowledged: Clock.wall())
+    }
+
+    /// Waits until the periodic backup has reached a revision, without a command that asks for it.
+    private func awaitBackup(through revision: Revision, _ lab: LabCluster) async throws {
+      _ = try await eventually("the backup reaches revision \(revision)", every: .milliseconds(200)) {
+        await lab.status("england-1")?.facts.backup?["england"].flatMap { $0.revision >= revision ? true : nil }
       }
     }
 
@@ -90,7 +96,11 @@ extension ClusterScenarios {
       defer { try? LabFiles.remove(place) }
       var options = try LabCluster.Options.backingUp(to: place)
       options.usesTLS = true
+      options.settings["backup.interval"] = nil
       try await LabCluster.with(options) { lab in
+        // GUARANTEES.md states the RPO for the default interval.
+        let settings = try NodeConfiguration(parsing: LabFiles.text(of: lab.settings("england-1")))
+        #expect(settings.backup?.interval == .seconds(10))
         let pki = try #require(lab.certificates)
         try await lab.untilCaughtUp()
         try await lab.does("grant", "health/person/operator", "administrator")
@@ -98,16 +108,23 @@ extension ClusterScenarios {
           try await lab.does("grant", name, "records")
         }
         let sent = Collected<Sent>()
-        let desk = Task { try await dispatch(lab.client) { sent.add($0) } }
+        let store = EncounterStore(lab.client)
+        let desk = BackgroundLoad { number in
+          if let one = try await dispatch(store, unit: number) { sent.add(one) }
+        }
+        defer { desk.cancel() }
         func moment() async throws -> WallTime {
-          let count = sent.all.count + (Lab.isLong ? 300 : 5)
-          _ = try await eventually("more units are sent", within: .seconds(120)) {
+          // Half of the grant is left for the time after the moment.
+          let more = Lab.isLong ? 300 : 5
+          let count = sent.all.count + more
+          desk.grant(2 * more)
+          _ = try await eventually("more units are sent") {
             sent.all.count >= count ? true : nil
           }
           // Wait until cluster time has passed `time`, so that later writes get a later timestamp. Timestamps are whole
           // milliseconds.
           let time = Clock.wall()
-          return try await eventually("the cluster's time passes the moment", within: .seconds(10)) {
+          return try await eventually("the cluster's time passes the moment") {
             let told = try await lab.client.keyspace("system").put("tick", "x").origin.clusterTime
             return told?.milliseconds ?? 0 > time.milliseconds + 10 ? time : nil
           }
@@ -125,9 +142,12 @@ extension ClusterScenarios {
         try await lab.does("backup", "create")
         #expect(try await lab.does("cluster", "status").contains("Backups: england-1 is "))
         _ = try await moment()
+        let backedUp = try #require(sent.all.last).revision
+        try await awaitBackup(through: backedUp, lab)
+        _ = try await moment()
         desk.cancel()
         try await lab.kill(lab.nodes.map(\.name))
-        let (killed, all) = (Clock.wall(), sent.all)
+        let all = sent.all
         let sources = ["restore", place + "/backups", "--key", place + "/backup.key", "--json", "--into"]
         var reports: [JSONValue] = []
         for (number, time) in [first, second, nil].enumerated() {
@@ -144,8 +164,11 @@ extension ClusterScenarios {
           let (point, known) = (
             Revision(england?["revision"]?.uint64 ?? 0), Revision(england?["known_through"]?.uint64 ?? 0)
           )
-          let limit = time?.milliseconds ?? killed.milliseconds - 15_000
-          #expect(all.allSatisfy { $0.revision <= point || $0.acknowledged.milliseconds >= limit })
+          if let time {
+            #expect(all.allSatisfy { $0.revision <= point || $0.acknowledged.milliseconds >= time.milliseconds })
+          } else {
+            #expect(point >= backedUp)
+          }
           try await repeatRequests(
             all.filter { $0.revision <= known }, point, client, LabFiles.text(of: "\(place)/\(number)/undone.csv"))
           #expect(try await put(1, client) == early)
@@ -215,7 +238,7 @@ extension ClusterScenarios {
       try await lab.does("cluster", "replace", "england-2")
       try await lab.kill(lab.nodes.map(\.name))
       try lab.startAll()
-      _ = try await eventually("a backup of all", within: .seconds(60)) {
+      _ = try await eventually("a backup of all") {
         try await lab.quartet("backup", "create").code == 0 ? true : nil
       }
       try await lab.does("cluster", "verify")
@@ -223,7 +246,7 @@ extension ClusterScenarios {
         "restore", place + "/backups", "--key", place + "/backup.key", "--into", place + "/x",
         saying: "several clusters")
       // Verify only the new cluster's backups. The old cluster was killed, so its last backup file may be incomplete.
-      let cluster = try #require(await lab.status("england-1")).cluster.hex
+      let cluster = try await lab.awaitStatus("england-1").cluster.hex
       let verdict = try await lab.does(
         "backup", "verify", "\(place)/backups/\(cluster)", "--key", place + "/backup.key")
       #expect(verdict.contains("The test restore recovered"))
@@ -236,7 +259,7 @@ extension ClusterScenarios {
       var options = try LabCluster.Options.backingUp(to: place)
       options.settings["retention.history"] = "1s"
       options.settings["backup.interval"] = "200ms"
-      try await LabCluster.with(options) { lab in
+      try await LabCluster.with(options.onThreeNodes) { lab in
         let (wales, repository) = (lab.client.keyspace("wales"), place + "/backups")
         func compacted(through revision: Revision) async throws -> UInt64 {
           try await eventually("compaction by rule") {

@@ -4,12 +4,14 @@ import QuartetEncounters
 import QuartetIdentifiers
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("Clocks that are wrong", .serialized)
   struct Clocks {
     @Test(
-      "A node whose clock is an hour fast says so, leads nothing for long, and changes no claim and no order of fifty desks",
-      .timeLimit(.minutes(2)))
+      "A node whose clock is an hour fast says so, leads nothing for long, and changes no claim and no order of fifty desks"
+    )
     func fastNode() async throws {
       let options = LabCluster.Options(usesFaultFiles: true)
       try await LabCluster.with(options) { lab in

@@ -6,8 +6,10 @@ import QuartetNetwork
 import QuartetTestSupport
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("Nothing expires unseen", .serialized, .timeLimit(.minutes(5)))
+  @Suite("Nothing expires unseen", .serialized)
   struct Credentials {
     private static let metric: String = "quartet_caller_certificate_expiry_timestamp_seconds"
     private static var due: Validity { Validity(fromDay: -80, days: 10) }

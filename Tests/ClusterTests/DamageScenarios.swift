@@ -5,15 +5,16 @@ import QuartetClient
 import Testing
 import QuartetWire
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("Damage on a node's disk", .serialized)
   struct Damage {
     @Test(
-      "One changed bit inside a value of a stopped node's state file: the node finds it by itself, leaves service, is rebuilt, and verify --deep is clean again",
-      .timeLimit(.minutes(3)))
+      "One changed bit inside a value of a stopped node's state file: the node finds it by itself, leaves service, is rebuilt, and verify --deep is clean again")
     func changedByte() async throws {
       let options = LabCluster.Options(settings: ["storage.scrub-pause": "100ms"])
-      try await LabCluster.with(options) { lab in
+      try await LabCluster.with(options.onThreeNodes) { lab in
         let victim = "scotland-1"
         var random = SystemRandomNumberGenerator()
         let value = Array("known value \(random.next()) \(random.next()) \(random.next())".utf8)
@@ -26,7 +27,7 @@ extension ClusterScenarios {
         let started = Clock.now()
         try lab.start(victim)
         // A page of the write-ahead log may hold the value as well: then the file does not even open, or contradicts the log.
-        _ = try await eventually("it finds the damage and leaves service", within: .seconds(60)) { () -> Bool? in
+        _ = try await eventually("it finds the damage and leaves service") { () -> Bool? in
           Self.foundDamage(lab.log(victim)) ? true : nil
         }
         print("measured: found \((Clock.now() - started).milliseconds) ms after the start")
@@ -35,12 +36,11 @@ extension ClusterScenarios {
     }
 
     @Test(
-      "A client that reads the changed value never gets it: the replica leaves service, another answers, and the node is rebuilt",
-      .timeLimit(.minutes(3)))
+      "A client that reads the changed value never gets it: the replica leaves service, another answers, and the node is rebuilt")
     func changedByteIsRead() async throws {
       // The background reading comes too late to help.
       let options = LabCluster.Options(settings: ["storage.scrub-pause": "3600s"])
-      try await LabCluster.with(options) { lab in
+      try await LabCluster.with(options.onThreeNodes) { lab in
         let victim = "scotland-1"
         var random = SystemRandomNumberGenerator()
         let value = Array("known value \(random.next()) \(random.next()) \(random.next())".utf8)
@@ -52,7 +52,7 @@ extension ClusterScenarios {
         let started = Clock.now()
         _ = try await eventually("it serves or finds out") { () -> Bool? in await lab.status(victim) != nil ? true : nil }
         let stale = lab.client.keyspace("wales").stale(maxAge: .seconds(600))
-        _ = try await eventually("the read finds the damage", within: .seconds(30)) { () -> Bool? in
+        _ = try await eventually("the read finds the damage") { () -> Bool? in
           if let answer = try? await stale.get(Key("known"), options: ReadOptions(timeout: .seconds(1), node: victim)) {
             #expect(answer.staleValue?.value?.bytes == value)
           }
@@ -64,9 +64,9 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("A state file that does not open keeps nobody from starting: the node is rebuilt", .timeLimit(.minutes(3)))
+    @Test("A state file that does not open keeps nobody from starting: the node is rebuilt")
     func damagedFile() async throws {
-      try await LabCluster.with { lab in
+      try await LabCluster.with(LabCluster.Options().onThreeNodes) { lab in
         let victim = "wales-1"
         try await lab.put(50, in: "scotland") { (Key("k/\($0)"), [0x61]) }
         try await lab.untilCaughtUp()
@@ -83,9 +83,9 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("Before a changed bit is found, verify --deep names the node that has it", .timeLimit(.minutes(2)))
+    @Test("Before a changed bit is found, verify --deep names the node that has it")
     func verified() async throws {
-      try await LabCluster.with { lab in
+      try await LabCluster.with(LabCluster.Options().onThreeNodes) { lab in
         let victim = "scotland-1"
         var random = SystemRandomNumberGenerator()
         let value = Array("known value \(random.next()) \(random.next()) \(random.next())".utf8)
@@ -135,7 +135,7 @@ extension ClusterScenarios {
     private func rebuilt(
       _ lab: LabCluster, _ victim: String, since moment: Moment, isStartedAgain: Bool = true
     ) async throws {
-      _ = try await eventually("it is rebuilt", within: .seconds(60)) { () -> Bool? in
+      _ = try await eventually("it is rebuilt") { () -> Bool? in
         guard let status = await lab.status(victim), status.notServing.isEmpty else { return nil }
         return status.groups.contains { $0.rebuilds > 0 } ? true : nil
       }
@@ -149,7 +149,7 @@ extension ClusterScenarios {
       try await lab.stop(victim)
       try lab.start(victim)
       try await lab.untilCaughtUp()
-      for group in await lab.status(victim)?.groups ?? [] {
+      for group in try await lab.awaitStatus(victim).groups {
         #expect(group.role == "follower" || group.role == "leader", "\(group.keyspace): \(group.role)")
       }
     }

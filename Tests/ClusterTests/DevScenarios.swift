@@ -5,10 +5,12 @@ import QuartetClient
 import Testing
 import QuartetWire
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("quartet dev", .serialized)
   struct Dev {
-    @Test("A killed node is reported, restarted from another shell and serves; cluster.json stays true; Ctrl-C leaves no process", .timeLimit(.minutes(2)))
+    @Test("A killed node is reported, restarted from another shell and serves; cluster.json stays true; Ctrl-C leaves no process")
     func killRestartInterrupt() async throws {
       let dev = try await DevProcess.start("--encounters", "20")
       defer { dev.destroy() }
@@ -43,7 +45,7 @@ extension ClusterScenarios {
       #expect(try DevProcess.read(dev.clusterFile).allSatisfy { $0.pid == 0 })
     }
 
-    @Test("A node that lost its data while all stood still does not keep the others from serving", .timeLimit(.minutes(2)))
+    @Test("A node that lost its data while all stood still does not keep the others from serving")
     func oneWithoutItsData() async throws {
       let dev = try await DevProcess.start("--encounters", "0")
       defer { dev.destroy() }
@@ -59,14 +61,14 @@ extension ClusterScenarios {
       #expect(got.code == 0 && got.output == Array("v".utf8), "\(got.errors)")
     }
 
-    @Test("When quartet dev itself is killed, its nodes end too", .timeLimit(.minutes(2)))
+    @Test("When quartet dev itself is killed, its nodes end too")
     func killedItself() async throws {
       let dev = try await DevProcess.start("--encounters", "0")
       defer { dev.destroy() }
       dev.process.signal(SIGKILL)
       _ = try await dev.process.end()
       for node in dev.nodes {
-        _ = try await eventually("\(node.name) ends", within: .seconds(15)) { () -> Bool? in
+        _ = try await eventually("\(node.name) ends") { () -> Bool? in
           // Nobody reaps an orphan here at once: one that has ended and only stands in the table has no command line.
           LabFiles.bytes(of: "/proc/\(node.pid)/cmdline").isEmpty ? true : nil
         }

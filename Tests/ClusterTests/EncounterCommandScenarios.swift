@@ -18,10 +18,9 @@ extension ClusterScenarios {
       return String(try #require(text.split(separator: "/").last))
     }
 
-    @Test("A shift by the command line, while England's leader dies: every operation, and a store that the check finds clean",
-      .timeLimit(.minutes(4)))
+    @Test("A shift by the command line, while England's leader dies: every operation, and a store that the check finds clean")
     func shift() async throws {
-      try await LabCluster.with { lab in
+      try await LabCluster.with(LabCluster.Options().onThreeNodes) { lab in
         func run(_ line: String) async throws -> JSONValue { try await Self.json(lab, line) }
         let encounter = try Self.id(try await run("encounter open --service england/X26")["encounter"])
         let patient = try Self.id(try await run("patient register --nation wales --number 9434765919 --verified")["patient"])

@@ -6,6 +6,8 @@ import QuartetNetwork
 import QuartetClient
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("Races for slots, tasks and numbers", .serialized)
   struct EncounterRaces {
@@ -17,7 +19,7 @@ extension ClusterScenarios {
       var appointment: String
     }
 
-    @Test("Two hundred clients race for twenty slots while a leader dies: no slot is booked twice", .timeLimit(.minutes(5)))
+    @Test("Two hundred clients race for twenty slots while a leader dies: no slot is booked twice")
     func slots() async throws {
       try await LabCluster.with { lab in
         let (slots, outcomes) = try await EncounterCrowd.with(Lab.isLong ? 200 : 30, of: lab) { crowd in
@@ -112,7 +114,7 @@ extension ClusterScenarios {
       var unit: QuartetEncounters.Unit
     }
 
-    @Test("Fifty desks claim from one queue while a leader is paused: each task is one desk's, each unit on one task", .timeLimit(.minutes(5)))
+    @Test("Fifty desks claim from one queue while a leader is paused: each task is one desk's, each unit on one task")
     func desks() async throws {
       try await LabCluster.with { lab in
         let count = Lab.isLong ? 50 : 10
@@ -226,7 +228,7 @@ extension ClusterScenarios {
       var error: EncounterError?
     }
 
-    @Test("A hundred clients at five nodes issue one prescription number: one request wins, the others are told whose it is", .timeLimit(.minutes(5)))
+    @Test("A hundred clients at five nodes issue one prescription number: one request wins, the others are told whose it is")
     func numbers() async throws {
       try await LabCluster.shared { lab in
         let requests = 20

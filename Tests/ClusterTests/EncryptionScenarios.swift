@@ -8,8 +8,10 @@ import QuartetTestSupport
 import QuartetWire
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("A supplier keeps the data, but cannot read it", .serialized, .timeLimit(.minutes(5)))
+  @Suite("A supplier keeps the data, but cannot read it", .serialized)
   struct Encryption {
     @Test("No file of a node and no opened backup has a name, a number or a place", arguments: [true, false])
     func stolenDisks(encrypts: Bool) async throws {
@@ -67,22 +69,25 @@ extension ClusterScenarios {
     func rotation() async throws {
       let place = try LabFiles.temporaryDirectory()
       defer { try? LabFiles.remove(place) }
-      try await LabCluster.with(.backingUp(to: place)) { lab in
+      try await LabCluster.with(LabCluster.Options.backingUp(to: place).onThreeNodes) { lab in
         let every = try keyFile("clear", "a", "b", in: place)
         let store = EncounterStore(lab.client, secrets: every.keys)
         let calls = Collected<ResourceID>()
-        let desk = Task {
-          while !Task.isCancelled { calls.add(try await store.openCall(at: EncounterLab.services[0])) }
+        let desk = BackgroundLoad(pause: .milliseconds(10)) { _ in
+          calls.add(try await store.openCall(at: EncounterLab.services[0]))
         }
+        desk.grant(100)
         defer { desk.cancel() }
-        _ = try await eventually("calls are opened", within: .seconds(60)) { calls.all.count >= 100 ? true : nil }
+        _ = try await eventually("calls are opened") { calls.all.count >= 100 ? true : nil }
+        desk.grant(30)
         try await lab.does("encounters", "encrypt", "--index-keys", keyFile("clear", "a", in: place).path)
 
         let both = try keyFile("a", "b", in: place)
+        desk.grant(30)
         let command = try LabProcess(
           [try #require(Lab.binary), "encounters", "encrypt", "--index-keys", both.path], output: "\(place)/out",
           errors: "\(place)/out", environment: ["QUARTET_CLUSTER": lab.clusterFile])
-        _ = try await eventually("the rotation has begun", within: .seconds(60), every: .milliseconds(1)) {
+        _ = try await eventually("the rotation has begun", every: .milliseconds(1)) {
           try await lab.client.keyspace("england").get("meta/index-keys").value?.value?.keyID
             == both.keys.data.newestKeyID ? true : nil
         }
@@ -90,9 +95,9 @@ extension ClusterScenarios {
         command.destroy()
         try await lab.kill(leader)
         try await lab.untilWriting()
+        desk.grant(30)
         try await lab.does("encounters", "encrypt", "--index-keys", both.path)
-        desk.cancel()
-        _ = await desk.result
+        await desk.stop()
         try lab.start(leader)
         let newest = try keyFile("b", in: place)
         try await lab.does("encounters", "check", "--index-keys", newest.path)
@@ -139,7 +144,7 @@ extension ClusterScenarios {
       // Byte 63 is the state file's format version. Older releases refuse version 6.
       #expect(LabFiles.bytes(of: "\(place)/whole/restored-england.db")[63] == 7)
 
-      let client = try await lab.refound(on: "\(place)/whole", holders: 5)
+      let client = try await lab.refound(on: "\(place)/whole", holders: 3)
       defer { client.close() }
       let restored = EncounterStore(client, secrets: try keyFile("b", in: place).keys)
       #expect(

@@ -2,12 +2,13 @@ import QuartetBase
 import QuartetModel
 import QuartetNetwork
 import QuartetClient
+import QuartetTestSupport
 import QuartetTesting
 import Testing
 
 @Suite("A store in process, for services' own tests")
 struct EphemeralTests {
-  @Test("What is put is got, and tells where and when", .timeLimit(.minutes(1)))
+  @Test("What is put is got, and tells where and when", .hangLimit)
   func putAndGet() async throws {
     let quartet = try await Quartet.ephemeral()
     defer { quartet.stop() }
@@ -23,7 +24,7 @@ struct EphemeralTests {
     #expect(missing.value == nil)
   }
 
-  @Test("Every keyspace serves, apart from the others", .timeLimit(.minutes(1)))
+  @Test("Every keyspace serves, apart from the others", .hangLimit)
   func keyspaces() async throws {
     let quartet = try await Quartet.ephemeral()
     defer { quartet.stop() }
@@ -36,7 +37,7 @@ struct EphemeralTests {
     await #expect(throws: QuartetError.self) { try await quartet.keyspace("ireland").get(Key("where")) }
   }
 
-  @Test("A client that always has more to ask than a turn takes on leaves the others their turns", .timeLimit(.minutes(1)))
+  @Test("A client that always has more to ask than a turn takes on leaves the others their turns", .hangLimit)
   func flood() async throws {
     let quartet = try await Quartet.ephemeral()
     defer { quartet.stop() }
@@ -45,10 +46,10 @@ struct EphemeralTests {
     let flood = try Flood.start(Address(parsing: quartet.address))
     defer { flood.stop() }
     while flood.answered < 50_000 { await Task.yield() }
-    for _ in 0..<20 { _ = try await england.get(Key("a"), options: ReadOptions(timeout: .seconds(2))) }
+    for _ in 0..<20 { _ = try await england.get(Key("a"), options: ReadOptions(timeout: .hangLimit)) }
   }
 
-  @Test("Who asks for what cannot be is told so, and the connection goes on for all others", .timeLimit(.minutes(1)))
+  @Test("Who asks for what cannot be is told so, and the connection goes on for all others", .hangLimit)
   func nonsense() async throws {
     let quartet = try await Quartet.ephemeral()
     defer { quartet.stop() }

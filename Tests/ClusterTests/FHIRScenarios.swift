@@ -5,6 +5,8 @@ import QuartetClient
 import QuartetTestSupport
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("FHIR resources, byte for byte", .serialized)
   struct FHIR {
@@ -17,7 +19,7 @@ extension ClusterScenarios {
       var body: [UInt8]
     }
 
-    @Test("What is put over HTTP and by the command is read back from every node, byte for byte", .timeLimit(.minutes(3)))
+    @Test("What is put over HTTP and by the command is read back from every node, byte for byte")
     func bundles() async throws {
       let resources = Self.resources()
       try #require(resources.count >= 10)
@@ -44,7 +46,7 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("An export of one patient asks whose is meant, where two sources have the same id", .timeLimit(.minutes(2)))
+    @Test("An export of one patient asks whose is meant, where two sources have the same id")
     func sameID() async throws {
       try await LabCluster.shared { lab in
         let suppliers = [("supplier-w", "wales", "Bangor"), ("supplier-s", "scotland", "Perth")]
@@ -65,7 +67,7 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("The commands give a caller a source, and list an id that it already has", .timeLimit(.minutes(2)))
+    @Test("The commands give a caller a source, and list an id that it already has")
     func adoption() async throws {
       try await LabCluster.shared { lab in
         let file = "\(lab.directory)/staff.ndjson"

@@ -7,25 +7,24 @@ import QuartetTestSupport
 import Testing
 import QuartetWire
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("A full disk", .serialized)
   struct FullDisk {
-    /// A right and no tool: machines that lack it cannot be given it by installing something.
-    private static let noMount = Missing(
-      "the right to mount a tmpfs", remedy: "run the tests as root, in a container with CAP_SYS_ADMIN")
-
-    /// A small file system of its own; false where that is not allowed.
-    private static func mount(_ path: String, megabytes: Int = 48) -> Bool {
-      (try? LabFiles.run("mount", "-t", "tmpfs", "-o", "size=\(megabytes)m", "quartet-lab", path)) != nil
+    /// Mounts a small file system of its own.
+    private static func mount(_ path: String, megabytes: Int = 48) throws {
+      guard (try? LabFiles.run("mount", "-t", "tmpfs", "-o", "size=\(megabytes)m", "quartet-lab", path)) != nil else {
+        throw Missing("the right to mount a tmpfs", remedy: "run the tests as root, in a container with CAP_SYS_ADMIN")
+      }
     }
 
     @Test(
-      "Before the disks of a majority are full, new data is refused by name; deletes and compaction go on, and so does everything when there is room again",
-      .timeLimit(.minutes(5)))
+      "Before the disks of a majority are full, new data is refused by name; deletes and compaction go on, and so does everything when there is room again")
     func lowMajority() async throws {
       let volume = try LabFiles.temporaryDirectory()
       defer { try? LabFiles.remove(volume) }
-      guard Self.mount(volume, megabytes: 160) else { return print("skipped: \(Self.noMount)") }
+      try Self.mount(volume, megabytes: 160)
       defer { try? LabFiles.run("umount", "-l", volume) }
       let crowded = ["england-1", "scotland-1", "wales-1"]
       let options = LabCluster.Options(
@@ -34,7 +33,7 @@ extension ClusterScenarios {
       try await LabCluster.with(options) { lab in
         let england = lab.client.keyspace("england")
         let first = try await england.put(Key("a"), [1])
-        let free = try #require(await lab.status(crowded[0])?.diskFree)
+        let free = try await lab.awaitStatus(crowded[0]).diskFree
         try #require(free > 64 << 20, "\(free) bytes are free")
         let filler = volume + "/filler"
         try LabFiles.run("fallocate", "-l", "\(free - 16 << 20)", filler)
@@ -61,11 +60,11 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("Disks that one writer has filled are emptied by a compaction, without a restart", .timeLimit(.minutes(5)))
+    @Test("Disks that one writer has filled are emptied by a compaction, without a restart")
     func emptied() async throws {
       let volume = try LabFiles.temporaryDirectory()
       defer { try? LabFiles.remove(volume) }
-      guard Self.mount(volume, megabytes: 160) else { return print("skipped: \(Self.noMount)") }
+      try Self.mount(volume, megabytes: 160)
       defer { try? LabFiles.run("umount", "-l", volume) }
       let crowded = ["england-1", "scotland-1", "wales-1"]
       let options = LabCluster.Options(
@@ -73,7 +72,7 @@ extension ClusterScenarios {
         data: Dictionary(uniqueKeysWithValues: crowded.map { ($0, "\(volume)/\($0)") }))
       try await LabCluster.with(options) { lab in
         let england = lab.client.keyspace("england")
-        let free = try #require(await lab.status(crowded[0])?.diskFree)
+        let free = try await lab.awaitStatus(crowded[0]).diskFree
         try LabFiles.run("fallocate", "-l", "\(free - 80 << 20)", volume + "/filler")
         // Each of the three nodes keeps some megabytes of write-ahead log, so the junk must take far more than that.
         for _ in 0..<3 { _ = try await england.put(Key("junk"), [UInt8](repeating: 7, count: 1_000_000)) }
@@ -99,12 +98,11 @@ extension ClusterScenarios {
     }
 
     @Test(
-      "A node without space stops leading and acknowledging, goes on reading, and recovers when there is space",
-      .timeLimit(.minutes(5)))
+      "A node without space stops leading and acknowledging, goes on reading, and recovers when there is space")
     func oneNode() async throws {
       let volume = try LabFiles.temporaryDirectory()
       defer { try? LabFiles.remove(volume) }
-      guard Self.mount(volume) else { return print("skipped: \(Self.noMount)") }
+      try Self.mount(volume)
       defer { try? LabFiles.run("umount", "-l", volume) }
       let victim = "england-1"
       let options = LabCluster.Options(
@@ -143,7 +141,7 @@ extension ClusterScenarios {
         #expect(stale.origin.node == victim)
 
         try LabFiles.remove(filler)
-        _ = try await eventually("it serves again", within: .seconds(30)) { () -> Bool? in
+        _ = try await eventually("it serves again") { () -> Bool? in
           await lab.status(victim)?.notServing == "" ? true : nil
         }
         let records = try await clients.stop()

@@ -6,6 +6,8 @@ import QuartetJSON
 import QuartetNetwork
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("Hand-overs that are killed on a cluster", .serialized)
   struct HandOvers {
@@ -53,10 +55,9 @@ extension ClusterScenarios {
     }
 
     @Test(
-      "A command that is killed between two nations leaves one ambulance to be sent, and the next list goes on with it",
-      .timeLimit(.minutes(4)))
+      "A command that is killed between two nations leaves one ambulance to be sent, and the next list goes on with it")
     func killed() async throws {
-      try await LabCluster.with(LabCluster.Options(usesFaultFiles: true)) { lab in
+      try await LabCluster.with(LabCluster.Options(usesFaultFiles: true).onThreeNodes) { lab in
         let store = EncounterStore(lab.client)
         let wanted = Lab.isLong ? 3 : 1
         var broken = 0

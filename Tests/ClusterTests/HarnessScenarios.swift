@@ -8,11 +8,12 @@ import QuartetSystem
 import QuartetTestSupport
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("quartet-bench on a cluster that it did not start", .serialized, .timeLimit(.minutes(5)))
+  @Suite("quartet-bench on a cluster that it did not start", .serialized)
   struct Harness {
-    private static let threeNodes = LabCluster.Options(
-      usesTLS: true, nodes: [("england-1", "england", "A"), ("scotland-1", "scotland", "B"), ("wales-1", "wales", "C")])
+    private static let threeNodes = LabCluster.Options(usesTLS: true).onThreeNodes
 
     @Test func plainKeys() async throws {
       try await LabCluster.with(Self.threeNodes) { lab in
@@ -131,7 +132,7 @@ private struct LoadTester {
     let name = "\(lab.directory)/bench-\(Identifier.random())"
     let process = try LabProcess(words, output: name + ".out", errors: name + ".err")
     defer { process.destroy() }
-    let ended = try await process.end(within: .seconds(120))
+    let ended = try await process.end()
     let json = (try? JSONValue(parsing: LabFiles.bytes(of: name + ".out"))) ?? .null
     let errors = LabFiles.text(of: name + ".err")
     #expect(ended == code ?? ended, "\(line): \(json["conclusion"]?.string ?? "") \(errors)")

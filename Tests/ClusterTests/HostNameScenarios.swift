@@ -3,8 +3,10 @@ import QuartetBase
 import QuartetJSON
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("Host names", .serialized, .enabled("needs mount namespaces") { try NamedHosts.arePossible() })
+  @Suite("Host names", .serialized)
   struct HostNames {
     private static let nations = ["england", "scotland", "wales"]
     private static let curl =
@@ -39,10 +41,10 @@ extension ClusterScenarios {
 
     private func untilMoreWrites(_ hosts: NamedHosts) async throws {
       let goal = acknowledged(hosts).count + 5
-      _ = try await eventually("writes go on", within: .seconds(60)) { acknowledged(hosts).count >= goal ? true : nil }
+      _ = try await eventually("writes go on") { acknowledged(hosts).count >= goal ? true : nil }
     }
 
-    @Test("A node moves to another address behind its name while writes go on", .timeLimit(.minutes(5)))
+    @Test("A node moves to another address behind its name while writes go on")
     func moving() async throws {
       let hosts = try NamedHosts()
       defer { hosts.destroy() }

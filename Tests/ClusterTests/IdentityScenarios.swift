@@ -6,12 +6,14 @@ import QuartetTestSupport
 import Testing
 import QuartetWire
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("Nodes that are not who they were", .serialized)
   struct Identity {
     private static let victim = "wales-1"
 
-    @Test("A wiped node with its old configuration is refused, says why, and the cluster goes on", .timeLimit(.minutes(2)))
+    @Test("A wiped node with its old configuration is refused, says why, and the cluster goes on")
     func wiped() async throws {
       try await LabCluster.with { lab in
         try await write(lab, 20)
@@ -23,7 +25,7 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("A node on a disk of an earlier cluster is stopped and named, and the cluster goes on", .timeLimit(.minutes(2)))
+    @Test("A node on a disk of an earlier cluster is stopped and named, and the cluster goes on")
     func earlierCluster() async throws {
       try await LabCluster.with { earlier in
         try await earlier.kill(earlier.nodes.map(\.name))
@@ -46,7 +48,7 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("A node restored from an earlier copy of its directory is told so, is caught up, and serves again", .timeLimit(.minutes(2)))
+    @Test("A node restored from an earlier copy of its directory is told so, is caught up, and serves again")
     func restored() async throws {
       try await LabCluster.with { lab in
         try await write(lab, 20)
@@ -68,8 +70,7 @@ extension ClusterScenarios {
     }
 
     @Test(
-      "A node put back to a copy from while it ran, beside a leader that is lost, costs no acknowledged write",
-      .timeLimit(.minutes(3)))
+      "A node put back to a copy from while it ran, beside a leader that is lost, costs no acknowledged write")
     func restoredBesideALoss() async throws {
       for _ in 0..<(LongRun.isOn ? 10 : 1) {
         try await LabCluster.with { lab in
@@ -106,8 +107,7 @@ extension ClusterScenarios {
     }
 
     @Test(
-      "Of two processes on copies of one directory the second is refused and says why; the first serves",
-      .timeLimit(.minutes(2)))
+      "Of two processes on copies of one directory the second is refused and says why; the first serves")
     func doubled() async throws {
       try await LabCluster.with { lab in
         try await write(lab, 20)
@@ -139,7 +139,7 @@ extension ClusterScenarios {
         // The first one goes on as before.
         try await write(lab, 20)
         try await lab.untilCaughtUp()
-        #expect(await lab.status(Self.victim)?.notServing == "")
+        #expect(try await lab.awaitStatus(Self.victim).notServing == "")
       }
     }
 

@@ -7,13 +7,15 @@ import QuartetTestSupport
 import QuartetTesting
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("Leases and locks", .serialized, .timeLimit(.minutes(5)))
+  @Suite("Leases and locks", .serialized)
   struct Leases {
     // The steps share a cluster, because its start takes longer than they do.
     @Test("They belong to their holder, outlive their leader and a restart, and fence a holder that was paused")
     func leases() async throws {
-      try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
+      try await LabCluster.with(LabCluster.Options(usesTLS: true).onThreeNodes) { lab in
         try await lab.untilCaughtUp()
         let wales = lab.client.keyspace("wales")
         try await owner(lab, wales)
@@ -63,7 +65,7 @@ extension ClusterScenarios {
 
     private func turns(_ lab: LabCluster, _ wales: Keyspace) async throws {
       try await wales.put("count", [UInt8]())
-      let patient = ReadOptions(timeout: .seconds(30))
+      let patient = ReadOptions(timeout: .hangLimit)
       try await withThrowingTaskGroup(of: Void.self) { group in
         for _ in 0..<6 {
           group.addTask {
@@ -71,7 +73,7 @@ extension ClusterScenarios {
               let before = try await wales.get("count", options: patient)
               let marks = before.value?.value?.bytes ?? []
               if marks.count == 2 { try await lab.kill(lab.someLeader(of: "wales").node) }
-              try await wales.put("count", marks + [1], options: WriteOptions(timeout: .seconds(30)))
+              try await wales.put("count", marks + [1], options: WriteOptions(timeout: .hangLimit))
             }
           }
         }

@@ -3,8 +3,11 @@ import QuartetClient
 import QuartetEncounters
 import QuartetJSON
 import QuartetNetwork
+import QuartetTestSupport
 import QuartetTopology
 import Testing
+
+@testable import QuartetServerSupport
 
 @Suite("The set-up in MACHINES.md")
 struct SetUpLengthTests {
@@ -22,9 +25,9 @@ struct SetUpLengthTests {
 }
 
 extension ClusterScenarios {
-  @Suite("Seven machines", .serialized, .enabled("needs network namespaces") { try Machines.arePossible() })
+  @Suite("Seven machines", .serialized)
   struct SevenMachines {
-    @Test("The manual's commands work under load, and cuts lose nothing", .timeLimit(.minutes(40)))
+    @Test("The manual's commands work under load, and cuts lose nothing")
     func operated() async throws {
       try await Machines.with { machines in
         try await checkPackage(machines)
@@ -38,16 +41,20 @@ extension ClusterScenarios {
         try await MachineDesks.working(on: machines) { desks in
           var replacements: [Interval] = []
           for name in Lab.isLong ? machines.names : ["england-2"] {
+            desks.beginStep()
             replacements.append(try await replace(name, machines))
           }
           Lab.report("cluster replace", replacements)
+          desks.beginStep()
           try await growAndShrink(machines)
+          desks.beginStep()
           try await renew(machines)
+          desks.beginStep()
           try await machines.manual("Upgrade a node")
           try await machines.untilStatus()
           try await machines.manual("Finish an upgrade")
           try await cutEach(machines, desks)
-          try await attacked(machines)
+          try await attacked(machines, desks)
         }
       }
     }
@@ -67,12 +74,12 @@ extension ClusterScenarios {
       #expect(page.contains("quartet cluster replace NODE") && page.contains("\\-\\-accept\\-loss\\-of"))
     }
 
-    /// Starts the FHIR servers and signs in a dispatcher, as in the manual. `Tests/Year` covers monitoring and timers.
+    /// Starts the FHIR servers and signs in a dispatcher, as in the manual. `--long year` covers monitoring and timers.
     private func signInDispatcher(_ machines: Machines) async throws {
       try await machines.manual("Start the FHIR servers")
       let token = try await machines.manual("Sign in a dispatcher").split(separator: "\n").joined()
       for server in ["fhir-1.example.org", "fhir-2.example.org"] {
-        let queue = try await eventually("\(server) knows the token", within: .seconds(30)) {
+        let queue = try await eventually("\(server) knows the token") {
           try? await machines.shell(
             "curl -sSf --oauth2-bearer \(token) 'https://\(server)/fhir/R4/Task?dispatch-queue=england/RX6'")
         }
@@ -144,21 +151,23 @@ extension ClusterScenarios {
     }
 
     /// Follows the runbook "A supplier is compromised".
-    private func attacked(_ machines: Machines) async throws {
+    private func attacked(_ machines: Machines, _ desks: MachineDesks) async throws {
       let own = ["england-2", "wales-1"]
       let stolen =
         "quartet kv put r/Slot/x y --keyspace wales --timeout 2s --tls-certificate stolen/b/booking/service.pem"
       try await machines.shell(
         "cp -r pki stolen; quartet kv put ix/slot/x y --keyspace wales --tls-certificate stolen/b/booking/service.pem")
-      _ = try await eventually("B may be lost", within: .seconds(60)) {
+      _ = try await eventually("B may be lost") {
         try? await machines.shell("quartet cluster drill supplier B --plan")
       }
+      desks.beginStep()
       print("measured: \(try await machines.manual("Run a drill", of: "RECOVERY").split(separator: "\n").last ?? "")")
       for keyspace in ["system", "wales"] {
-        _ = try await eventually("B leads \(keyspace)", within: .seconds(60)) {
+        _ = try await eventually("B leads \(keyspace)") {
           try? await machines.shell("quartet cluster transfer \(keyspace) wales-1")
         }
       }
+      desks.beginStep()
       let isolated = try await machines.manual("Isolate the supplier", of: "RECOVERY")
       #expect(isolated.contains("Supplier B is isolated since"))
       print("measured: \(isolated.split(separator: "\n").first { $0.hasPrefix("Done") } ?? "")")
@@ -177,6 +186,7 @@ extension ClusterScenarios {
         try await machines.manual("Prepare a machine", node: name)
         try await machines.manual("Start a node", node: name)
       }
+      desks.beginStep()
       #expect(try await machines.manual("Readmit the supplier", of: "RECOVERY").contains("Done:"))
       #expect(try await machines.untilStatus()["nodes"]?.array?.count == 7)
       try await machines.shell("! \(stolen) || exit 1")
@@ -203,11 +213,12 @@ extension ClusterScenarios {
       let home = try desks.home(of: inside[0])
       let key = Key("probe/\(names)")
       // The worst case: a leader is cut off.
-      _ = try await eventually("\(names[0]) leads", within: .seconds(60)) {
+      _ = try await eventually("\(names[0]) leads") {
         try? await machines.shell("quartet cluster transfer \(inside[0].nation) \(names[0])")
       }
       _ = try await home.put(key, [1])
       for name in names { _ = try await home.get(key, options: ReadOptions(node: name)) }
+      desks.beginStep()
       try await machines.network(verb, names)
       let begun = Clock.now()
       async let resumed = writeEverywhere(outside)
@@ -239,7 +250,7 @@ extension ClusterScenarios {
       try await withThrowingTaskGroup(of: Void.self) { group in
         for keyspace in LabCluster.keyspaces {
           group.addTask {
-            _ = try await client.keyspace(keyspace).put(Key("probe"), [1], options: WriteOptions(timeout: .seconds(60)))
+            _ = try await client.keyspace(keyspace).put(Key("probe"), [1], options: WriteOptions(timeout: .hangLimit))
           }
         }
         try await group.waitForAll()

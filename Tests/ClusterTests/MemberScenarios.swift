@@ -1,15 +1,17 @@
 import Glibc
 import QuartetBase
 import QuartetClient
+import QuartetTestSupport
 import QuartetWire
 import Testing
+
+@testable import QuartetServerSupport
 
 extension ClusterScenarios {
   @Suite("Changes of members", .serialized)
   struct Members {
     @Test(
-      "A replacement ends though its leaders die at every step and a second node is down; the old disk is refused",
-      .timeLimit(.minutes(5)))
+      "A replacement ends though its leaders die at every step and a second node is down; the old disk is refused")
     func replace() async throws {
       try await LabCluster.with(.smallLogs) { lab in
         let clients = try HistoryClients(lab, native: 1, http: 0)
@@ -25,14 +27,14 @@ extension ClusterScenarios {
         // A replacement is recorded, becomes a learner, and then a voter. Pausing the node stalls it as a learner.
         try lab.pause("wales-1")
         try await restartLeader(lab)
-        _ = try await eventually("status says what the change waits for", within: .seconds(60)) {
+        _ = try await eventually("status says what the change waits for") {
           try await lab.quartet("cluster", "status").text.contains("replica 6 on wales-1 cannot be reached")
             ? true : nil
         }
         try await restartLeader(lab)
         try await lab.kill("scotland-1")
         try lab.resume("wales-1")
-        _ = try await eventually("it votes", within: .seconds(90)) {
+        _ = try await eventually("it votes") {
           await lab.status("wales-1")?.groups.first {
             $0.keyspace == "england" && $0.replica == ReplicaID(6) && $0.commit > 1_600 && $0.role == "follower"
           }
@@ -55,7 +57,7 @@ extension ClusterScenarios {
         }
 
         try lab.start("scotland-1")
-        try await lab.untilCaughtUp(within: .seconds(60))
+        try await lab.untilCaughtUp()
         let judgement = try await HistoryJudgement.of(try await clients.stop(), through: lab.client)
         #expect(judgement.isGood && judgement.acknowledged > 0, "\(judgement.summary)")
         try await lab.does("cluster", "verify")
@@ -66,13 +68,13 @@ extension ClusterScenarios {
       let leader = try await lab.someLeader(of: "england").node
       try await lab.kill(leader)
       try lab.start(leader)
-      _ = try await eventually("\(leader) serves", within: .seconds(60)) {
+      _ = try await eventually("\(leader) serves") {
         await lab.status(leader)?.notServing == "" ? true : nil
       }
       try await lab.untilWriting()
     }
 
-    @Test("A node that was away while two others were replaced makes a majority with them", .timeLimit(.minutes(5)))
+    @Test("A node that was away while two others were replaced makes a majority with them")
     func away() async throws {
       try await LabCluster.with { lab in
         try await lab.kill("northern-ireland-1")
@@ -88,14 +90,13 @@ extension ClusterScenarios {
         try await lab.refuses("cluster", "upgrade", "--finish", saying: "no answer from northern-ireland-1")
         try await lab.kill("england-1", "england-2")
         try lab.start("northern-ireland-1")
-        try await lab.untilCaughtUp(within: .seconds(60))
+        try await lab.untilCaughtUp()
         #expect(try await lab.client.keyspace("wales").get(Key("kept")).value != nil)
       }
     }
 
     @Test(
-      "Goals and mistakes refuse a change; a node that leads is replaced by one of another name",
-      .timeLimit(.minutes(5)))
+      "Goals and mistakes refuse a change; a node that leads is replaced by one of another name")
     func goals() async throws {
       try await LabCluster.with { lab in
         try await lab.untilWriting()
@@ -113,7 +114,7 @@ extension ClusterScenarios {
         #expect(try await lab.quartet("cluster", "apply", file("survives = \"suplier\"\n" + nodes)).code == 65)
         try await lab.does("cluster", "apply", file("survives = \"Supplier, nation\"\n" + nodes))
         let leader = try await lab.someLeader(of: "system").node
-        #expect(await lab.status(leader)?.groups.first { $0.keyspace == "system" }?.sessions == 0)
+        #expect(try await lab.awaitStatus(leader).groups.first { $0.keyspace == "system" }?.sessions == 0)
         try await lab.refuses("kv", "delete", "c/", "--prefix", "--keyspace", "system", saying: "cluster metadata")
         try await lab.refuses("kv", "put", "c/next", "7", "--keyspace", "system", saying: "cluster metadata")
 
@@ -126,7 +127,7 @@ extension ClusterScenarios {
             + new.addressLines,
           to: lab.settings(new.name))
         let process = try lab.startStranger(settings: lab.settings(new.name), log: "\(lab.directory)/new.log")
-        _ = try await lab.client.status(at: new.client, timeout: .seconds(30))
+        _ = try await lab.client.status(at: new.client, timeout: .hangLimit)
         try await lab.refuses("cluster", "add", new.client, saying: "supplier A has 3 of 6 voters")
 
         _ = try await lab.quartet("cluster", "transfer", "england", "england-1")

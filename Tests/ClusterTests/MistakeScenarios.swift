@@ -3,10 +3,12 @@ import QuartetBase
 import QuartetJSON
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("Ordinary mistakes at the command line", .serialized)
   struct Mistakes {
-    @Test("Plans change nothing, and each message leads to a step that works", .timeLimit(.minutes(3)))
+    @Test("Plans change nothing, and each message leads to a step that works")
     func nextSteps() async throws {
       try await LabCluster.with { lab in
         try await deleteAndRevert(lab)

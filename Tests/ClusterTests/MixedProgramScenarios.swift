@@ -2,8 +2,11 @@ import QuartetBase
 import QuartetClient
 import QuartetEncounters
 import QuartetModel
+import QuartetTestSupport
 import QuartetWire
 import Testing
+
+@testable import QuartetServerSupport
 
 /// Wraps a keyspace, and fails writes as in a network partition unless `takesWrites` is set.
 private struct CutKeyspace: KeyValueStore {
@@ -29,8 +32,7 @@ private struct CutKeyspace: KeyValueStore {
 
 extension ClusterScenarios.FromRelease {
   @Test(
-    "Its programs repeat, settle and link requests whose ids begin with the minute, and the reverse",
-    .timeLimit(.minutes(10)))
+    "Its programs repeat, settle and link requests whose ids begin with the minute, and the reverse")
   func mixedPrograms() async throws {
     let old = try #require(Lab.environment("QUARTET_RELEASED"))
     try await LabCluster.with(LabCluster.Options()) { lab in
@@ -82,7 +84,7 @@ extension ClusterScenarios.FromRelease {
 }
 
 extension ClusterScenarios.FromRelease {
-  @Test("Its program works on a clear store, and on an encrypted one or says why not", .timeLimit(.minutes(10)))
+  @Test("Its program works on a clear store, and on an encrypted one or says why not")
   func encryptedStore() async throws {
     let old = try #require(Lab.environment("QUARTET_RELEASED"))
     let place = try LabFiles.temporaryDirectory()
@@ -108,7 +110,7 @@ extension ClusterScenarios.FromRelease {
         #expect(code == 0, "\(words): \(text)")
       }
 
-      _ = try await store.encrypt(timeout: .seconds(60))
+      _ = try await store.encrypt(timeout: .hangLimit)
       let knowsEncryption = !["0.2.0", "0.3.0"].contains(Lab.environment("QUARTET_RELEASED_VERSION"))
       for words in commands {
         // Without the key file, 'kv get' shows an encrypted value only as its stored bytes.
@@ -128,7 +130,7 @@ extension ClusterScenarios.FromRelease {
 }
 
 extension ClusterScenarios.FromRelease {
-  @Test("Its writers keep the new fields of tasks, and its checker accepts them", .timeLimit(.minutes(10)))
+  @Test("Its writers keep the new fields of tasks, and its checker accepts them")
   func newFields() async throws {
     let old = try #require(Lab.environment("QUARTET_RELEASED"))
     try await LabCluster.with(LabCluster.Options()) { lab in

@@ -3,8 +3,10 @@ import QuartetTestSupport
 import QuartetWire
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("An outage in logs and metrics", .serialized, .timeLimit(.minutes(3)))
+  @Suite("An outage in logs and metrics", .serialized)
   struct Outage {
     private func metrics(_ address: String) async throws -> String {
       String(decoding: try await onThread { try RawHTTP(address).get("/metrics") }.body, as: UTF8.self)
@@ -12,7 +14,7 @@ extension ClusterScenarios {
 
     private func until(_ texts: String..., in source: @escaping @Sendable () async throws -> String) async throws {
       for text in texts {
-        _ = try await eventually(text, within: .seconds(45), every: .milliseconds(200)) {
+        _ = try await eventually(text, every: .milliseconds(200)) {
           try await source().contains(text) ? true : nil
         }
       }
@@ -20,7 +22,7 @@ extension ClusterScenarios {
 
     @Test("A node and a FHIR server name what they lose, and log its return")
     func story() async throws {
-      let nodes = [("england-1", "england", "A"), ("scotland-1", "scotland", "B"), ("wales-1", "wales", "C")]
+      let nodes = LabCluster.threeNodes
       try await LabCluster.with(LabCluster.Options(settings: ["diagnostics.log-format": "\"json\""], nodes: nodes)) {
         lab in
         let server = try await LabServer(lab)
@@ -48,7 +50,7 @@ extension ClusterScenarios {
           "lacks a quorum in all keyspaces", "no known leader for keyspace wales"
         ) { lab.log("wales-1") }
         try await until(#"peer_responding{peer="scotland-1",peer_supplier="B"} 0"#) { try await metrics(http) }
-        let warnings = try #require(await lab.status("wales-1")?.detail?.warnings).joined()
+        let warnings = try #require(try await lab.awaitStatus("wales-1").detail?.warnings).joined()
         #expect(warnings.contains("scotland-1 is connected but not responding") && !warnings.contains("as a client"))
         try await until("cannot reach node england-1", "is not ready") { LabFiles.text(of: serverLog) }
         try await until("serve_ready 0", #"nation_available{nation="wales"} 0"#) { try await metrics(address) }

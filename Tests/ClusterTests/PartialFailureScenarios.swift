@@ -6,10 +6,12 @@ import QuartetTestSupport
 import QuartetWire
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("Nodes that half work", .serialized)
   struct PartialFailures {
-    @Test("A relay reaches only leaders, only for a certificate, and vouches for nobody", .timeLimit(.minutes(3)))
+    @Test("A relay reaches only leaders, only for a certificate, and vouches for nobody")
     func relayGuards() async throws {
       try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
         let person = try #require(lab.certificates).person
@@ -45,23 +47,23 @@ extension ClusterScenarios {
 
     @Test(
       "Writes resume under a fault that lasts, and none is lost or doubled",
-      .enabled("needs network namespaces") { try Machines.arePossible() }, .timeLimit(.minutes(5)),
       arguments: ["client-ports", "mtu", "partial-partition", "certificate"])
     func lastingFault(_ fault: String) async throws {
+      try Machines.requireNamespaces()
       let directory = try LabFiles.temporaryDirectory()
       defer { try? LabFiles.remove(directory) }
       let options = "--faults \(fault) --systems quartet-library --suppliers A --seconds 2 --json".split(separator: " ")
       let words = [try #require(Lab.binary) + "-bench", "faults", "--data", directory] + options.map(String.init)
       let bench = try LabProcess(words, output: "\(directory)/out", errors: "\(directory)/err", environment: [:])
       defer { bench.destroy() }
-      let code = try await bench.end(within: .seconds(200))
+      let code = try await bench.end()
       let progress = LabFiles.text(of: "\(directory)/err")
       try #require(code == 0, "\(progress)")
       let report = try JSONValue(parsing: LabFiles.bytes(of: "\(directory)/out"))
       #expect(report["single_faults"]?.array?.first?["runs_without_writes"] == .integer(0), "\(progress)")
     }
 
-    @Test("Health turns red while a leader with a quorum completes no write", .timeLimit(.minutes(3)))
+    @Test("Health turns red while a leader with a quorum completes no write")
     func measuredHealth() async throws {
       try await LabCluster.with(LabCluster.Options(usesFaultFiles: true)) { lab in
         _ = try await lab.homeLeader(of: "england")
@@ -85,7 +87,7 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("A drained supplier leads nothing, still votes, and leads again after the undo", .timeLimit(.minutes(3)))
+    @Test("A drained supplier leads nothing, still votes, and leads again after the undo")
     func drain() async throws {
       try await LabCluster.with(LabCluster.Options(settings: ["raft.leader-patience": "1s"])) { lab in
         _ = try await lab.homeLeader(of: "england")

@@ -3,15 +3,17 @@ import QuartetClient
 import QuartetEncounters
 import QuartetJSON
 import QuartetModel
+import QuartetTestSupport
 import QuartetTopology
 import QuartetWire
 import Synchronization
 import Testing
 
 @testable import QuartetOperating
+@testable import QuartetServerSupport
 
 extension ClusterScenarios {
-  @Suite("Northern Ireland is ruled at home", .serialized, .timeLimit(.minutes(10)))
+  @Suite("Northern Ireland is ruled at home", .serialized)
   struct Placement {
     private static let ruled = "northern-ireland"
     private let home = (1...3).map { "northern-ireland-\($0)" }
@@ -42,12 +44,12 @@ extension ClusterScenarios {
       return path
     }
 
-    private func voters(_ lab: LabCluster, of keyspace: String = ruled) async -> [String] {
-      await lab.status(home[0])?.groups.first { $0.keyspace == keyspace }?.voters.sorted() ?? []
+    private func voters(_ lab: LabCluster, of keyspace: String = ruled) async throws -> [String] {
+      try await lab.awaitStatus(home[0]).groups.first { $0.keyspace == keyspace }?.voters.sorted() ?? []
     }
 
     private func untilStatus(_ lab: LabCluster, says texts: String...) async throws {
-      _ = try await eventually("status says \(texts)", within: .seconds(60), every: .milliseconds(200)) {
+      _ = try await eventually("status says \(texts)", every: .milliseconds(200)) {
         let status = try await lab.quartet("cluster", "status").text
         return texts.allSatisfy { status.contains($0) } ? true : nil
       }
@@ -56,8 +58,8 @@ extension ClusterScenarios {
     @Test("It works on through a cut, a supplier is isolated during another, and the rule can be given up")
     func cuts() async throws {
       try await placed { lab, file in
-        #expect(await voters(lab) == ["england-1", "england-2"] + home)
-        #expect(await voters(lab, of: "wales").count == 9)
+        #expect(try await voters(lab) == ["england-1", "england-2"] + home)
+        #expect(try await voters(lab, of: "wales").count == 9)
         #expect(try await lab.does("cluster", "apply", file).contains("Nothing to change"))
         try await untilStatus(lab, says: "Goals: supplier is met, nation is met except for northern-ireland")
         try await lab.refuses(
@@ -84,7 +86,7 @@ extension ClusterScenarios {
         try await isolateDuringCut(lab)
         try await lab.does("cluster", "verify")
         try await lab.does("cluster", "apply", giveUp(lab))
-        #expect(await voters(lab).count == 7)
+        #expect(try await voters(lab).count == 7)
       }
     }
 
@@ -104,8 +106,8 @@ extension ClusterScenarios {
       #expect(verified.errors.contains("verified 4 keyspaces on 5 nodes"), "\(verified.errors)")
       #expect(verified.code == 75 && verified.text.contains("keyspace \(Self.ruled) was not"), "\(verified.errors)")
       for name in home { try lab.resume(name) }
-      _ = try await eventually("the nation has followed", within: .seconds(60)) {
-        await voters(lab) == ["england-2", home[0], home[2]] ? true : nil
+      _ = try await eventually("the nation has followed") {
+        try await voters(lab) == ["england-2", home[0], home[2]] ? true : nil
       }
       try await untilStatus(lab, says: "has a local quorum, with 2 of 3 voters. In a partition it keeps writing")
       try await lab.refuses("cluster", "remove", home[2], saying: "it needs two nodes in that nation")
@@ -120,7 +122,7 @@ extension ClusterScenarios {
         try await untilStatus(lab, says: "Do not restore until you know")
         #expect(try await lab.quartet("cluster", "isolate", "supplier", "C", "--reason", "practice").code == 75)
         for node in lab.nodes where node.supplier != "C" && !home.contains(node.name) {
-          #expect(await lab.status(node.name)?.notServing == "", "\(node.name)")
+          #expect(try await lab.awaitStatus(node.name).notServing == "", "\(node.name)")
         }
         try await lab.refuses("cluster", "isolate", "supplier", "D", "--reason", "practice", saying: "1 of 3 voters")
         for name in home { try lab.resume(name) }
@@ -138,7 +140,7 @@ extension ClusterScenarios {
           errors: log, environment: ["QUARTET_CLUSTER": lab.clusterFile])
         defer { drill.destroy() }
         func untilDrill(says text: String) async throws {
-          _ = try await eventually("the drill says '\(text)'", within: .seconds(18)) {
+          _ = try await eventually("the drill says '\(text)'") {
             LabFiles.text(of: log).contains(text) ? true : nil
           }
         }
@@ -156,7 +158,7 @@ extension ClusterScenarios {
 
         try await lab.kill(lab.nodes.filter { $0.supplier == "A" }.map(\.name))
         for name in lab.nodes.map(\.name).filter(lab.isRunning) {
-          _ = try await eventually("\(name) knows no leader of the nation", within: .seconds(30)) {
+          _ = try await eventually("\(name) knows no leader of the nation") {
             await lab.status(name)?.groups.first { $0.keyspace == Self.ruled }?.leader == "" ? true : nil
           }
         }
@@ -171,7 +173,7 @@ extension ClusterScenarios {
       return path
     }
 
-    @Test("Each supplier is drilled, isolated and readmitted", .enabled(if: Lab.isLong))
+    @Test("Each supplier is drilled, isolated and readmitted", .long("clusters"))
     func suppliers() async throws {
       try await placed { lab, _ in
         for supplier in ["A", "B", "C", "D"] {
@@ -227,8 +229,7 @@ extension ClusterScenarios {
     }
 
     @Test(
-      "On eight machines with TLS and dropped packets, also after a restart",
-      .enabled("needs network namespaces") { try Lab.isLong && Machines.arePossible() })
+      "On eight machines with TLS and dropped packets, also after a restart", .long("clusters"))
     func machines() async throws {
       try await Machines.with { machines in
         try await machines.start()
@@ -251,7 +252,7 @@ extension ClusterScenarios {
         try await desk.work(localNumber: "3200000015")
 
         try await machines.shell("ssh \(home[1]) systemctl restart quartet")
-        _ = try await client.keyspace(Self.ruled).put("probe", [1], options: WriteOptions(timeout: .seconds(60)))
+        _ = try await client.keyspace(Self.ruled).put("probe", [1], options: WriteOptions(timeout: .hangLimit))
         try await desk.work(localNumber: "3200000023")
         let opened = try await machines.openCallThroughNewServer(on: home[0], for: "9434765919")
         #expect(opened.contains("Encounter/n-") && opened.contains("unchecked"), "\(opened)")

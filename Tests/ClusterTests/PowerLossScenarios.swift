@@ -2,10 +2,12 @@ import QuartetBase
 import QuartetNetwork
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("Power losses of all nodes at once", .serialized)
   struct PowerLosses {
-    @Test("Nothing acknowledged is missing after all five nodes lost power under load, again and again", .timeLimit(.minutes(20)))
+    @Test("Nothing acknowledged is missing after all five nodes lost power under load, again and again")
     func synced() async throws {
       try await LabCluster.with(LabCluster.Options(usesPowerLoss: true)) { lab in
         let clients = try HistoryClients(lab, native: 3, http: 2)
@@ -30,7 +32,7 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("With disks that only say that they have synced, the same checks find losses", .timeLimit(.minutes(5)))
+    @Test("With disks that only say that they have synced, the same checks find losses")
     func lyingDisks() async throws {
       try await LabCluster.with(LabCluster.Options(usesPowerLoss: true)) { lab in
         // Founded on honest disks: else nothing at all would be left to ask. What they have synced outlives the kill.
@@ -55,7 +57,7 @@ extension ClusterScenarios {
     private func loadForAWhile(_ clients: HistoryClients) async throws {
       let begun = clients.histories.count
       let wanted = Lab.isLong ? 1_000 : 400
-      _ = try await eventually("load", within: .seconds(60)) { clients.histories.count >= begun + wanted ? true : nil }
+      _ = try await eventually("load") { clients.histories.count >= begun + wanted ? true : nil }
     }
   }
 }

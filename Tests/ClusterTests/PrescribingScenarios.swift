@@ -4,6 +4,8 @@ import QuartetJSON
 import QuartetNetwork
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("Prescribing, with leaders, nodes and prescribers killed", .serialized)
   struct Prescribing {
@@ -35,8 +37,7 @@ extension ClusterScenarios {
     }
 
     @Test(
-      "Prescribers, killed in mid-call and followed by others with the same request ids, through deaths and pauses of leaders: each prescription once, each outcome known",
-      .timeLimit(.minutes(15)))
+      "Prescribers, killed in mid-call and followed by others with the same request ids, through deaths and pauses of leaders: each prescription once, each outcome known")
     func exactlyOnce() async throws {
       let plan = Lab.isLong ? Plan.long : Plan.short
       try await LabCluster.with { lab in
@@ -92,7 +93,7 @@ extension ClusterScenarios {
       }
       running.append(try PrescriberProcess("wave-\(number)-twin", lists[1], clients: plan.clientsEach, of: lab))
       let first = running
-      _ = try await eventually("a third of wave \(number)", within: .seconds(60), every: .milliseconds(3)) {
+      _ = try await eventually("a third of wave \(number)", every: .milliseconds(3)) {
         first.reduce(0) { $0 + $1.told.issued.count } >= count / 3 ? true : nil
       }
       async let healed: Void = lab.lose(loss.0, leaderOf: loss.keyspace)

@@ -3,14 +3,17 @@ import QuartetClient
 import QuartetModel
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("Seven machines are restored", .serialized, .enabled { try Machines.arePossible() })
+  @Suite("Seven machines are restored", .serialized)
   struct SevenMachinesRestored {
-    @Test("The runbooks bring the service back after four nodes are lost, and after all are", .timeLimit(.minutes(20)))
+    @Test("The runbooks bring the service back after four nodes are lost, and after all are")
     func runbooks() async throws {
       try await Machines.with { machines in
         try await machines.start()
         try await machines.manual("Set up backups", of: "BACKUP")
+        try await machines.shell("quartet encounter open --service wales/7A1AU --index-keys index-keys.json")
         let survivors = ["england-1", "scotland-2", "wales-2"]
         let client = try await machines.client(on: "england-1")
         defer { client.close() }
@@ -22,12 +25,11 @@ extension ClusterScenarios {
             written.add((key, revision))
           }
         }
-        try await machines.shell("quartet encounter open --service wales/7A1AU --index-keys index-keys.json")
         _ = try await eventually("writes") { written.all.count > 100 ? true : nil }
         try await lose(machines.names.filter { !survivors.contains($0) }, machines)
         desk.cancel()
         _ = await desk.result
-        _ = try await eventually("status names the runbook", within: .seconds(30)) {
+        _ = try await eventually("status names the runbook") {
           try await machines.shell("quartet cluster status || true").firstRange(of: "'Quorum loss' in")
         }
         let report = try await machines.manual("Restore from surviving nodes", of: "BACKUP")

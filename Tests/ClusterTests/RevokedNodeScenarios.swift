@@ -1,11 +1,14 @@
 import QuartetBase
 import QuartetClient
 import QuartetNetwork
+import QuartetTestSupport
 import QuartetWire
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("A revoked machine that goes on running", .serialized, .timeLimit(.minutes(4)))
+  @Suite("A revoked machine that goes on running", .serialized)
   struct RevokedNode {
     private static let victim = "northern-ireland-1"
 
@@ -38,7 +41,7 @@ extension ClusterScenarios {
 
     private func untilStatus(_ lab: LabCluster, _ isRight: (String) -> Bool) async throws {
       var text = ""
-      let found = try? await eventually("the status", within: .seconds(60), every: .milliseconds(200)) { () -> Bool? in
+      let found = try? await eventually("the status", every: .milliseconds(200)) { () -> Bool? in
         text = try await lab.quartet("cluster", "status").text
         return isRight(text) ? true : nil
       }
@@ -77,7 +80,7 @@ extension ClusterScenarios {
         + node.addressLines + LabCertificates.settings(files) + node.table + lab.nodes[0].table
       try LabFiles.write(settings, to: lab.settings(key))
       _ = try lab.startStranger(settings: lab.settings(key), log: "\(lab.directory)/\(key).log")
-      _ = try await lab.client.status(at: node.client, timeout: .seconds(30))
+      _ = try await lab.client.status(at: node.client, timeout: .hangLimit)
       return node
     }
   }

@@ -1,11 +1,13 @@
 import QuartetBase
 import QuartetClient
+import QuartetTestSupport
 import QuartetWire
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  // This suite runs only in long runs, because the old disk copies wait ten seconds before they elect a leader.
-  @Suite("Rival histories", .serialized, .enabled(if: Lab.isLong))
+  @Suite("Rival histories", .serialized)
   struct Rivals {
     private let restored = ["england-1", "england-2"]
     private let joined = ["wales-1", "northern-ireland-1"]
@@ -18,7 +20,7 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("Beyond the bound, the one surviving disk exports every acknowledged write")
+    @Test("Beyond the bound, the one surviving disk exports every acknowledged write", .long("clusters"))
     func beyondTheBound() async throws {
       try await LabCluster.with { lab in
         let (survivor, others) = ("scotland-1", restored + joined)
@@ -40,7 +42,7 @@ extension ClusterScenarios {
         }
         try await put("later", in: "england", lab)
         try lab.start(survivor)
-        try await lab.untilCaughtUp(within: .seconds(90))
+        try await lab.untilCaughtUp()
 
         var exported = ""
         for line in try await lab.does("aside", "list", "--all", "--data", lab.data(survivor)).split(separator: "\n") {
@@ -68,7 +70,7 @@ extension ClusterScenarios {
 
       try lab.startAll()
       for name in restored {
-        _ = try await eventually("\(name) has the voters of the others", within: .seconds(90)) {
+        _ = try await eventually("\(name) has the voters of the others") {
           await lab.status(name)?.groups.allSatisfy { $0.voters.count == 5 } == true ? true : nil
         }
       }
@@ -82,7 +84,7 @@ extension ClusterScenarios {
     }
 
     private func put(_ key: String, in keyspace: String, _ lab: LabCluster) async throws {
-      _ = try await eventually("'\(key)' is written to \(keyspace)", within: .seconds(60)) {
+      _ = try await eventually("'\(key)' is written to \(keyspace)") {
         try await lab.quartet("kv", "put", key, "x", "--keyspace", keyspace).code == 0 ? true : nil
       }
     }

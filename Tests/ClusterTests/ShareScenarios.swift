@@ -6,8 +6,10 @@ import QuartetNetwork
 import QuartetTestSupport
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("Each caller has a share", .serialized, .timeLimit(.minutes(5)))
+  @Suite("Each caller has a share", .serialized)
   struct Shares {
     // The steps share a cluster, because its start takes longer than they do.
     @Test(
@@ -60,7 +62,7 @@ extension ClusterScenarios {
         for number in 0..<24 {
           group.addTask {
             let value = [UInt8](repeating: 7, count: 32 << 10)
-            try await wales.put(Key("r/Slot/\(number)"), value, options: WriteOptions(timeout: .seconds(60)))
+            try await wales.put(Key("r/Slot/\(number)"), value, options: WriteOptions(timeout: .hangLimit))
           }
         }
         try await group.waitForAll()

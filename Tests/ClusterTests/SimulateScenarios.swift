@@ -2,6 +2,8 @@ import QuartetBase
 import Glibc
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   /// The simulator as people start it: what a seed gives depends on nothing but the seed.
   @Suite("quartet simulate", .serialized)
@@ -12,7 +14,7 @@ extension ClusterScenarios {
       defer { try? LabFiles.remove(directory) }
       let process = try start(words, in: directory)
       defer { process.destroy() }
-      let code = try await process.end(within: .seconds(60))
+      let code = try await process.end()
       return (code, LabFiles.text(of: directory + "/output"))
     }
 
@@ -44,7 +46,7 @@ extension ClusterScenarios {
       #expect(one.output.contains("\"rule\": \"term and vote\""))
     }
 
-    @Test("A seed that ends its process is a finding, and the others go on", .timeLimit(.minutes(2)))
+    @Test("A seed that ends its process is a finding, and the others go on")
     func killed() async throws {
       let directory = try LabFiles.temporaryDirectory()
       defer { try? LabFiles.remove(directory) }
@@ -56,14 +58,14 @@ extension ClusterScenarios {
         LabFiles.text(of: children).split(separator: " ").first.flatMap { Int32($0) }
       }
       kill(victim, SIGKILL)
-      #expect(try await process.end(within: .seconds(60)) == 1)
+      #expect(try await process.end() == 1)
       let output = LabFiles.text(of: directory + "/output")
       #expect(output.contains(": crash: the program was killed by signal 9 (SIGKILL)"))
       #expect(output.contains("\(seeds) seeds, "))
       #expect(output.contains("1 of \(seeds) seeds broke a rule: "))
     }
 
-    @Test("Interrupted, it tells what it has found until then and leaves no process behind", .timeLimit(.minutes(2)))
+    @Test("Interrupted, it tells what it has found until then and leaves no process behind")
     func interrupted() async throws {
       let directory = try LabFiles.temporaryDirectory()
       defer { try? LabFiles.remove(directory) }

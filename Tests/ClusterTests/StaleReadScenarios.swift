@@ -2,9 +2,12 @@ import QuartetBase
 import QuartetModel
 import QuartetNetwork
 import QuartetClient
+import QuartetTestSupport
 import Synchronization
 import Testing
 import QuartetWire
+
+@testable import QuartetServerSupport
 
 extension ClusterScenarios {
   @Suite("Reads of nodes that were paused", .serialized)
@@ -52,7 +55,7 @@ extension ClusterScenarios {
       case wrong(String)
     }
 
-    @Test("A follower that was paused answers a stale read of at most 1 s with what holds, or refuses it", .timeLimit(.minutes(50)))
+    @Test("A follower that was paused answers a stale read of at most 1 s with what holds, or refuses it")
     func pausedFollower() async throws {
       try await LabCluster.with { lab in
         let keyspace = "england"
@@ -65,6 +68,8 @@ extension ClusterScenarios {
           let followers = lab.nodes.map(\.name).filter { $0 != leader }
           let follower = followers[round % followers.count]
           try lab.pause(follower)
+          let written = writer.count
+          _ = try await eventually("the follower misses writes") { writer.count > written + 25 ? true : nil }
           // Longer than the greatest age that is asked for.
           try await pass(Lab.isLong ? .seconds(10) : .milliseconds(1_200))
           // Half of the questions wait in its socket when it wakes up, the others come just after.
@@ -86,7 +91,6 @@ extension ClusterScenarios {
         print("stale reads after a pause: \(refused) refused, \(fresh) fresh, \(wrong.count) wrong")
         #expect(wrong.isEmpty, "\(wrong.prefix(5))")
         #expect(refused + fresh > 0)
-        #expect(writer.count > 50)
       }
     }
 
@@ -112,7 +116,7 @@ extension ClusterScenarios {
       return .fresh
     }
 
-    @Test("While the leader is paused and after it, no linearizable read of any node is stale", .timeLimit(.minutes(10)))
+    @Test("While the leader is paused and after it, no linearizable read of any node is stale")
     func pausedLeader() async throws {
       try await LabCluster.with { lab in
         let keyspace = "scotland"
@@ -130,7 +134,7 @@ extension ClusterScenarios {
               let least = writer.revision(at: Clock.now())
               reads.append(
                 Task {
-                  let options = ReadOptions(timeout: .seconds(6), node: node.name)
+                  let options = ReadOptions(timeout: .hangLimit, node: node.name)
                   return (try? await lab.client.keyspace(keyspace).get(Key("k"), options: options), least)
                 })
             }
@@ -154,7 +158,7 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("Voters restarted within 50 ms of an acknowledgement bring no second leader", .timeLimit(.minutes(10)))
+    @Test("Voters restarted within 50 ms of an acknowledgement bring no second leader")
     func quickRestarts() async throws {
       try await LabCluster.with { lab in
         let keyspace = "wales"

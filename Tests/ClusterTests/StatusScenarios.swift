@@ -6,12 +6,14 @@ import QuartetTestSupport
 import QuartetWire
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("What a cluster says of itself", .serialized)
   struct Status {
     @Test(
-      "With three of five nodes killed status and /readyz?writes say that nothing is written, and /readyz that reads go on",
-      .timeLimit(.minutes(2)))
+      "With three of five nodes killed status and /readyz?writes say that nothing is written, and /readyz that reads go on"
+    )
     func majorityDown() async throws {
       try await LabCluster.with { lab in
         _ = try await lab.client.keyspace("england").put(Key("a"), [1])
@@ -62,7 +64,7 @@ extension ClusterScenarios {
       }
     }
 
-    @Test("Status waits for an election, and says of a dead node that nothing listens", .timeLimit(.minutes(2)))
+    @Test("Status waits for an election, and says of a dead node that nothing listens")
     func election() async throws {
       try await LabCluster.with { lab in
         try await lab.untilCaughtUp()

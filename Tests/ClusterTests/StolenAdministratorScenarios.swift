@@ -6,8 +6,10 @@ import QuartetNetwork
 import QuartetTestSupport
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("A restore gives the cluster back", .serialized, .timeLimit(.minutes(10)))
+  @Suite("A restore gives the cluster back", .serialized)
   struct StolenAdministrator {
     @Test("A thief shuts the administrator out and wipes the backups, and the runbook undoes it")
     func runbook() async throws {
@@ -15,7 +17,7 @@ extension ClusterScenarios {
       defer { try? LabFiles.remove(place) }
       var options = try LabCluster.Options.backingUp(to: place)
       options.usesTLS = true
-      try await LabCluster.with(options) { lab in
+      try await LabCluster.with(options.onThreeNodes) { lab in
         let thief = try #require(lab.certificates).issue("health", "person/second").certificate
         try await lab.untilCaughtUp()
         try await lab.does("grant", "health/person/operator", "administrator", "health/person/second", "administrator")
@@ -30,7 +32,7 @@ extension ClusterScenarios {
 
         let sources = ["restore", place + "/backups", "--key", place + "/backup.key", "--at", "system:\(point)"]
         try await restore(lab, sources, into: place + "/restored")
-        let client = try await lab.refound(on: place + "/restored", holders: 5)
+        let client = try await lab.refound(on: place + "/restored", holders: 3)
         defer { client.close() }
         #expect(try await lab.quartet("kv", "put", "k", "v", "--tls-certificate", thief, "--timeout", "2s").code != 0)
         try await lab.does("grant", "a/service/calls", "records")

@@ -4,14 +4,17 @@ import QuartetEncounters
 import QuartetModel
 import QuartetNetwork
 import QuartetNode
+import QuartetTestSupport
 import QuartetTopology
 import QuartetWire
 import Testing
 
+@testable import QuartetServerSupport
+
 /// Data directories of a node that ran version 0.1.0, once stopped and once killed.
 @Suite("What was stored before", .serialized)
 struct StoredBeforeTests {
-  private static let folder = #filePath.split(separator: "/").dropLast().reduce("") { $0 + "/" + $1 } + "/Stored"
+  static let folder = #filePath.split(separator: "/").dropLast().reduce("") { $0 + "/" + $1 } + "/Stored"
 
   private struct Row: Hashable {
     let words: [String]
@@ -37,17 +40,22 @@ struct StoredBeforeTests {
     let backups = try LabCluster.Options.backingUp(to: directory).settings.map {
       "\($0.key.dropFirst(7)) = \($0.value)"
     }
-    try await run(in: directory, settings: "[backup]\n" + backups.joined(separator: "\n"), body)
-    guard let binary = Lab.binary else { return }
+    try await Self.run(in: directory, settings: "[backup]\n" + backups.joined(separator: "\n")) { client, _ in
+      try await body(client)
+    }
+    let binary = try #require(Lab.binary)
     // Restoring from the backup and from the old data directory must both give the same data.
     try LabFiles.run("sh", "-c", "cd \(directory) && mkdir old && tar -xzf \(Self.folder)/\(name).tar.gz -C old")
     for sources in ["backups --key backup.key", "--from-node old/data"] {
       try LabFiles.run("sh", "-c", "cd \(directory) && rm -r data && \(binary) restore \(sources) --into data")
-      try await run(in: directory, settings: "", body)
+      try await Self.run(in: directory, settings: "") { client, _ in try await body(client) }
     }
   }
 
-  private func run(in directory: String, settings: String, _ body: (QuartetClient) async throws -> Void) async throws {
+  /// Runs a node on `directory`/data, and gives `body` a client and the node's address.
+  static func run(in directory: String, settings: String, _ body: (QuartetClient, String) async throws -> Void)
+    async throws
+  {
     let configuration = try NodeConfiguration(
       parsing: """
         name = "england-1"
@@ -69,7 +77,7 @@ struct StoredBeforeTests {
       node.stop()
       _ = node.wait()
     }
-    let client = try QuartetClient(nodes: [node.client.description])
+    let client = try QuartetClient(nodes: [node.client.description], options: .init(timeout: .hangLimit))
     defer { client.close() }
     if case let status = try await client.status(at: node.client.description), status.cluster.isZero {
       var founder = ClusterFounder(nodes: [
@@ -80,10 +88,10 @@ struct StoredBeforeTests {
       founder.restoration = Restoration(holders: [status.store], starts: status.facts.restored)
       _ = try await founder.found()
     }
-    try await body(client)
+    try await body(client, node.client.description)
   }
 
-  @Test("A stopped node's data opens whole, with its versions and the outcome of a request", .timeLimit(.minutes(1)))
+  @Test("A stopped node's data opens whole, with its versions and the outcome of a request", .hangLimit)
   func stopped() async throws {
     try await with("stopped") { client in
       for keyspace in ["england", "wales"] {
@@ -108,7 +116,7 @@ struct StoredBeforeTests {
     }
   }
 
-  @Test("A killed node's data has every acknowledged write", .timeLimit(.minutes(1)))
+  @Test("A killed node's data has every acknowledged write", .hangLimit)
   func killed() async throws {
     try await with("killed") { client in
       let rows = try await client.keyspace("wales").range(RangeQuery(range: KeyRange(prefix: "later/"))).value.items

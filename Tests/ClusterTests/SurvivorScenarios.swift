@@ -2,14 +2,15 @@ import QuartetBase
 import QuartetJSON
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("A node that has lost its majority", .serialized)
   struct Survivor {
     @Test(
-      "After a restart it gives its patients to an export and its queue to a desk, and says how old they are",
-      .timeLimit(.minutes(3)))
+      "After a restart it gives its patients to an export and its queue to a desk, and says how old they are")
     func export() async throws {
-      try await LabCluster.with { lab in
+      try await LabCluster.with(LabCluster.Options().onThreeNodes) { lab in
         let file = "\(lab.directory)/patients.ndjson"
         // Import enough patients to fill more than one page of an export.
         let patients = (1...210).map { #"{"resourceType":"Patient","id":"p\#($0)","active":true}"# }

@@ -7,10 +7,12 @@ import QuartetTopology
 import QuartetWire
 import Testing
 
+@testable import QuartetServerSupport
+
 @Suite struct TLSAdmissionTests {
   @Test(
     "A node that has a leader takes no control rows from a node that is no member, and none that lift a revocation",
-    .timeLimit(.minutes(2)))
+    .hangLimit)
   func stranger() async throws {
     let directory = try LabFiles.temporaryDirectory()
     defer { try? LabFiles.remove(directory) }
@@ -47,7 +49,7 @@ import Testing
       name: "wales-1", nation: "wales", supplier: "A", client: "\(node.client)", peer: "127.0.0.1:\(node.peer.port)",
       http: "\(node.http)")
     let genesis = try await ClusterFounder(nodes: [own], tls: pki.person).found()
-    let client = try QuartetClient(nodes: [own.client], options: .init(timeout: .seconds(60), tls: pki.person))
+    let client = try QuartetClient(nodes: [own.client], options: .init(timeout: .hangLimit, tls: pki.person))
     defer { client.close() }
     _ = try await client.keyspace("system").put("led", "yes")
 

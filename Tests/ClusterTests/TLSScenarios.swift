@@ -8,8 +8,10 @@ import QuartetWire
 import Synchronization
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("Mutual TLS", .serialized, .timeLimit(.minutes(4)))
+  @Suite("Mutual TLS", .serialized)
   struct MutualTLS {
     private func withCluster(_ body: (LabCluster, LabCertificates) async throws -> Void) async throws {
       try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
@@ -84,7 +86,7 @@ extension ClusterScenarios {
       #expect(try await RawConnection(to: node.peer, as: pki.person).end().failure.contains("holder's kind"))
       try await lab.logs(node.name, "person operator", "not to a node")
 
-      let status = try #require(await lab.status("wales-1"))
+      let status = try await lab.awaitStatus("wales-1")
       let hello = PeerHello(
         versions: Versions.protocolRange, featureLevel: Versions.featureLevel, cluster: status.cluster, epoch: 1,
         node: try #require(NodeID("wales-1")), store: status.store, bootCount: 9, nonce: .random(),
@@ -308,7 +310,7 @@ extension ClusterScenarios {
     /// A node with an expired certificate is not ready, until the certificate is renewed.
     private func expiredNode(_ lab: LabCluster, _ pki: LabCertificates) async throws {
       guard (try? LabFiles.run("curl", "--version")) != nil else {
-        return try Missing("curl", remedy: "apt-get install curl").skip()
+        throw Missing("curl", remedy: "apt-get install curl")
       }
       func untilReadiness(has words: String) async throws {
         let output = lab.directory + "/readyz"
@@ -349,7 +351,7 @@ extension ClusterScenarios {
       #expect(try await client.keyspace("wales").get("greeting").value?.value == "hello")
 
       guard (try? LabFiles.run("curl", "--version")) != nil else {
-        return try Missing("curl", remedy: "apt-get install curl").skip()
+        throw Missing("curl", remedy: "apt-get install curl")
       }
       func shell(_ line: String) async throws -> String {
         let output = "\(dev.directory)/\(Identifier.random()).out"
@@ -377,7 +379,7 @@ extension LabCluster {
 
   /// Returns the client library's error message when the node refuses these credentials.
   fileprivate func refusal(of files: TLSFiles?, at name: String) async throws -> String {
-    let client = try QuartetClient(nodes: [node(name).client], options: .init(timeout: .seconds(30), tls: files))
+    let client = try QuartetClient(nodes: [node(name).client], options: .init(timeout: .hangLimit, tls: files))
     defer { client.close() }
     let error = await #expect(throws: QuartetError.self) { try await client.status(at: node(name).client) }
     #expect(error?.code == .unauthorised)
@@ -391,7 +393,7 @@ extension LabCluster {
       while true {
         let isLast = isOver.load(ordering: .relaxed)
         for name in Self.keyspaces {
-          _ = try await client.keyspace(name).put("load", "x", options: WriteOptions(timeout: .seconds(60)))
+          _ = try await client.keyspace(name).put("load", "x", options: WriteOptions(timeout: .hangLimit))
         }
         if isLast { return }
       }

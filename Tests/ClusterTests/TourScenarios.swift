@@ -3,10 +3,12 @@ import QuartetBase
 import QuartetOperating
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   @Suite("The tour of quartet dev", .serialized)
   struct Tour {
-    @Test("It works as it is printed, and the encounters go on loading meanwhile", .timeLimit(.minutes(4)))
+    @Test("It works as it is printed, and the encounters go on loading meanwhile")
     func tour() async throws {
       let dev = try await DevProcess.start()
       defer { dev.destroy() }
@@ -19,7 +21,7 @@ extension ClusterScenarios {
       let log = dev.directory + "/tour.out"
       let shell = try LabProcess(["sh", "-ec", script.joined(separator: "\n")], output: log, errors: log)
       defer { shell.destroy() }
-      let code = try await shell.end(within: .seconds(90))
+      let code = try await shell.end()
       var rest = LabFiles.text(of: log)[...]
       try #require(code == 0, "\(rest)")
       for expected in [
@@ -30,7 +32,7 @@ extension ClusterScenarios {
       }
       let lastSteps = LabFiles.text(of: log).split(separator: "node england-2 runs").last ?? ""
       #expect(!lastSteps.contains("warning"))
-      _ = try await eventually("all are loaded", within: .seconds(150), every: .milliseconds(200)) {
+      _ = try await eventually("all are loaded", every: .milliseconds(200)) {
         dev.output.contains("1000 of 1000 encounters loaded") ? true : nil
       }
       // A supplier's servers are lost with its nodes, and come back with them.

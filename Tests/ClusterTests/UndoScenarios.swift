@@ -7,12 +7,14 @@ import QuartetNetwork
 import QuartetTestSupport
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("Records are overwritten, and put back", .serialized, .timeLimit(.minutes(10)))
+  @Suite("Records are overwritten, and put back", .serialized)
   struct Undo {
     @Test("The runbook puts back what a stolen key has done, while desks go on")
     func runbook() async throws {
-      try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
+      try await LabCluster.with(LabCluster.Options(usesTLS: true).onThreeNodes) { lab in
         let pki = try #require(lab.certificates)
         try await lab.untilCaughtUp()
         let file = lab.directory + "/day.ndjson"
@@ -21,14 +23,11 @@ extension ClusterScenarios {
         let files = try pki.issue("b", "service/booking")
         let stolen = try QuartetClient(clusterFile: lab.clusterFile, options: .init(tls: files))
         defer { stolen.close() }
-        let desk = Task {
-          let store = EncounterStore(lab.client)
-          while !Task.isCancelled {
-            _ = try await store.openCall(at: EncounterLab.services[0])
-            // This pause sets the rate of the load. No step of the test waits for it.
-            try await Task.sleep(nanoseconds: 50_000_000)
-          }
+        let store = EncounterStore(lab.client)
+        let desk = BackgroundLoad(pause: .milliseconds(100)) { _ in
+          _ = try await store.openCall(at: EncounterLab.services[0])
         }
+        desk.grant(20)
         defer { desk.cancel() }
         let (before, call) = try await attack(stolen)
         // Close a call whose queue row the attacker has already deleted. Deleting it again leaves nothing in the
@@ -39,8 +38,9 @@ extension ClusterScenarios {
         var printed = ""
         for line in try Lab.commands(under: "Records were overwritten", of: "RECOVERY") {
           let words = line.split(separator: " ").dropFirst().map(String.init).prefix { $0 != "--index-keys" }
+          desk.grant(10)
           let begun = Clock.now()
-          let result = try await lab.quartet(words: Array(words), within: .seconds(120))
+          let result = try await lab.quartet(words: Array(words))
           #expect(result.code == 0, "\(line): \(result.text.suffix(2_000))\(result.errors)")
           Lab.report("'\(line)' after \(before.values.joined().count) records were overwritten", [Clock.now() - begun])
           printed += result.text
@@ -51,8 +51,7 @@ extension ClusterScenarios {
           #expect(now.map { $0?.value } == rows.map(\.value))
         }
         #expect(try await lab.client.keyspace("wales").get(Key("r/Encounter/\(call)")).value != nil)
-        desk.cancel()
-        _ = await desk.result
+        await desk.stop()
         #expect(
           try await lab.quartet("kv", "revert", "--by", "B", "--since", "1h").text.contains("No key is reverted"))
         try await namedOperations(lab, call)
@@ -154,7 +153,7 @@ extension ClusterScenarios {
 
     private func passedOn(_ lab: LabCluster) async throws {
       _ = try await RawConnection.http(
-        lab.node("wales-1").http, "/keyspaces/wales/v3/kv/put",
+        lab.node("scotland-1").http, "/keyspaces/wales/v3/kv/put",
         body: #"{"key":"\#(Base64.encode(Array("via".utf8)))"}"#,
         as: try #require(lab.certificates).person)
       for (more, isKept) in [([], true), (["--operations", "all"], false)] {

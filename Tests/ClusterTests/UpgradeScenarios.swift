@@ -3,19 +3,23 @@ import QuartetClient
 import QuartetWire
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
   /// `Tests/run --long upgrade` runs these with the program of each release, from the last one back to 0.2.0.
-  @Suite("From a release", .serialized, .enabled(if: Lab.environment("QUARTET_RELEASED") != nil))
+  @Suite(
+    "From a release", .serialized,
+    .enabled(if: Lab.environment("QUARTET_RELEASED") != nil, "runs in Tests/run --long upgrade"))
   struct FromRelease {
     private let released = Lab.environment("QUARTET_RELEASED") ?? ""
     /// True if the release under test is 0.2.0, which has no key leases or watches.
     private static let isAtLevelOne = Lab.environment("QUARTET_RELEASED_VERSION") == "0.2.0"
     /// True if the release under test has the current feature level, so that an upgrade need not raise it.
-    private static let hasEras = Lab.environment("QUARTET_RELEASED_VERSION") == "0.5.0"
+    private static let hasEras = ["0.5.0", "0.6.0"].contains(Lab.environment("QUARTET_RELEASED_VERSION"))
 
     @Test(
       "Nodes of the last release are upgraded one by one under load and go back, and a lease and a watch last",
-      .timeLimit(.minutes(10)), .enabled(if: !isAtLevelOne))
+      .enabled(if: !isAtLevelOne, "the release has no leases"))
     func rollingWithLeases() async throws {
       let version = try #require(Lab.environment("QUARTET_RELEASED_VERSION"))
       try await LabCluster.with(LabCluster.Options(program: released)) { lab in
@@ -55,8 +59,8 @@ extension ClusterScenarios {
     }
 
     @Test(
-      "Copies from before the upgrade cannot win, and the release's commands begin eras", .timeLimit(.minutes(10)),
-      .enabled(if: !isAtLevelOne && !hasEras))
+      "Copies from before the upgrade cannot win, and the release's commands begin eras",
+      .enabled(if: !isAtLevelOne && !hasEras, "is for releases at feature level 2 or 3"))
     func eras() async throws {
       try await LabCluster.with(LabCluster.Options(program: released)) { lab in
         try await Rivals().backUpAndGrow(lab)
@@ -85,13 +89,13 @@ extension ClusterScenarios {
       for node in nodes {
         #expect(try await lab.stop(node.name) == 0)
         try lab.start(node.name)
-        try await lab.untilCaughtUp(within: .seconds(60))
+        try await lab.untilCaughtUp()
       }
     }
 
     @Test(
-      "Nodes are upgraded one by one under load, and go back before the upgrade is finished", .timeLimit(.minutes(10)),
-      .enabled(if: isAtLevelOne))
+      "Nodes are upgraded one by one under load, and go back before the upgrade is finished",
+      .enabled(if: isAtLevelOne, "is for release 0.2.0"))
     func rolling() async throws {
       try await LabCluster.with(LabCluster.Options(program: released)) { lab in
         let clients = try HistoryClients(lab, native: 1, http: 1)
@@ -131,12 +135,12 @@ extension ClusterScenarios {
         lab.setProgram(nil)
         try lab.start("wales-1")
         try await lab.untilCaughtUp()
-        #expect(await lab.status("wales-1")?.groups.allSatisfy { $0.rebuilds == 0 } == true)
+        #expect(try await lab.awaitStatus("wales-1").groups.allSatisfy { $0.rebuilds == 0 } == true)
       }
     }
 
     @Test(
-      "Its data is backed up and restored, and its programs repeat no request that is undone", .timeLimit(.minutes(10)))
+      "Its data is backed up and restored, and its programs repeat no request that is undone")
     func restored() async throws {
       let place = try LabFiles.temporaryDirectory()
       defer { try? LabFiles.remove(place) }
@@ -182,8 +186,7 @@ extension ClusterScenarios {
     }
 
     @Test(
-      "Its data moves to seven machines by the manual", .timeLimit(.minutes(10)),
-      .enabled { try Machines.arePossible() })
+      "Its data moves to seven machines by the manual")
     func moved() async throws {
       try await Machines.with { machines in
         try await machines.shell(

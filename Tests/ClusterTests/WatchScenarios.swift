@@ -2,10 +2,11 @@ import QuartetBase
 import QuartetClient
 import QuartetModel
 import QuartetNetwork
+import QuartetTestSupport
 import Testing
 
 extension ClusterScenarios {
-  @Suite("Watches", .serialized, .timeLimit(.minutes(5)))
+  @Suite("Watches", .serialized)
   struct Watches {
     private typealias Iterator = Watch<Keyspace>.AsyncIterator
     private let prefix = KeyRange(prefix: "w/")
@@ -88,7 +89,7 @@ extension ClusterScenarios {
         var revisions: [Revision] = []
         for number in 0..<600 {
           let put = try await writer.keyspace("wales").put(
-            Key("w/\(number % 7)"), Array("\(number)".utf8), options: .init(timeout: .seconds(30)))
+            Key("w/\(number % 7)"), Array("\(number)".utf8), options: .init(timeout: .hangLimit))
           revisions.append(put.revision)
           if number == 200 { try await lab.kill(put.node) }
           if number == 400 { try lab.pause(put.node) }

@@ -1,9 +1,10 @@
 import QuartetClient
 import QuartetEncounters
+import QuartetTestSupport
 import QuartetTesting
 import Testing
 
-@Suite("The manual's examples", .timeLimit(.minutes(1)))
+@Suite("The manual's examples", .hangLimit)
 struct ExampleTests {
   @Test(
     "A page shows the file that is compiled here",

@@ -1,11 +1,12 @@
 import Foundation
 import QuartetClient
 import QuartetEncounters
+import QuartetTestSupport
 import QuartetTesting
 import Synchronization
 import Testing
 
-@Suite("The walk-through and the shorthands of the manual", .timeLimit(.minutes(1)))
+@Suite("The walk-through and the shorthands of the manual", .hangLimit)
 struct WalkThroughTests {
   @Test func pageShowsCompiledFile() throws {
     let sections = try Page("Sources/Health/Encounters/README.md").text.components(separatedBy: "\n## ")

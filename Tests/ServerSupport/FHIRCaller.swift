@@ -51,7 +51,9 @@ struct FHIRCaller: Sendable {
   static func withServer(_ body: (FHIRCaller, EphemeralStore) async throws -> Void) async throws {
     let store = try await Quartet.ephemeral()
     defer { store.stop() }
-    let server = FHIRServer(.init(address: .loopback(port: 0)), client: store.client, status: { [:] }, log: { _ in })
+    var settings = FHIRServer.Settings(address: .loopback(port: 0))
+    settings.timeout = .hangLimit
+    let server = FHIRServer(settings, client: store.client, status: { [:] }, log: { _ in })
     let address = try server.start()
     defer { server.stop() }
     try await body(FHIRCaller(address: "\(address)"), store)
@@ -65,7 +67,7 @@ struct FHIRCaller: Sendable {
       + (token.map { ["authorization: Bearer \($0)"] } ?? [])
     let whole = path.hasPrefix("/") ? path : "/fhir/R4/" + path.replacing("|", with: "%7C")
     guard let handler else {
-      return try await onThread { try RawHTTP(address).exchange(method, whole, bytes, all, .seconds(30)) }
+      return try await onThread { try RawHTTP(address).exchange(method, whole, bytes, all, .hangLimit) }
     }
 
     let target = whole.split(separator: "?").map(String.init)

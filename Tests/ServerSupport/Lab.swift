@@ -1,7 +1,6 @@
 import QuartetBase
 import Glibc
 import QuartetTestSupport
-import Testing
 
 /// What the scenarios need from where they run.
 enum Lab {
@@ -19,13 +18,6 @@ enum Lab {
     return access(path, X_OK) == 0 ? path : nil
   }()
 
-  /// Whether there is a program to test. Found out once, since every scenario asks.
-  static let hasBinary = Result { () throws -> Bool in
-    if binary != nil { return true }
-    try Missing("the program", remedy: "set QUARTET_BINARY, or run 'swift build -c release --product quartet'").skip()
-    return false
-  }
-
   /// A number that is printed, so that a run's measurements can be read from its log.
   static func report(_ what: String, _ samples: [Interval]) {
     guard !samples.isEmpty else { return print("measured: \(what): nothing") }
@@ -36,8 +28,3 @@ enum Lab {
         + "p99 \(text(sorted[sorted.count * 99 / 100])), max \(text(sorted[sorted.count - 1])), n \(sorted.count)")
   }
 }
-
-/// The scenarios run one after another: each has the machine for itself, but for the idle shared cluster, so that bounds on
-/// time are about the program.
-@Suite("A cluster of processes", .serialized, .enabled("needs the program") { try Lab.hasBinary.get() })
-enum ClusterScenarios {}

@@ -30,9 +30,17 @@ enum LabFiles {
 
   /// Where `needle` begins in `bytes`.
   static func positions(of needle: [UInt8], in bytes: [UInt8]) -> [Int] {
-    guard let first = needle.first, bytes.count >= needle.count else { return [] }
-    return bytes.indices.dropLast(needle.count - 1).filter {
-      bytes[$0] == first && bytes[$0..<$0 + needle.count].elementsEqual(needle)
+    guard let first = needle.first else { return [] }
+    // Tests are not optimised, so memchr does the loop over each byte.
+    return bytes.withUnsafeBytes { all in
+      var found: [Int] = []
+      var start = 0
+      while let base = all.baseAddress, let hit = memchr(base + start, Int32(first), all.count - start) {
+        let position = UnsafeRawPointer(hit) - base
+        if position + needle.count <= all.count, memcmp(hit, needle, needle.count) == 0 { found.append(position) }
+        start = position + 1
+      }
+      return found
     }
   }
 

@@ -2,6 +2,7 @@ import QuartetBase
 import Glibc
 import QuartetNetwork
 import QuartetSystem
+import QuartetTestSupport
 import Synchronization
 
 /// What kept a test from doing what it wanted to do.
@@ -43,8 +44,8 @@ final class LabProcess: Sendable {
   }
 
   /// Waits for the end.
-  func end(within limit: Interval = .seconds(30)) async throws -> Int32 {
-    try await eventually("the end of process \(pid)", within: limit, every: .milliseconds(2)) { self.exitCode }
+  func end() async throws -> Int32 {
+    try await eventually("the end of process \(pid)", every: .milliseconds(2)) { self.exitCode }
   }
 
   /// Kills it and waits for it; it cannot refuse.
@@ -64,11 +65,11 @@ final class LabProcess: Sendable {
   }
 }
 
-/// Asks `probe` again and again until it has an answer.
+/// Asks `probe` again and again until it has an answer. Long runs load far more data, so they wait longer.
 func eventually<Value>(
-  _ what: String, within limit: Interval = .seconds(20), every pause: Interval = .milliseconds(20),
-  _ probe: () async throws -> Value?
+  _ what: String, every pause: Interval = .milliseconds(20), _ probe: () async throws -> Value?
 ) async throws -> Value {
+  let limit = Interval.hangLimit * (LongRun.isOn ? 4 : 1)
   guard let value = try await Polling.first(until: Clock.now() + limit, every: pause, probe) else {
     throw LabFailure("\(what): not within \(limit.seconds) s")
   }

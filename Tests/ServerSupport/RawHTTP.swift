@@ -26,12 +26,12 @@ final class RawHTTP {
   }
 
   func post(
-    _ path: String, _ body: JSONValue, headers: [String] = [], timeout: Interval = .seconds(12)
+    _ path: String, _ body: JSONValue, headers: [String] = [], timeout: Interval = .hangLimit
   ) throws(Failure) -> Answer {
     try exchange("POST", path, body.serialized(), headers, timeout)
   }
 
-  func get(_ path: String, timeout: Interval = .seconds(12)) throws(Failure) -> Answer {
+  func get(_ path: String, timeout: Interval = .hangLimit) throws(Failure) -> Answer {
     try exchange("GET", path, [], [], timeout)
   }
 

@@ -43,10 +43,10 @@ public final class RawConnection: Sendable {
     _ = try WorkerThread(name: "raw") { handler.reactor.run(handler) }
   }
 
-  /// Sends `parts` and blocks the caller's thread until the server closes the connection, for 20 seconds at most.
+  /// Sends `parts` and blocks the caller's thread until the server closes the connection, or until the hang limit.
   public static func exchange(_ address: Address, _ parts: [Part]) throws -> Record {
     let connection = RawConnection()
-    let handler = try Handler(connection, parts, hangsUp: false, giveUpAt: Clock.now() + .seconds(20))
+    let handler = try Handler(connection, parts, hangsUp: false, giveUpAt: Clock.now() + .hangLimit)
     handler.connect(to: address, tls: nil)
     handler.reactor.run(handler)
     return connection.record

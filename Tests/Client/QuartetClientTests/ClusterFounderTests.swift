@@ -1,11 +1,12 @@
 import QuartetBase
 import QuartetClient
 import QuartetRaft
+import QuartetTestSupport
 import Synchronization
 import Testing
 import QuartetWire
 
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.hangLimit)
 struct ClusterFounderTests {
   private struct Founders {
     let nodes: [FakeNode]

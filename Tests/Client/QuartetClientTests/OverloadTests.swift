@@ -1,8 +1,9 @@
 import QuartetClient
+import QuartetTestSupport
 import QuartetTesting
 import Testing
 
-@Suite("Strings, durations and JSON", .timeLimit(.minutes(1)))
+@Suite("Strings, durations and JSON", .hangLimit)
 struct OverloadTests {
   private enum Shift: String, Codable { case day, night }
 

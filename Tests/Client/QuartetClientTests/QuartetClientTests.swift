@@ -1,12 +1,13 @@
 import QuartetBase
 import QuartetModel
 import QuartetClient
+import QuartetTestSupport
 import Synchronization
 import Testing
 import QuartetWire
 
 /// The client over real sockets against a made-up node.
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.hangLimit)
 struct QuartetClientTests {
   private func withNode(
     _ options: QuartetClient.Options = .init(), _ body: (FakeNode, QuartetClient) async throws -> Void

@@ -5,6 +5,8 @@ import QuartetIdentifiers
 import QuartetNetwork
 import Testing
 
+@testable import QuartetServerSupport
+
 /// A service in Northern Ireland, which performs the operations that PLACEMENT.md promises during a network partition.
 struct CutOffDesk {
   private let store: EncounterStore<Keyspace>
@@ -21,7 +23,7 @@ struct CutOffDesk {
 
   /// - Parameter localNumber: an unused Health and Care (H&C) number.
   mutating func work(localNumber: String) async throws {
-    _ = try await eventually("the desk sees the cut", within: .seconds(60)) { [store, abroad] in
+    _ = try await eventually("the desk sees the cut") { [store, abroad] in
       // The visitor is found only once the local replicas of other nations have been stale for longer than an election
       // takes.
       try? await store.findPatients(try PatientNumber("9434765919"), timeout: .milliseconds(900)).silent == abroad

@@ -3,6 +3,8 @@ import Glibc
 import QuartetJSON
 import QuartetNetwork
 
+@testable import QuartetServerSupport
+
 /// A running `quartet dev`, as a person starts it.
 final class DevProcess: Sendable {
   struct Node: Sendable, Hashable {
@@ -26,19 +28,19 @@ final class DevProcess: Sendable {
   }
 
   /// Starts it and waits until it says that it serves.
-  static func start(_ words: String..., within limit: Interval = .seconds(60)) async throws -> DevProcess {
-    try await start(words, in: LabFiles.temporaryDirectory(), port: try LabCluster.freeBasePort(nodes: 5), within: limit)
+  static func start(_ words: String...) async throws -> DevProcess {
+    try await start(words, in: LabFiles.temporaryDirectory(), port: try LabCluster.freeBasePort(nodes: 5))
   }
 
   /// The same cluster once more, after this one has ended.
   func startAgain(_ words: String...) async throws -> DevProcess {
     guard let port = nodes.first?.client.split(separator: ":").last.flatMap({ Int($0) }) else { throw LabFailure("no node") }
     try LabFiles.remove("\(directory)/dev.out")
-    return try await Self.start(words, in: directory, port: port, within: .seconds(60))
+    return try await Self.start(words, in: directory, port: port)
   }
 
   private static func start(
-    _ words: [String], in directory: String, port: Int, within limit: Interval
+    _ words: [String], in directory: String, port: Int
   ) async throws -> DevProcess {
     guard let binary = Lab.binary else { throw LabFailure("no binary") }
     let output = "\(directory)/dev.out"
@@ -46,7 +48,7 @@ final class DevProcess: Sendable {
     let process = try LabProcess(
       [binary, "dev", "--data", data, "--base-port", "\(port)"] + words, output: output, errors: output)
     do {
-      _ = try await eventually("quartet dev serves", within: limit) { () -> Bool? in
+      _ = try await eventually("quartet dev serves") { () -> Bool? in
         if let code = process.exitCode { throw LabFailure("quartet dev ended with \(code): \(LabFiles.text(of: output))") }
         return LabFiles.text(of: output).contains("Serving after") ? true : nil
       }
@@ -79,11 +81,11 @@ final class DevProcess: Sendable {
   }
 
   /// `quartet …` from another shell.
-  func run(_ words: String..., within limit: Interval = .seconds(60)) async throws -> LabCluster.CommandResult {
+  func run(_ words: String...) async throws -> LabCluster.CommandResult {
     let name = "\(directory)/run-\(UInt64.random(in: 0...UInt64.max))"
     let process = try LabProcess(
       [binary] + words, output: name + ".out", errors: name + ".err", environment: ["QUARTET_CLUSTER": clusterFile])
-    let code = try await process.end(within: limit)
+    let code = try await process.end()
     return LabCluster.CommandResult(
       code: code, output: LabFiles.bytes(of: name + ".out"), errors: LabFiles.text(of: name + ".err"))
   }

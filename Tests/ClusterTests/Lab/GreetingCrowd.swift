@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetNetwork
+import QuartetTestSupport
 import QuartetWire
 
 /// Many clients that connect to one node over TLS at once. Each retries until the node answers its hello.
@@ -10,7 +11,7 @@ final class GreetingCrowd: ReactorHandler {
   private let tls: TLSOptions
   private var answered: Set<ConnectionID> = []
   private var nextDial = Moment.zero
-  private let deadline = Clock.now() + .seconds(120)
+  private let deadline = Clock.now() + .hangLimit
 
   init(of count: Int, at address: String, as credentials: TLSCredentials) throws {
     reactor = try Reactor()

@@ -6,6 +6,8 @@ import QuartetSimulator
 import QuartetTestSupport
 import Synchronization
 
+@testable import QuartetServerSupport
+
 /// What the checker judges; `Model` has an operation too.
 typealias HistoryOperation = QuartetSimulator.Operation
 

@@ -2,6 +2,8 @@ import Glibc
 import QuartetBase
 import QuartetNetwork
 
+@testable import QuartetServerSupport
+
 /// A test root CA, with an intermediate CA for each of the suppliers a, b, c and health. It can also issue invalid
 /// certificates, which `quartet cert` refuses to do.
 struct LabCertificates: Sendable {

@@ -1,11 +1,13 @@
 import QuartetBase
 import Testing
 
+@testable import QuartetServerSupport
+
 extension LabCluster {
   /// Runs a command that must succeed, and returns what it printed.
   @discardableResult
   func does(_ words: String...) async throws -> String {
-    let result = try await quartet(words: words, within: .seconds(120))
+    let result = try await quartet(words: words)
     guard result.code == 0 else {
       throw LabFailure("\(words) ended with \(result.code): \(result.text)\(result.errors)")
     }
@@ -19,7 +21,7 @@ extension LabCluster {
 
   /// Waits until status says that every keyspace takes writes.
   func untilWriting() async throws {
-    _ = try await eventually("all keyspaces take writes", within: .seconds(60), every: .milliseconds(200)) {
+    _ = try await eventually("all keyspaces take writes", every: .milliseconds(200)) {
       try await self.quartet("cluster", "status").code == 0 ? true : nil
     }
   }

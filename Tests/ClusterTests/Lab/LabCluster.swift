@@ -10,7 +10,9 @@ import Testing
 import QuartetTopology
 import QuartetWire
 
-/// Five nodes as child processes, with everything that a scenario may do to them. The nodes end with the test's process,
+@testable import QuartetServerSupport
+
+/// Nodes as child processes, with everything that a scenario may do to them. The nodes end with the test's process,
 /// whatever happens to that.
 final class LabCluster: Sendable {
   struct Options: Sendable {
@@ -31,6 +33,12 @@ final class LabCluster: Sendable {
     /// Logs are checkpointed and cut all the time, and who is away for long needs a snapshot.
     static let smallLogs = Options(
       settings: ["log.retention-entries": "1000", "storage.checkpoint-pages": "100", "storage.wal-cap": "1MiB"])
+
+    var onThreeNodes: Options {
+      var options = self
+      options.nodes = LabCluster.threeNodes
+      return options
+    }
 
     /// The tables of the settings file.
     fileprivate var tables: String {
@@ -65,6 +73,11 @@ final class LabCluster: Sendable {
   static let table: [(name: String, nation: String, supplier: String)] = [
     ("england-1", "england", "A"), ("england-2", "england", "A"), ("scotland-1", "scotland", "B"),
     ("wales-1", "wales", "B"), ("northern-ireland-1", "northern-ireland", "C"),
+  ]
+
+  /// For scenarios that lose at most one node at a time, and need no supplier with two.
+  static let threeNodes: [(name: String, nation: String, supplier: String)] = [
+    ("england-1", "england", "A"), ("scotland-1", "scotland", "B"), ("wales-1", "wales", "C"),
   ]
 
   let directory: String
@@ -149,7 +162,8 @@ final class LabCluster: Sendable {
         name: $0.id.name, nation: $0.nation.description, supplier: $0.supplier.name, client: $0.clientAddress,
         peer: $0.peerAddress, http: $0.httpAddress)
     }
-    client = try QuartetClient(nodes: nodes.map(\.client), options: QuartetClient.Options(name: "lab", tls: certificates?.person))
+    client = try QuartetClient(
+      nodes: nodes.map(\.client), options: QuartetClient.Options(name: "lab", timeout: .hangLimit, tls: certificates?.person))
     self.options = Mutex(options)
   }
 
@@ -285,8 +299,13 @@ final class LabCluster: Sendable {
     try LabFiles.write(document.serialized(.pretty), to: clusterFile)
   }
 
+  /// One attempt, for use in a wait. A slow node gives nil too, so an assertion uses ``awaitStatus(_:)``.
   func status(_ name: String) async -> NodeStatus? {
     try? await client.status(at: node(name).client, timeout: .seconds(1))
+  }
+
+  func awaitStatus(_ name: String) async throws -> NodeStatus {
+    try await client.status(at: node(name).client)
   }
 
   /// Who leads a keyspace by its own word, with the term. Paused nodes are not asked: each would take its whole second.
@@ -308,15 +327,15 @@ final class LabCluster: Sendable {
 
   /// Waits until a nation's keyspace is led from that nation. Any other leader will transfer by itself.
   func homeLeader(of keyspace: String) async throws -> (node: String, term: UInt64) {
-    try await eventually("a leader of \(keyspace) in that nation", within: .seconds(120)) {
+    try await eventually("a leader of \(keyspace) in that nation") {
       await self.leader(of: keyspace).flatMap { self.node($0.node).nation == keyspace ? $0 : nil }
     }
   }
 
   /// Waits until every keyspace answers a linearizable read.
-  func untilServing(within limit: Interval = .seconds(30)) async throws {
+  func untilServing() async throws {
     for keyspace in Self.keyspaces {
-      _ = try await eventually("\(keyspace) answers", within: limit) {
+      _ = try await eventually("\(keyspace) answers") {
         try? await self.client.keyspace(keyspace).get(Key("?"), options: ReadOptions(timeout: .seconds(2)))
       }
     }
@@ -325,30 +344,30 @@ final class LabCluster: Sendable {
   /// A node dials a peer that started late only after its backoff. Until then, status and plans leave one of them out.
   private func untilLinked() async throws {
     for node in nodes {
-      _ = try await eventually("\(node.name) has a link to every peer", within: .seconds(30)) { () -> Bool? in
+      _ = try await eventually("\(node.name) has a link to every peer") { () -> Bool? in
         await self.status(node.name)?.peers.count(where: \.isConnected) == self.nodes.count - 1 ? true : nil
       }
     }
   }
 
   /// Waits until every running node serves and has applied what its leaders had at the call.
-  func untilCaughtUp(within limit: Interval = .seconds(30)) async throws {
+  func untilCaughtUp() async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       for node in nodes where isRunning(node.name) {
-        group.addTask { try await self.untilCaughtUp(node.name, within: limit) }
+        group.addTask { try await self.untilCaughtUp(node.name) }
       }
       try await group.waitForAll()
     }
   }
 
-  private func untilCaughtUp(_ name: String, within limit: Interval) async throws {
+  private func untilCaughtUp(_ name: String) async throws {
     for keyspace in Self.keyspaces + ["system"] {
       // A follower that nobody reads lets entries gather before it applies them; one that is asked applies them at once.
-      _ = try await eventually("\(name) has applied what is committed of \(keyspace)", within: limit) {
+      _ = try await eventually("\(name) has applied what is committed of \(keyspace)") {
         try? await self.client.keyspace(keyspace).get(Key("?"), options: ReadOptions(timeout: .seconds(2), node: name))
       }
     }
-    _ = try await eventually("\(name) serves", within: limit) { () -> Bool? in
+    _ = try await eventually("\(name) serves") { () -> Bool? in
       await self.status(name)?.notServing == "" ? true : nil
     }
   }
@@ -380,18 +399,18 @@ final class LabCluster: Sendable {
   }
 
   /// `quartet …` with this cluster's file.
-  func quartet(_ words: String..., within limit: Interval = .seconds(60)) async throws -> CommandResult {
-    try await quartet(words: words, within: limit)
+  func quartet(_ words: String...) async throws -> CommandResult {
+    try await quartet(words: words)
   }
 
-  func quartet(words: [String], within limit: Interval = .seconds(60)) async throws -> CommandResult {
+  func quartet(words: [String]) async throws -> CommandResult {
     let number = runs.add(1, ordering: .relaxed).newValue
     let output = "\(directory)/run-\(number).out"
     let errors = "\(directory)/run-\(number).err"
     let process = try LabProcess(
       [binary] + words, output: output, errors: errors, environment: ["QUARTET_CLUSTER": clusterFile])
     strangers.withLock { $0.append(process) }
-    let code = try await process.end(within: limit)
+    let code = try await process.end()
     return CommandResult(code: code, output: LabFiles.bytes(of: output), errors: LabFiles.text(of: errors))
   }
 }
@@ -399,7 +418,7 @@ final class LabCluster: Sendable {
 extension ClusterFounder {
   /// Founds as soon as all nodes answer.
   func foundWhenListening() async throws -> Genesis {
-    try await eventually("the founding", within: .seconds(30), every: .milliseconds(50)) {
+    try await eventually("the founding", every: .milliseconds(50)) {
       do throws(QuartetError) {
         return try await found()
       } catch {

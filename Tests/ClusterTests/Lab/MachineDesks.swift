@@ -5,34 +5,39 @@ import QuartetJSON
 import QuartetTopology
 import Testing
 
+@testable import QuartetServerSupport
+
 /// Background load: a service on each machine opens encounters in its nation while a scenario runs.
 struct MachineDesks: Sendable {
   /// The clients, by machine name.
   let clients: [String: QuartetClient]
   let indexKeys: IndexKeys
+  private var loads: [BackgroundLoad] = []
 
   /// Runs `body` under the load. Afterwards every acknowledged encounter must exist, and all nodes must agree.
   static func working(on machines: Machines, _ body: (MachineDesks) async throws -> Void) async throws {
     var clients: [String: QuartetClient] = [:]
     defer { for client in clients.values { client.close() } }
     for name in machines.names { clients[name] = try await machines.client(on: name) }
-    let desks = MachineDesks(clients: clients, indexKeys: try indexKeys(of: machines))
-    try await withThrowingTaskGroup(of: (NodeDescription, [ResourceID]).self) { group in
-      for node in machines.nodes { group.addTask { (node, try await desks.work(at: node)) } }
-      try await body(desks)
-      group.cancelAll()
-      var count = 0
-      for try await (node, opened) in group {
-        #expect(!opened.isEmpty)
-        count += opened.count
-        for start in stride(from: 0, to: opened.count, by: 50) {
-          let keys = opened[start...].prefix(50).map { Key("r/Encounter/\($0.text)") }
-          let rows = try await desks.home(of: node).get(keys).value
-          #expect(!rows.contains(nil), "encounters of the desk on \(node.id) are lost")
-        }
+    var desks = MachineDesks(clients: clients, indexKeys: try indexKeys(of: machines))
+    let opened = machines.nodes.map { (node: $0, ids: Collected<ResourceID>()) }
+    desks.loads = opened.map { [desks] node, ids in
+      BackgroundLoad(pause: .seconds(Lab.isLong ? 1 : 2)) { _ in
+        if let id = try? await desks.openEncounter(at: node) { ids.add(id) }
       }
-      print("measured: \(count) acknowledged encounters were read back")
     }
+    defer { for load in desks.loads { load.cancel() } }
+    try await body(desks)
+    for load in desks.loads { await load.stop() }
+    for (node, ids) in opened {
+      let keys = ids.all.map { Key("r/Encounter/\($0.text)") }
+      #expect(!keys.isEmpty)
+      for start in stride(from: 0, to: keys.count, by: 50) {
+        let rows = try await desks.home(of: node).get(Array(keys[start...].prefix(50))).value
+        #expect(!rows.contains(nil), "encounters of the desk on \(node.id) are lost")
+      }
+    }
+    print("measured: \(opened.reduce(0) { $0 + $1.ids.all.count }) acknowledged encounters were read back")
     try await machines.untilStatus()
     try await machines.shell("quartet cluster verify && quartet encounters check --index-keys index-keys.json")
   }
@@ -54,12 +59,8 @@ struct MachineDesks: Sendable {
     return try await EncounterStore(try client(node), secrets: indexKeys).perform(open, as: request).result.encounter.id
   }
 
-  private func work(at node: NodeDescription) async throws -> [ResourceID] {
-    var opened: [ResourceID] = []
-    while !Task.isCancelled {
-      if let id = try? await openEncounter(at: node) { opened.append(id) }
-      try? await pass(.milliseconds(500))
-    }
-    return opened
+  /// Lets each desk open some more encounters, during the step that follows.
+  func beginStep() {
+    for load in loads { load.grant(Lab.isLong ? 60 : 6) }
   }
 }

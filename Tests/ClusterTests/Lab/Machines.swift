@@ -6,23 +6,24 @@ import QuartetNetwork
 import QuartetTestSupport
 import QuartetTopology
 
-/// The machines of `Tests/Machines/net`, operated by the commands of `cluster/MACHINES.md`.
+@testable import QuartetServerSupport
+
+/// The machines of `Tests/EndToEnd/Machines/net`, operated by the commands of `cluster/MACHINES.md`.
 struct Machines: Sendable {
   let directory: String
   let nodes: [NodeDescription]
 
-  private static let net = Lab.package + "/Tests/Machines/net"
+  private static let net = Lab.package + "/Tests/EndToEnd/Machines/net"
 
-  static func arePossible() throws -> Bool {
-    if getuid() == 0, access("/dev/net/tun", W_OK) == 0, (try? LabFiles.run("unshare", "-nm", "true")) != nil {
-      return true
+  static func requireNamespaces() throws {
+    guard getuid() == 0, access("/dev/net/tun", W_OK) == 0, (try? LabFiles.run("unshare", "-nm", "true")) != nil else {
+      throw Missing("the right to make network namespaces", remedy: "run Tests/run as root, with /dev/net/tun")
     }
-    try Missing("the right to make network namespaces", remedy: "run Tests/run as root, with /dev/net/tun").skip()
-    return false
   }
 
   /// Makes the machines with package, certificates and settings. No node runs yet.
   static func with(_ body: (Machines) async throws -> Void) async throws {
+    try requireNamespaces()
     let topology = Lab.package + "/cluster/seven-machines.topology"
     let machines = Machines(
       directory: try LabFiles.temporaryDirectory(),
@@ -32,7 +33,7 @@ struct Machines: Sendable {
       if Lab.environment("QUARTET_KEEP") == nil { try? LabFiles.remove(machines.directory) }
     }
     try await machines.network("up")
-    try await machines.network("run", [Lab.package + "/Tests/Machines/equip", Lab.binary ?? ""])
+    try await machines.network("run", [Lab.package + "/Tests/EndToEnd/Machines/equip", Lab.binary ?? ""])
     for heading in ["Make certificates", "Make the keys", "Choose settings", "Prepare a machine"] {
       try await machines.manual(heading)
     }
@@ -62,7 +63,7 @@ struct Machines: Sendable {
     let name = "\(directory)/run-\(UInt64.random(in: 0...UInt64.max))"
     let process = try LabProcess([Self.net, verb, directory] + words, output: name + ".out", errors: name + ".err")
     defer { process.destroy() }
-    guard (try? await process.end(within: .seconds(180))) == 0 else {
+    guard (try? await process.end()) == 0 else {
       throw LabFailure(
         "\(verb) \(words) failed: \(LabFiles.text(of: name + ".err"))\(LabFiles.text(of: name + ".out"))")
     }
@@ -89,7 +90,7 @@ struct Machines: Sendable {
   /// Waits until status says that writes go on, and that exactly these nodes are unreachable and all others serve.
   @discardableResult
   func untilStatus(lacking lost: [String] = []) async throws -> JSONValue {
-    try await eventually("status lacks \(lost)", within: .seconds(90), every: .milliseconds(300)) {
+    try await eventually("status lacks \(lost)", every: .milliseconds(300)) {
       let status = try JSONValue(parsing: Array(try await shell("quartet cluster status --json || true").utf8))
       let isTrue = (status["nodes"]?.array ?? []).allSatisfy { node in
         lost.contains(node["name"]?.string ?? "") ? node["reachable"] == .bool(false) : node["serving"] == .bool(true)

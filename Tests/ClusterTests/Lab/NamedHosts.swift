@@ -3,20 +3,18 @@ import QuartetBase
 import QuartetTestSupport
 import Synchronization
 
+@testable import QuartetServerSupport
+
 /// A directory with a hosts file. Each process gets a mount namespace in which that file is the only source of names.
 final class NamedHosts: Sendable {
   let directory: String
   private let processes = Mutex<[LabProcess]>([])
 
-  static func arePossible() throws -> Bool {
-    if (try? LabFiles.run("unshare", "-rm", "sh", "-c", "mount --bind /etc/hosts /etc/hosts && curl -V")) != nil {
-      return true
-    }
-    try Missing("curl, or the right to make mount namespaces", remedy: "install curl, and run Tests/run as root").skip()
-    return false
-  }
-
   init() throws {
+    guard (try? LabFiles.run("unshare", "-rm", "sh", "-c", "mount --bind /etc/hosts /etc/hosts && curl -V")) != nil
+    else {
+      throw Missing("curl, or the right to make mount namespaces", remedy: "install curl, and run Tests/run as root")
+    }
     directory = try LabFiles.temporaryDirectory()
     try LabFiles.write("hosts: files\n", to: "\(directory)/nsswitch.conf")
     try LabFiles.write("", to: "\(directory)/hosts")
@@ -60,7 +58,7 @@ final class NamedHosts: Sendable {
   @discardableResult
   func run(_ script: String) async throws -> String {
     let log = "run-\(UInt64.random(in: 0...UInt64.max))"
-    guard try await start(script, log: log).end(within: .seconds(90)) == 0 else {
+    guard try await start(script, log: log).end() == 0 else {
       throw LabFailure("\(script) failed: \(text(of: log))")
     }
     return text(of: log)

@@ -4,6 +4,8 @@ import QuartetIdentifiers
 import QuartetJSON
 import QuartetClient
 
+@testable import QuartetServerSupport
+
 /// A prescription that somebody wants, once.
 struct PrescriptionOrder: Sendable {
   /// Stands in the item as its dosage, so that the item tells its order.
@@ -84,8 +86,8 @@ final class PrescriberProcess: Sendable {
     return told
   }
 
-  func end(within limit: Interval = .seconds(120)) async throws -> Told {
-    _ = try await process.end(within: limit)
+  func end() async throws -> Told {
+    _ = try await process.end()
     return told
   }
 }

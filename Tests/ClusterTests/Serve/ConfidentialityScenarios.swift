@@ -12,6 +12,7 @@ import Testing
 
 @testable import QuartetGateway
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 private struct Credential {
   let name: String
@@ -32,6 +33,9 @@ private struct Crossing {
   var seen: [String: Set<String>] = [:]
   /// The expected access log entries. Each request has a unique purpose, so that another request's entry cannot match.
   var owed: [(purpose: String, reader: String, records: [String], path: String)] = []
+
+  /// The bodies that the validator has seen. Most credentials get the same ones.
+  var validated: Set<[UInt8]> = []
 
   private func send(_ probe: RouteProbe, as credential: Credential, _ purpose: String) async throws -> RawHTTP.Answer {
     let body = probe.body?.serialized() ?? []
@@ -64,14 +68,30 @@ private struct Crossing {
     return RawHTTP.Answer(status: Int(text.dropFirst(9).prefix(3)) ?? 0, body: Array(text.utf8))
   }
 
-  mutating func check(_ probe: RouteProbe, as credential: Credential) async throws {
-    let purpose = "\(Identifier.random())"
-    let answer = try await send(probe, as: credential, purpose)
+  /// Sends a request with all the credentials at once, and checks and returns the answers.
+  @discardableResult
+  mutating func check(_ probe: RouteProbe, as credentials: [Credential]) async throws -> [RawHTTP.Answer] {
+    let exchanges = credentials.map { [self] credential in
+      let purpose = "\(Identifier.random())"
+      return (credential, purpose, Task { try await send(probe, as: credential, purpose) })
+    }
+    var answers: [RawHTTP.Answer] = []
+    for (credential, purpose, task) in exchanges {
+      let answer = try await task.value
+      try check(answer, to: probe, as: credential, purpose)
+      answers.append(answer)
+    }
+    return answers
+  }
+
+  private mutating func check(
+    _ answer: RawHTTP.Answer, to probe: RouteProbe, as credential: Credential, _ purpose: String
+  ) throws {
     let place: Comment = "\(credential.name): \(probe.method) \(probe.path)"
     #expect(answer.status < 500, place)
     if credential.role == nil, !probe.isPublic { #expect([401, 403].contains(answer.status), place) }
     if probe.method == "GET" { #expect(answer.status != 400, place) }
-    if let json = answer.json, json["resourceType"] != nil, !probe.isPublic {
+    if !probe.isPublic, validated.insert(answer.body).inserted, let json = answer.json, json["resourceType"] != nil {
       #expect(ResourceValidator().validate(json).errors == [], place)
       let named = json.references + json.entries
       table.names.formUnion(named.filter { $0.contains("/e-") }.map { String($0.split(separator: "/_history")[0]) })
@@ -93,13 +113,24 @@ private struct Crossing {
     }
   }
 
-  /// Crawls the server until no response has a new resource id. Each credential also tries the ids that only others
-  /// received.
+  /// Crawls the server until no response has a new resource id. Every credential tries every route. Each with a role
+  /// also tries the ids that only others received, unless a search for the id finds nothing even for an administrator.
+  /// A long run leaves out no combination.
   mutating func read(as credentials: [Credential]) async throws {
+    let administrator = credentials.filter { $0.role == "administrator" }
+    let otherRoles = credentials.filter { $0.role != nil && $0.role != "administrator" }
     var done: Set<RouteProbe> = []
+    var routes: Set<String> = []
     while case let probes = Set(try ServeRoute.allCases.flatMap(table.probes)).subtracting(done), !probes.isEmpty {
-      for probe in probes {
-        for credential in credentials { try await check(probe, as: credential) }
+      for probe in probes.sorted(by: { $0.path < $1.path }) {
+        if routes.insert(probe.route).inserted || Lab.isLong {
+          try await check(probe, as: credentials)
+          continue
+        }
+        let answer = try #require(try await check(probe, as: administrator).first)
+        let findsNothing =
+          answer.json?["type"] == "searchset" && answer.json?["entry"] == nil && answer.headers["x-withheld"] == nil
+        if !findsNothing { try await check(probe, as: otherRoles) }
       }
       done.formUnion(probes)
     }
@@ -107,11 +138,11 @@ private struct Crossing {
 }
 
 extension ClusterScenarios {
-  @Suite("Who may see what", .serialized, .timeLimit(.minutes(10)))
+  @Suite("Who may see what", .serialized)
   struct Confidentiality {
     @Test("With every credential, every route shows only what the table allows, and the access log has it")
     func everyRoute() async throws {
-      try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
+      try await LabCluster.with(LabCluster.Options(usesTLS: true).onThreeNodes) { lab in
         let pki = try #require(lab.certificates)
         try await lab.untilCaughtUp()
         let keys = try await seal(lab)
@@ -144,7 +175,7 @@ extension ClusterScenarios {
           plain: plain, secure: secure, table: RouteExpectations(patients: [restricted, ordinary]))
         try await crossing.read(as: credentials)
         for probe in crossing.table.writes(on: try await desk.find("\(restricted.records[0])/$everything")) {
-          for credential in credentials { try await crossing.check(probe, as: credential) }
+          for credential in credentials { try await crossing.check(probe, as: [credential]) }
         }
         for role in Role.builtIn.map(\.name) {
           let wanted = try RouteExpectations.fields(readableBy: role).map { ordinary[$0] }
@@ -206,6 +237,8 @@ extension ClusterScenarios {
       try await lab.does("token", "revoke", "revoked")
       try await lab.does("cert", "revoke", revoked.certificate, "--reason", "stolen")
       try await lab.does("cluster", "isolate", "supplier", "B", "--reason", "ransomware", "--yes")
+      // An isolated node keeps dialling its peers, and the refused handshakes would slow the whole test.
+      try await lab.kill("scotland-1")
       return all
     }
 
@@ -246,6 +279,10 @@ extension ClusterScenarios {
     /// another application shows who may read rows.
     private func checkGateway(_ lab: LabCluster, _ credentials: [Credential]) async throws {
       try await lab.does("kv", "put", "q0", "zqrota")
+      // This row is the last change under r/, so a watch that has delivered it has delivered all others.
+      try await lab.does("kv", "put", "r/last", "zqlast")
+      let rota = try #require(JSONValue.base64(Array("zqrota".utf8)).string)
+      let ends = [rota, try #require(JSONValue.base64(Array("zqlast".utf8)).string), #""canceled":true"#]
       let node = try #require(lab.nodes.first { $0.name == "england-1" })
       let root = try #require(lab.certificates?.person.root)
       // A marker has three Base64 encodings, depending on its byte offset.
@@ -260,21 +297,21 @@ extension ClusterScenarios {
         let (body, showsRows) = Self.expectation(of: route, prefix)
         let path = route.rawValue.hasPrefix("/v3/") ? "/keyspaces/england" + route.rawValue : route.rawValue
         let target = path + (route == .outcome ? "/\(Identifier.random())" : "")
-        for credential in credentials {
+        let calls = try credentials.map { credential in
           let file = "\(lab.directory)/answer-\(Identifier.random())"
-          var words = ["curl", "-sSiN", "--max-time", "10", "--noproxy", "*", "--cacert", root, "https://\(node.http)"]
+          var words = ["curl", "-sSiN", "--noproxy", "*", "--cacert", root, "https://\(node.http)"]
           words += ["--request-target", route == .unknown ? "/other" : target, "-X", "\(route.method ?? .get)"]
           if route.method == .post { words += ["-d", body.text()] }
           if let token = credential.token { words += ["-H", "authorization: Bearer \(token)"] }
           if let files = credential.certificate { words += ["--cert", files.certificate, "--key", files.key] }
-          let curl = try LabProcess(words, output: file, errors: file)
-          defer { curl.destroy() }
+          return (credential: credential, file: file, curl: try LabProcess(words, output: file, errors: file))
+        }
+        defer { for call in calls { call.curl.destroy() } }
+        for (credential, file, curl) in calls {
           let isReader = showsRows && prefix == "q0" && readers.contains(credential.name)
-          let rota = try #require(JSONValue.base64(Array("zqrota".utf8)).string)
-          if isReader, route == .watch {
-            _ = try? await eventually("the watch has its rows") { LabFiles.text(of: file).contains(rota) ? true : nil }
-          } else {
-            _ = try await curl.end()
+          _ = try await eventually("\(path) answers \(credential.name)", every: .milliseconds(2)) {
+            curl.exitCode != nil || (route == .watch && ends.contains(where: LabFiles.text(of: file).contains))
+              ? true : nil
           }
           let text = LabFiles.text(of: file)
           let place: Comment = "\(credential.name): \(path): \(text.prefix(500))"

@@ -5,6 +5,7 @@ import QuartetSystem
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 /// Signs tokens as an OpenID Connect provider does, with a new key.
 struct LabProvider {

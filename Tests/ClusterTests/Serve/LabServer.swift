@@ -4,6 +4,8 @@ import QuartetClient
 import QuartetTestSupport
 import Testing
 
+@testable import QuartetServerSupport
+
 /// A process of `quartet serve`.
 struct LabServer {
   let process: LabProcess

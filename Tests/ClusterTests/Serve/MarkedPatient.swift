@@ -3,6 +3,8 @@ import QuartetEncounters
 import QuartetJSON
 import Testing
 
+@testable import QuartetServerSupport
+
 /// A patient with a marker in every free text, such as `zqRhome` in the restricted patient's address.
 struct MarkedPatient {
   enum Field: String, CaseIterable {
@@ -25,7 +27,7 @@ struct MarkedPatient {
 
   init(isRestricted: Bool, by desk: FHIRCaller) async throws {
     self.isRestricted = isRestricted
-    let identifier = Own.identifier("\(serial)")
+    let identifier: JSONValue = ["system": "urn:ward", "value": .string("\(serial)")]
     let patient = try await desk.create(
       details.with("identifier", .array(details.elements("identifier") + [identifier])).with(
         "address", [["text": .string(self[.home])]]

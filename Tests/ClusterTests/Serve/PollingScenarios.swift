@@ -5,12 +5,14 @@ import QuartetTestSupport
 import Synchronization
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("Polling under leader kills", .serialized, .timeLimit(.minutes(5)))
+  @Suite("Polling under leader kills", .serialized)
   struct Polling {
     @Test("No poll at one server misses a write that another has acknowledged")
     func noStaleQueue() async throws {
-      try await LabCluster.with { lab in
+      try await LabCluster.with(LabCluster.Options().onThreeNodes) { lab in
         let servers = [try await LabServer(lab), try await LabServer(lab)]
         defer { for server in servers { server.process.destroy() } }
         let checker = QueueChecker(writer: servers[0].address, reader: servers[1].address)
@@ -59,7 +61,7 @@ private final class QueueChecker: Sendable {
 
   func untilMoreCalls() async throws {
     let wanted = state.withLock { $0.leaving.count } + 5
-    _ = try await eventually("calls go on", within: .seconds(60)) {
+    _ = try await eventually("calls go on") {
       self.state.withLock { $0.leaving.count >= wanted ? true : nil }
     }
   }
@@ -82,7 +84,7 @@ private final class QueueChecker: Sendable {
 
   private func write(_ path: String, _ values: JSONValue) async throws -> FHIRCaller.Answer {
     let id = Identifier.random()
-    return try await eventually("\(path) is acknowledged", within: .seconds(60)) {
+    return try await eventually("\(path) is acknowledged") {
       let answer = try await self.writer.call(path, values, as: id)
       return answer.status == 200 ? answer : nil
     }

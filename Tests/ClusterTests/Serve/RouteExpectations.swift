@@ -3,6 +3,7 @@ import QuartetJSON
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 /// One test request, and the patient fields that its response may reveal.
 struct RouteProbe: Hashable {
@@ -19,6 +20,9 @@ struct RouteProbe: Hashable {
   var ofRestricted: Fields = [.scene, .danger]
   /// True if the access log records the request under its queue instead of its patients.
   var isQueue = false
+
+  /// The request without its resource ids.
+  var route: String { "\(method) \(path.replacing(/\be-[\w-]+(,\w+\/e-[\w-]+)*/, with: "ID")) \(body?.text() ?? "")" }
 
   static func empty(_ path: String, isPublic: Bool) -> RouteProbe {
     RouteProbe(path: path, isPublic: isPublic, ofOrdinary: [], ofRestricted: [])

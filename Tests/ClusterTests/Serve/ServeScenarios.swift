@@ -7,8 +7,10 @@ import QuartetNetwork
 import QuartetTestSupport
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("FHIR servers as processes", .serialized, .timeLimit(.minutes(5)))
+  @Suite("FHIR servers as processes", .serialized)
   struct Serving {
     @Test("Callers are proven, their roles count, and a revocation ends their requests and their board")
     func callers() async throws {
@@ -167,11 +169,12 @@ extension ClusterScenarios {
         }
         for (round, race) in races.enumerated() {
           let (leader, addresses) = (try await lab.someLeader(of: "england").node, servers.map(\.address))
-          async let statuses = Self.run(race, at: addresses)
-          // Wait until the server that is about to be killed is handling one of the racing requests.
-          _ = try? await eventually("a request is under way", within: .seconds(1), every: .milliseconds(1)) {
-            try await FHIRCaller(address: addresses[round]).send("GET", "/metrics").text.contains("under_way 1\n")
-              ? nil : true
+          let answered = Collected<Int>()
+          async let statuses = Self.run(race, at: addresses, answered)
+          // Wait until the server that is about to be killed is handling one of the racing requests, or the race is over.
+          _ = try await eventually("a request is under way", every: .milliseconds(1)) {
+            let metrics = try await FHIRCaller(address: addresses[round]).send("GET", "/metrics").text
+            return metrics.contains("under_way 1\n") && answered.all.count < race.count ? nil : true
           }
           servers[round].process.destroy()
           try await lab.kill(leader)
@@ -185,13 +188,17 @@ extension ClusterScenarios {
     }
 
     /// Sends the requests concurrently. Each is retried at the next server until it gets a definite answer.
-    private static func run(_ race: [(path: String, values: JSONValue)], at addresses: [String]) async throws -> [Int] {
+    private static func run(
+      _ race: [(path: String, values: JSONValue)], at addresses: [String], _ answered: Collected<Int>
+    )
+      async throws -> [Int]
+    {
       try await withThrowingTaskGroup(of: Int.self) { group in
         for (place, request) in race.enumerated() {
           group.addTask {
             let id = Identifier.random()
             var tries = place
-            return try await eventually("an answer that stands", within: .seconds(90)) {
+            return try await eventually("an answer that stands") {
               tries += 1
               let answer = try? await FHIRCaller(address: addresses[tries % addresses.count]).call(
                 request.path, request.values, as: id)
@@ -199,7 +206,8 @@ extension ClusterScenarios {
             }
           }
         }
-        return try await group.reduce(into: []) { $0.append($1) }
+        for try await status in group { answered.add(status) }
+        return answered.all
       }
     }
   }

@@ -7,12 +7,14 @@ import QuartetTestSupport
 import Synchronization
 import Testing
 
+@testable import QuartetServerSupport
+
 extension ClusterScenarios {
-  @Suite("Signing in with OpenID Connect", .serialized, .timeLimit(.minutes(3)))
+  @Suite("Signing in with OpenID Connect", .serialized)
   struct SignIns {
     @Test("A session works at another server until its person, its issuer or its server is revoked")
     func endingSessions() async throws {
-      try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
+      try await LabCluster.with(LabCluster.Options(usesTLS: true).onThreeNodes) { lab in
         let provider = try LabProvider(in: lab.directory)
         try provider.install()
         try await lab.does("encounter", "open", "--service", "england/X26")
@@ -57,7 +59,7 @@ extension ClusterScenarios {
 
     @Test("Keys and settings change without a restart, and a bad download or file changes nothing")
     func changingFiles() async throws {
-      try await LabCluster.with(LabCluster.Options(usesTLS: true)) { lab in
+      try await LabCluster.with(LabCluster.Options(usesTLS: true).onThreeNodes) { lab in
         let (old, new) = (try LabProvider(in: lab.directory), try LabProvider(in: lab.directory))
         let published = Mutex(HTTPResponse(.ok))
         let web = HTTPServer(address: .loopback(port: 0)) { _, responder in responder.respond(published.withLock { $0 })

@@ -4,6 +4,7 @@ import QuartetClient
 import QuartetJSON
 import QuartetModel
 import QuartetSystem
+import QuartetTestSupport
 import QuartetTesting
 import QuartetWire
 import Synchronization
@@ -37,7 +38,7 @@ import Testing
     return task
   }
 
-  @Test("A followed list shows a new place that did not reach its task", .timeLimit(.minutes(1)))
+  @Test("A followed list shows a new place that did not reach its task", .hangLimit)
   func followedPlace() async throws {
     let (shift, screen) = (Shift(), Recorder())
     let call = try await shift.call()

@@ -65,7 +65,7 @@ import Testing
   @Test("openssl accepts what is made, computes the same hash, and its signing request is certified")
   func withOpenSSL() async throws {
     guard LocalFiles.exists("/usr/bin/openssl") else {
-      return try Missing("openssl", remedy: "apt-get install openssl").skip()
+      throw Missing("openssl", remedy: "apt-get install openssl")
     }
     try await cert("person j.jones --authority @/a")
     let verify = "verify -x509_strict -CAfile @/root.pem -untrusted @/a/authority.pem"
@@ -88,7 +88,7 @@ import Testing
     arguments: ["ec -pkeyopt group:P-256", "ed25519"])
   func existingAuthority(algorithm: String) async throws {
     guard LocalFiles.exists("/usr/bin/openssl") else {
-      return try Missing("openssl", remedy: "apt-get install openssl").skip()
+      throw Missing("openssl", remedy: "apt-get install openssl")
     }
     let (subject, identifier) = ("-subj /O=B", "-addext subjectKeyIdentifier=0102030405")
     #expect(

@@ -1,12 +1,13 @@
 import QuartetClient
 import QuartetEncounters
+import QuartetTestSupport
 import QuartetTesting
 import Testing
 
 @testable import QuartetCLI
 
 @Suite struct DevCallsTests {
-  @Test("Synthetic calls that fail say why", .timeLimit(.minutes(1)))
+  @Test("Synthetic calls that fail say why", .hangLimit)
   func failure() async {
     let keyspace = MemoryKeyspace("england")
     keyspace.intercept { _ in .refused }

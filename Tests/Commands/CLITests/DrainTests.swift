@@ -98,7 +98,7 @@ struct DrainTests {
     #expect(try await cluster("drain", node.name, "--supplier", node.supplier).exit == .usage)
     let drained = try await cluster("drain", node.name, "--json")
     #expect(drained.exit == .partly && drained.output.contains("allVotersDrained"), "\(drained)")
-    let isShown = try await Polling.wait(until: Clock.now() + .seconds(10), every: .milliseconds(20)) {
+    let isShown = try await Polling.wait(until: Clock.now() + .hangLimit, every: .milliseconds(20)) {
       try await cluster("status").output.contains("'quartet cluster drain \(node.name) --undo'")
     }
     #expect(isShown)

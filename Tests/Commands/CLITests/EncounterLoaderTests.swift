@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetClient
 import QuartetEncounters
 import QuartetJSON
+import QuartetTestSupport
 import QuartetTesting
 import Testing
 
@@ -10,7 +11,7 @@ import Testing
 @Suite struct EncounterLoaderTests {
   @Test(
     "Encounters that 'quartet dev' loads are of now; it goes on after a break, and after another version",
-    .timeLimit(.minutes(5)))
+    .hangLimit)
   func load() async throws {
     let quartet = try await Quartet.ephemeral()
     defer { quartet.stop() }

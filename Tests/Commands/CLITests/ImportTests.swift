@@ -383,7 +383,7 @@ private func generated(_ count: Int, seed: UInt64 = 5) -> (lines: [String], once
   }
 
   @Test(
-    "Files as suppliers send them: what is valid comes out with nothing lost, what is not is refused", .enabled(if: FHIRSamples.areHere),
+    "Files as suppliers send them: what is valid comes out with nothing lost, what is not is refused", .enabled(if: FHIRSamples.areHere, "there is no folder of FHIR samples"),
     arguments: FHIRSamples.names)
   func samples(name: String) async throws {
     let shelf = Shelf()

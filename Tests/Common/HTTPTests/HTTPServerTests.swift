@@ -37,7 +37,7 @@ private func get(_ path: String, _ more: String = "", version: String = "1.1") -
 
 /// Sends `text` over a new connection, and reads nothing.
 private func ask(_ address: Address, _ text: String) throws -> PlainSocket {
-  let deadline = Clock.now() + .seconds(20)
+  let deadline = Clock.now() + .hangLimit
   let socket = try PlainSocket(port: address.port, until: deadline)
   try socket.send(Array(text.utf8), until: deadline)
   return socket
@@ -232,7 +232,7 @@ private let close = "Connection: close\r\n"
       let socket = try ask(address, get("/a"))
       socket.endSending()
       var received: [UInt8] = []
-      while let bytes = try socket.receive(until: Clock.now() + .seconds(20)) { received += bytes }
+      while let bytes = try socket.receive(until: Clock.now() + .hangLimit) { received += bytes }
       let answer = String(decoding: received, as: UTF8.self)
       #expect(answer.hasPrefix("HTTP/1.1 200") && answer.hasSuffix("late"))
     }

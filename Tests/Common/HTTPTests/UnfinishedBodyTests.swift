@@ -9,7 +9,7 @@ struct UnfinishedBodyTests {
   /// An HTTP request whose body has not been sent completely.
   private struct Upload {
     let socket: PlainSocket
-    private let deadline: Moment = Clock.now() + .seconds(20)
+    private let deadline: Moment = Clock.now() + .hangLimit
 
     /// Sends the header. The server counts the body before it answers `100 Continue`.
     init(to address: Address, as caller: String?) throws {
@@ -87,7 +87,7 @@ struct UnfinishedBodyTests {
     var limits = HTTPLimits()
     limits.connectionsMax = 3
     try serving(limits) { address in
-      let deadline = Clock.now() + .seconds(20)
+      let deadline = Clock.now() + .hangLimit
       let upload = try Upload(to: address, as: "desk")
       try #require(try upload.status() == 100)
       let idle = try (0..<2).map { _ in try PlainSocket(port: address.port, until: deadline) }
@@ -105,7 +105,7 @@ struct UnfinishedBodyTests {
     var limits = HTTPLimits()
     limits.answerBytesMax = 100 << 20
     try serving(limits) { address in
-      let deadline = Clock.now() + .seconds(20)
+      let deadline = Clock.now() + .hangLimit
       var sockets: [PlainSocket] = []
       let statuses = try ["booking", "booking", "desk"].map { caller in
         let socket = try PlainSocket(port: address.port, until: deadline)

@@ -38,16 +38,10 @@ private struct Samples {
     }
   }
 
-  @Test("A bundle of 200 KB parses far within a request's time")
-  func speed() throws {
-    let largest = try #require(Samples().texts.max { $0.bytes.count < $1.bytes.count })
-    let clock = ContinuousClock()
-    var best = Duration.seconds(60)
-    for _ in 0..<5 {
-      best = min(best, try clock.measure { _ = try JSONValue(parsing: largest.bytes) })
-    }
-    print("JSON: parsing \(largest.name), \(largest.bytes.count) bytes, took \(best)")
-    // Unoptimised builds on a busy machine need tens of milliseconds; a quadratic parser would need seconds.
-    #expect(best < .seconds(2))
+  @Test("A bundle of 10 MB parses, which a quadratic parser would not finish", .hangLimit)
+  func large() throws {
+    let bytes = Samples.bundle(entries: 15_000)
+    #expect(bytes.count > 10_000_000)
+    #expect(try JSONValue(parsing: bytes)["entry"]?.array?.count == 15_000)
   }
 }

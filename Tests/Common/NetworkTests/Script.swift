@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetNetwork
+import QuartetTestSupport
 import Testing
 
 /// A handler made of closures that keeps count of what it was told, and gives up after a generous time.
@@ -19,7 +20,7 @@ final class Script: ReactorHandler {
   private(set) var problems: [AddressProblem] = []
   private(set) var turns = 0
   private(set) var timedOut = false
-  private let giveUp = Clock.now() + .seconds(30)
+  private let giveUp = Clock.now() + .hangLimit
 
   init() throws { reactor = try Reactor() }
 

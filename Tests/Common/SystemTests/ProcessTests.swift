@@ -41,7 +41,7 @@ import Testing
     let text = "127.0.0.1:\(port)"
     #expect(!TCPProbe.answers(text, within: .milliseconds(200)))
     #expect(listen(descriptor, 4) == 0)
-    #expect(TCPProbe.answers(text, within: .seconds(5)))
+    #expect(TCPProbe.answers(text, within: .hangLimit))
     #expect(TCPProbe.refusalToListen(text) == EADDRINUSE)
     #expect(TCPProbe.holder(of: text)?.pid == getpid())
   }

@@ -79,15 +79,14 @@ private struct Oracle {
     #expect(result.known > 300, "CHI numbers by the rule of 2026 are among them")
   }
 
-  @Test("We agree with another implementation on 100,000 fresh numbers", .enabled(if: getenv("QUARTET_LONG") != nil))
+  @Test("We agree with another implementation on 100,000 fresh numbers", .long("seeds"))
   func fresh() throws {
     let seed = UInt32.random(in: 0...UInt32.max)
     let pipe = try #require(popen("'\(Oracle.folder)/nhs-number-verdicts' 100000 \(seed) 2>&1", "r"))
     let text = String(decoding: try LocalFiles.contents(fileno(pipe), named: "a pipe", limit: 64 << 20), as: UTF8.self)
     let status = pclose(pipe)
     if status == 75 << 8 {
-      try Missing("the package nhs-number", remedy: "apt-get install python3-venv, and let pip reach an index").skip()
-      try Test.cancel("the package nhs-number cannot be had: \(text.split(separator: "\n").last ?? "no reason given")")
+      throw Missing("the package nhs-number", remedy: "apt-get install python3-venv, and let pip reach an index")
     }
     try #require(status == 0, "\(text.suffix(300))")
     let result = try Oracle.judge(text)

@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetClient
 import QuartetJSON
 import QuartetModel
+import QuartetTestSupport
 import QuartetTesting
 import QuartetWire
 import Testing
@@ -9,7 +10,7 @@ import Testing
 @testable import QuartetGateway
 @testable import QuartetHTTP
 
-@Suite("Watches over HTTP", .timeLimit(.minutes(1)))
+@Suite("Watches over HTTP", .hangLimit)
 struct EtcdWatchTests {
   private struct OneKeyspace: Stores {
     let keyspace: MemoryKeyspace

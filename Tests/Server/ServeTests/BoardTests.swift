@@ -9,6 +9,7 @@ import QuartetTesting
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("What the board is told of its calls")
 struct BoardTests {

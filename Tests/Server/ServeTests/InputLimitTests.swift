@@ -5,6 +5,7 @@ import QuartetTesting
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("Input beyond a limit is refused by name")
 struct InputLimitTests {

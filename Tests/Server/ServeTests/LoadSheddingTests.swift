@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetHTTP
 import QuartetNetwork
+import QuartetTestSupport
 import Testing
 
 @testable import QuartetServe
@@ -25,7 +26,7 @@ struct LoadSheddingTests {
     (0..<count).flatMap { _ in queue.add(lane, to: lane, at: now).shed }
   }
 
-  @Test("A read that waits behind hanging ones is shed although no other comes or ends", .timeLimit(.minutes(5)))
+  @Test("A read that waits behind hanging ones is shed although no other comes or ends", .hangLimit)
   func overdueRead() async {
     let scheduler = ReadScheduler()
     let lane = ReadQueueID(caller: nil, pool: ReadQueueID.ConcurrencyPool(isUrgent: false, nation: .wales))

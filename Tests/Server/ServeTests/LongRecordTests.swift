@@ -9,6 +9,7 @@ import Synchronization
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("Pages of a long record")
 struct LongRecordTests {

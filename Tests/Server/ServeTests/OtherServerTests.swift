@@ -5,6 +5,7 @@ import QuartetTesting
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("The other servers of a board")
 struct OtherServerTests {

@@ -11,6 +11,7 @@ import Testing
 
 @testable import QuartetEncounters
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("Who has looked, and break-glass")
 struct OversightTests {

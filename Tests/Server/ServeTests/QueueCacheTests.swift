@@ -9,6 +9,7 @@ import Testing
 
 @testable import QuartetEncounters
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("Polled queues")
 struct QueueCacheTests {

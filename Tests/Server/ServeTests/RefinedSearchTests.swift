@@ -8,6 +8,7 @@ import QuartetTesting
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("Narrowed searches and batches")
 struct RefinedSearchTests {

@@ -9,6 +9,7 @@ import Synchronization
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("Writes with a sender's own ids and identifiers")
 struct SenderTests {

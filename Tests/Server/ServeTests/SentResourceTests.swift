@@ -10,6 +10,7 @@ import QuartetTesting
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("Resources as other systems send them")
 struct SentResourceTests {

@@ -6,12 +6,14 @@ import QuartetIdentifiers
 import QuartetJSON
 import QuartetModel
 import QuartetRights
+import QuartetTestSupport
 import QuartetTesting
 import QuartetWire
 import Synchronization
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 /// A keyspace whose reads can be delayed. Unless it is partitioned (`isAway`), they complete once a stale read is also
 /// requested.
@@ -52,7 +54,7 @@ private final class LateKeyspace: KeyValueStore {
   }
 }
 
-@Suite("The FHIR server while Wales answers late or is away", .timeLimit(.minutes(1)))
+@Suite("The FHIR server while Wales answers late or is away", .hangLimit)
 struct ServeAbsenceTests {
   private let keyspaces = Dictionary(uniqueKeysWithValues: Nation.allCases.map { ($0, MemoryKeyspace("\($0)")) })
   private let search = "identifier=9434765919"

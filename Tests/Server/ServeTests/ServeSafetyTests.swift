@@ -5,6 +5,7 @@ import QuartetTesting
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("What FHIR tells of a patient")
 struct ServeSafetyTests {

@@ -10,6 +10,7 @@ import Testing
 
 @testable import QuartetGateway
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 /// In-memory keyspaces for the four nations, of which one can be made unreachable.
 private struct Nations {

@@ -8,6 +8,7 @@ import QuartetTesting
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 /// Runs operations and searches, and records their names so that the test can check its coverage.
 private final class TableWalk {
@@ -273,112 +274,110 @@ private final class TableWalk {
   }
 }
 
-extension ClusterScenarios {
-  @Suite("The tables of the FHIR server", .serialized, .timeLimit(.minutes(3)))
-  struct ServeTables {
-    @Test("Every operation runs once though it is sent twice, and every search that is claimed finds its resources")
-    func everyRow() async throws {
-      try await FHIRCaller.withServer { caller, store in
-        let tour = TableWalk(caller)
-        let patient = try await tour.patients()
-        let call = try await tour.call(of: patient)
-        try await tour.dispatch(for: call)
-        try await tour.callbacks(for: call)
-        try await tour.bookings(for: call)
-        try await tour.prescriptions(for: call)
-        try await tour.ends(of: call)
-        try await tour.accessLog()
-        try await tour.typesInRecord(in: EncounterStore(store.client))
-        var (searches, operations) = (Set<String>(), Set<String>())
-        for resource in try #require(try await caller.get("metadata")["rest"]?[0]?["resource"]?.array) {
-          let type = try #require(resource["type"]?.string)
-          searches.formUnion(
-            (resource["searchParam"]?.array ?? []).compactMap { $0["name"]?.string }.filter { $0 != "_id" }.map {
-              "\(type) \($0)"
-            })
-          operations.formUnion((resource["operation"]?.array ?? []).compactMap { $0["name"]?.string })
-          let claimed = (resource["interaction"]?.array ?? []).compactMap { $0["code"]?.string }
-          for (code, method, path) in [
-            ("create", "POST", type), ("update", "PUT", "\(type)/x"), ("delete", "DELETE", "\(type)/x"),
-          ] {
-            #expect(try await (caller.send(method, path).status != 405) == claimed.contains(code), "\(code) \(type)")
-          }
+@Suite("The tables of the FHIR server", .serialized, .hangLimit)
+struct ServeTables {
+  @Test("Every operation runs once though it is sent twice, and every search that is claimed finds its resources")
+  func everyRow() async throws {
+    try await FHIRCaller.withServer { caller, store in
+      let tour = TableWalk(caller)
+      let patient = try await tour.patients()
+      let call = try await tour.call(of: patient)
+      try await tour.dispatch(for: call)
+      try await tour.callbacks(for: call)
+      try await tour.bookings(for: call)
+      try await tour.prescriptions(for: call)
+      try await tour.ends(of: call)
+      try await tour.accessLog()
+      try await tour.typesInRecord(in: EncounterStore(store.client))
+      var (searches, operations) = (Set<String>(), Set<String>())
+      for resource in try #require(try await caller.get("metadata")["rest"]?[0]?["resource"]?.array) {
+        let type = try #require(resource["type"]?.string)
+        searches.formUnion(
+          (resource["searchParam"]?.array ?? []).compactMap { $0["name"]?.string }.filter { $0 != "_id" }.map {
+            "\(type) \($0)"
+          })
+        operations.formUnion((resource["operation"]?.array ?? []).compactMap { $0["name"]?.string })
+        let claimed = (resource["interaction"]?.array ?? []).compactMap { $0["code"]?.string }
+        for (code, method, path) in [
+          ("create", "POST", type), ("update", "PUT", "\(type)/x"), ("delete", "DELETE", "\(type)/x"),
+        ] {
+          #expect(try await (caller.send(method, path).status != 405) == claimed.contains(code), "\(code) \(type)")
         }
-        let filters = CapabilityStatementBuilder.types.flatMap { type in
-          SearchRefinement.Filter.all(of: type).map { "\(type) \($0.name)" }
-        }
-        // OversightTests covers the search `AuditEvent purpose`, because break-glass access needs the confidentiality
-        // guard. ChangedCallTests covers `Encounter _cursor`, which needs several calls.
-        #expect(searches == tour.searches.union(filters + ["AuditEvent purpose", "Encounter _cursor"]))
-        #expect(operations == tour.operations.union(["everything", "match", "safetySummary"]))
-        for name in tour.operations {
-          #expect(try await caller.get("OperationDefinition/\(name)")["code"]?.string == name)
-        }
-        let record = try await caller.find("\(patient)/$everything?_count=200")
-        #expect(Set(try await caller.find("\(call)/$everything?_count=200")).isSubset(of: record))
-        // The only dispense was voided, and a search hides what was entered in error.
-        for name in record {
-          let expected = name.hasPrefix("MedicationDispense/") ? [] : [name]
-          #expect(try await caller.find(name.replacing("/", with: "?_id=")) == expected, "\(name)")
-        }
+      }
+      let filters = CapabilityStatementBuilder.types.flatMap { type in
+        SearchRefinement.Filter.all(of: type).map { "\(type) \($0.name)" }
+      }
+      // OversightTests covers the search `AuditEvent purpose`, because break-glass access needs the confidentiality
+      // guard. ChangedCallTests covers `Encounter _cursor`, which needs several calls.
+      #expect(searches == tour.searches.union(filters + ["AuditEvent purpose", "Encounter _cursor"]))
+      #expect(operations == tour.operations.union(["everything", "match", "safetySummary"]))
+      for name in tour.operations {
+        #expect(try await caller.get("OperationDefinition/\(name)")["code"]?.string == name)
+      }
+      let record = try await caller.find("\(patient)/$everything?_count=200")
+      #expect(Set(try await caller.find("\(call)/$everything?_count=200")).isSubset(of: record))
+      // The only dispense was voided, and a search hides what was entered in error.
+      for name in record {
+        let expected = name.hasPrefix("MedicationDispense/") ? [] : [name]
+        #expect(try await caller.find(name.replacing("/", with: "?_id=")) == expected, "\(name)")
       }
     }
+  }
 
-    @Test("Every operation is the work of a desk whose built-in role is enough for it, and answers in full")
-    func everyRole() async throws {
-      let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
-      let store = EncounterStore { keyspaces[Int($0.rawValue) - 1] }
-      let agent = Agent(user: "u", role: "", organisation: "", software: "s")
-      try await store.perform(
-        StoreResources(at: .england, [["resourceType": "Practitioner", "id": "crew"]]),
-        as: Request(by: agent, at: try #require(Instant("2026-01-10T09:30:00Z"))))
-      func desk(_ role: String) throws -> TableWalk {
-        TableWalk(try .with(role: role, on: store.erased), on: keyspaces)
-      }
-      let (calls, dispatch) = (try desk("call-handling"), try desk("dispatch"))
-      let (booking, prescribing) = (try desk("booking"), try desk("prescribing"))
-
-      let patient = try await calls.patients()
-      let call = try await calls.call(of: patient)
-      try await dispatch.dispatch(for: call)
-      try await calls.callbacks(for: call)
-      try await booking.bookings(for: call)
-      try await prescribing.prescriptions(for: call)
-      try await calls.ends(of: call)
-      let done = [calls, dispatch, booking, prescribing].flatMap(\.operations)
-      #expect(Set(done) == Set(FHIROperation.all.map(\.name)))
-
-      let opening = Sample.opening().with("newPatient", nil).with("patient", .string(patient))
-      var incident: [String] = []
-      for _ in 0..<3 {
-        incident.append(try await calls.run("Encounter/$openEncounter", opening).reference("encounter"))
-      }
-      try await dispatch.atTheScene(of: patient, calls: incident)
-      let refusal = try await booking.caller.send("POST", "Observation", Sample.observation(of: patient))
-      #expect(refusal.status == 403 && refusal.text.contains("allows it is call-handling or dispatch"))
+  @Test("Every operation is the work of a desk whose built-in role is enough for it, and answers in full")
+  func everyRole() async throws {
+    let keyspaces = Nation.allCases.map { MemoryKeyspace("\($0)") }
+    let store = EncounterStore { keyspaces[Int($0.rawValue) - 1] }
+    let agent = Agent(user: "u", role: "", organisation: "", software: "s")
+    try await store.perform(
+      StoreResources(at: .england, [["resourceType": "Practitioner", "id": "crew"]]),
+      as: Request(by: agent, at: try #require(Instant("2026-01-10T09:30:00Z"))))
+    func desk(_ role: String) throws -> TableWalk {
+      TableWalk(try .with(role: role, on: store.erased), on: keyspaces)
     }
+    let (calls, dispatch) = (try desk("call-handling"), try desk("dispatch"))
+    let (booking, prescribing) = (try desk("booking"), try desk("prescribing"))
 
-    @Test("Each operation of the library has a row")
-    func noneIsForgotten() throws {
-      let out = try LabFiles.temporaryDirectory()
-      defer { try? LabFiles.remove(out) }
-      try LabFiles.run(
-        "sh", "-c", "grep -rh '  public static let name' '\(Lab.package)/Sources/Health/Encounters' > \(out)/names")
-      let names = Set(
-        LabFiles.text(of: "\(out)/names").split(separator: "\n").map { String($0.split(separator: "\"")[1]) })
-      // The server must offer every operation except the import, whose validation is too lax for it.
-      #expect(names.count > 40 && names.subtracting(FHIROperation.all.map(\.name)) == [StoreResources.name])
+    let patient = try await calls.patients()
+    let call = try await calls.call(of: patient)
+    try await dispatch.dispatch(for: call)
+    try await calls.callbacks(for: call)
+    try await booking.bookings(for: call)
+    try await prescribing.prescriptions(for: call)
+    try await calls.ends(of: call)
+    let done = [calls, dispatch, booking, prescribing].flatMap(\.operations)
+    #expect(Set(done) == Set(FHIROperation.all.map(\.name)))
+
+    let opening = Sample.opening().with("newPatient", nil).with("patient", .string(patient))
+    var incident: [String] = []
+    for _ in 0..<3 {
+      incident.append(try await calls.run("Encounter/$openEncounter", opening).reference("encounter"))
     }
+    try await dispatch.atTheScene(of: patient, calls: incident)
+    let refusal = try await booking.caller.send("POST", "Observation", Sample.observation(of: patient))
+    #expect(refusal.status == 403 && refusal.text.contains("allows it is call-handling or dispatch"))
+  }
 
-    @Test("The page of the server names every operation and search")
-    func page() {
-      let page = LabFiles.text(of: Lab.package + "/Sources/Server/Serve/README.md")
-      let privacy = LabFiles.text(of: Lab.package + "/cluster/PRIVACY.md")
-      for operation in FHIROperation.all { #expect(page.contains("`\(operation.name)`"), "\(operation.name)") }
-      for search in CapabilityStatementBuilder.types.flatMap(SearchDefinition.all) {
-        let text = search.type == AuditEventEndpoint.type ? page + privacy : page
-        for parameter in search.parameters { #expect(text.contains("\(parameter.name)="), "\(parameter.name)") }
-      }
+  @Test("Each operation of the library has a row")
+  func noneIsForgotten() throws {
+    let out = try LabFiles.temporaryDirectory()
+    defer { try? LabFiles.remove(out) }
+    try LabFiles.run(
+      "sh", "-c", "grep -rh '  public static let name' '\(Lab.package)/Sources/Health/Encounters' > \(out)/names")
+    let names = Set(
+      LabFiles.text(of: "\(out)/names").split(separator: "\n").map { String($0.split(separator: "\"")[1]) })
+    // The server must offer every operation except the import, whose validation is too lax for it.
+    #expect(names.count > 40 && names.subtracting(FHIROperation.all.map(\.name)) == [StoreResources.name])
+  }
+
+  @Test("The page of the server names every operation and search")
+  func page() {
+    let page = LabFiles.text(of: Lab.package + "/Sources/Server/Serve/README.md")
+    let privacy = LabFiles.text(of: Lab.package + "/cluster/PRIVACY.md")
+    for operation in FHIROperation.all { #expect(page.contains("`\(operation.name)`"), "\(operation.name)") }
+    for search in CapabilityStatementBuilder.types.flatMap(SearchDefinition.all) {
+      let text = search.type == AuditEventEndpoint.type ? page + privacy : page
+      for parameter in search.parameters { #expect(text.contains("\(parameter.name)="), "\(parameter.name)") }
     }
   }
 }

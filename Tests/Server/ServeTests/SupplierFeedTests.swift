@@ -6,6 +6,7 @@ import QuartetTesting
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("A supplier's references, corrections and searches")
 struct SupplierFeedTests {

@@ -7,6 +7,8 @@ import QuartetTestSupport
 import QuartetTesting
 import Testing
 
+@testable import QuartetServerSupport
+
 @Suite("A supplier's imported history and its live writes are the same resources")
 struct SupplierHistoryTests {
   private let lab: SupplierLab

@@ -8,6 +8,7 @@ import QuartetTesting
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 /// A cluster in memory, with two suppliers' systems that use the same ids.
 struct SupplierLab {

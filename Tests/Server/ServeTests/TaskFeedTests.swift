@@ -10,6 +10,7 @@ import QuartetTesting
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("Following a queue, and searching beside a silent nation")
 struct TaskFeedTests {

@@ -10,6 +10,7 @@ import QuartetTesting
 import Testing
 
 @testable import QuartetServe
+@testable import QuartetServerSupport
 
 @Suite("Requests as clients, proxies and people write them")
 struct WrittenRequestTests {

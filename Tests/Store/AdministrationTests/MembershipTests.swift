@@ -129,7 +129,7 @@ struct MembershipTests {
     Place.all[first...].contains { $0.now == .voter && $0.loss == .none }
   }
 
-  @Test("Seven nodes: all voters, learners and replaced stores", .enabled(if: LongRun.isOn), arguments: firsts)
+  @Test("Seven nodes: all voters, learners and replaced stores", .long("members"), arguments: firsts)
   func everything(first: Int) {
     #expect(followAll { Shape.forEach(7, of: Place.all, first: first, $0) } > 1_000)
   }

@@ -2,10 +2,11 @@ import QuartetBase
 import QuartetClient
 import QuartetEncounters
 import QuartetModel
+import QuartetTestSupport
 import QuartetTesting
 import Testing
 
-@Suite("A live queue", .timeLimit(.minutes(1)))
+@Suite("A live queue", .hangLimit)
 struct QueueFeedTests {
   private let ward = Ward()
 

@@ -4,6 +4,7 @@ import QuartetEncounters
 import QuartetIdentifiers
 import QuartetJSON
 import QuartetModel
+import QuartetTestSupport
 import QuartetTesting
 import QuartetWire
 import Synchronization
@@ -53,7 +54,7 @@ private final class Leaderless: KeyValueStore {
   }
 }
 
-@Suite("A desk in Northern Ireland while the other nations are away", .timeLimit(.minutes(1)))
+@Suite("A desk in Northern Ireland while the other nations are away", .hangLimit)
 struct AbsenceTests {
   private let ward = Ward()
   private let belfast = service(.northernIreland, "ZT001")

@@ -2,12 +2,13 @@ import QuartetBase
 import QuartetClient
 import QuartetEncounters
 import QuartetModel
+import QuartetTestSupport
 import QuartetTesting
 import QuartetWire
 import Synchronization
 import Testing
 
-@Suite("A desk that has met its share", .timeLimit(.minutes(1)))
+@Suite("A desk that has met its share", .hangLimit)
 struct OverShareTests {
   /// A keyspace that fails writes and watches while `code` is set.
   private final class Refusing: ChangeSource {

@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetJSON
 import QuartetModel
+import QuartetTestSupport
 import QuartetTesting
 import QuartetWire
 import Synchronization
@@ -214,7 +215,7 @@ struct AllergyTests {
         == "AllergyIntolerance.code")
   }
 
-  @Test("The reads for allergies go out to all nations together, and beside the decision's", .timeLimit(.minutes(1)))
+  @Test("The reads for allergies go out to all nations together, and beside the decision's", .hangLimit)
   func together() async throws {
     let patient = try await ward.register(.wales, "9434765919")
     let call = try await ward.call(of: patient)

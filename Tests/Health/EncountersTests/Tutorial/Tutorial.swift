@@ -3,6 +3,7 @@ import QuartetEncounters
 import QuartetIdentifiers
 import QuartetJSON
 import QuartetClient
+import QuartetTestSupport
 import QuartetTesting
 import Testing
 
@@ -170,7 +171,7 @@ struct Tutorial {
 
   // MARK: All four together
 
-  @Test("The four services work together on a real node", .timeLimit(.minutes(2)))
+  @Test("The four services work together on a real node", .hangLimit)
   func together() async throws {
     let node = try await Quartet.ephemeral()
     defer { node.stop() }

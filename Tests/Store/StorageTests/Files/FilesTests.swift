@@ -105,7 +105,7 @@ import Testing
   @Test func `a disk that is full says so in the store's words`() throws {
     let files = PosixFiles()
     guard try files.exists("/dev/full") else {
-      return try Missing("/dev/full", remedy: "mknod -m 666 /dev/full c 1 7").skip()
+      throw Missing("/dev/full", remedy: "mknod -m 666 /dev/full c 1 7")
     }
     let file = try files.open("/dev/full", .readWrite)
     #expect(throws: StorageError.full(what: "write")) { try file.write([1], at: 0) }

@@ -129,7 +129,7 @@ import Testing
   @Test(arguments: [DiskKind.posix, .powerLoss])
   func `an administrator's shell is told that a running store is locked`(_ kind: DiskKind) throws {
     guard shell("sqlite3 -version").status == 0 else {
-      return try Missing("the shell sqlite3", remedy: "apt-get install sqlite3").skip()
+      throw Missing("the shell sqlite3", remedy: "apt-get install sqlite3")
     }
     let directory = try TemporaryDirectory()
     let vfs = try VFS.register(name: uniqueName("outsider"), files: kind.make())
@@ -149,7 +149,7 @@ import Testing
 
   @Test func `a store does not open what an administrator's shell has open, and names it`() async throws {
     guard shell("sqlite3 -version").status == 0 else {
-      return try Missing("the shell sqlite3", remedy: "apt-get install sqlite3").skip()
+      throw Missing("the shell sqlite3", remedy: "apt-get install sqlite3")
     }
     let directory = try TemporaryDirectory()
     let path = directory.path + "/a.db"
