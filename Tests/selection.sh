@@ -30,7 +30,7 @@ slow_tests=(
   'RestoreTests\.RepositoryTests/(damage|interrupted)\('
   'SimulatorTests\.DeterminismTests/repeats\('
   'SimulatorTests\.DiskTests/smoke'
-  'SimulatorTests\.SmokeTests/'
+  'SimulatorTests\.(FailoverTime|Smoke)Tests/'
   'StorageTests\.LogDamageTests/frames'
   'StorageTests\.StatePowerLossTests/'
   'SyntheticTests\.PublishedCodeTests/delay'

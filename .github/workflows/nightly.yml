@@ -9,30 +9,30 @@ permissions:
   contents: read
 
 jobs:
+  parts:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      # CI does not use the quick build, so 'plain' does.
+      - id: list
+        run: |
+          part() { echo "$1"; }
+          # shellcheck source=/dev/null
+          echo "names=$({ echo plain; . Tests/long-parts.sh; } | jq -Rcn '[inputs]')" >> "$GITHUB_OUTPUT"
+
   long:
+    needs: parts
     runs-on: ubuntu-latest
     timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
-        # These are the parts that 'Tests/run --help' lists. CI does not use the quick build, so 'plain' does.
-        part:
-          - plain
-          - mistakes
-          - seeds
-          - members
-          - specification
-          - damage
-          - power
-          - clusters
-          - machines
-          - clients
-          - alerts
-          - rehearsal
-          - repository
-          - year
-          - object-lock
-          - upgrade
+        part: ${{ fromJSON(needs.parts.outputs.names) }}
     container:
       image: swift:6.3-bookworm
       # Scenarios mount small disks and make network namespaces. --init reaps the nodes whose parent a scenario kills.
@@ -40,11 +40,17 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The part 'upgrade' builds the last release from its commit.
+          # The parts 'upgrade' and 'systemd' build releases from their commits.
           fetch-depth: 0
           persist-credentials: false
       - name: Let git read a checkout that another user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # Each part installs its own tools. Debian lacks oauth2-proxy and SeaweedFS, so those come through micromamba.
+      - run: apt-get update && apt-get install -y bzip2 curl
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: Tests/run ${{ matrix.part != 'plain' && format('--long {0}', matrix.part) || '' }}
 
   oldest-swift:

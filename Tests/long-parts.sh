@@ -1,0 +1,40 @@
+# shellcheck shell=bash
+# The parts of 'Tests/run --long', each with its name, description and command. Tests/run and the nightly workflow define
+# 'part' and source this file.
+
+part mistakes 'every known mistake, planted in a copy of the sources, is found by the simulator' \
+  stage mistakes Tests/Mistakes/run
+part seeds 'thousands of simulated clusters and services' \
+  run_seeds 'SmokeTests|DiskTests|SeedTests|OracleTests|WalkTests|FamilyTests|NightShiftTests|ProviderTokenTests|FailoverTimeTests'
+part members 'the steps from every configuration of seven nodes to every other' \
+  run_matching MembershipTests
+part specification 'the models of eras and the rejoin protocol, with larger bounds' \
+  stage specification Tests/Specification/run --long
+part damage 'every byte of a log corrupted in turn, many losses of power on simulated disks' \
+  run_matching '^StorageTests\.'
+part power 'losses of power under real processes, again and again' \
+  run_matching PowerLoss
+part clusters 'real clusters: chaos, stale reads, catching up, races' \
+  run_matching ClusterTests --skip 'SevenMachines|FromRelease'
+part machines 'seven machines: every node replaced, every supplier and nation partitioned' \
+  run_matching SevenMachines
+part clients 'stock Python clients of etcd and FHIR, Patroni, and the board in Chromium' \
+  run_harness Clients
+part alerts "the alert rules, with Prometheus's promtool" \
+  stage alerts Tests/Alerts/run
+part monitoring "the dashboard's queries and the alerts of an outage, in a real Prometheus" \
+  run_harness Monitoring
+part rehearsal 'cluster/rehearse, also with a lost and a doubled operation planted' \
+  run_harness Rehearsal
+part repository "the files that a restore's plan opens in 35 days of generated backups" \
+  run_matching LargeRepositoryTests
+part archive 'the files and memory that a nightly run needs with ten years of generated files' \
+  run_matching LargeArchiveTests
+part year "the manual's set-up, timers and calendar, with the clock stepped through 400 days" \
+  run_harness Year
+part systemd 'the manual on hosts with real systemd and ssh, an upgrade from the last release and a rollback' \
+  run_systemd
+part object-lock 'backups on a local S3 server with object lock, after an attack' \
+  run_harness ObjectLock
+part upgrade 'from each release back to 0.2.0, node by node and onto machines' \
+  run_upgrades
