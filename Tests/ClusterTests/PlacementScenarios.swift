@@ -134,15 +134,19 @@ extension ClusterScenarios {
     func voterDown() async throws {
       try await placed { lab, _ in
         try await lab.untilCaughtUp()
-        let log = "\(lab.directory)/drill.log"
-        let drill = try LabProcess(
-          [try #require(Lab.binary), "cluster", "drill", "nation", Self.ruled, "--for", "20s"], output: log,
-          errors: log, environment: ["QUARTET_CLUSTER": lab.clusterFile])
-        defer { drill.destroy() }
+        let file = try ClusterFile(parsing: LabFiles.bytes(of: lab.clusterFile))
+        let (lines, said) = AsyncStream<String>.makeStream()
+        let run = Task { [client = lab.client] in
+          defer { said.finish() }
+          do {
+            let drill = try await FailureDrill(nation: .northernIreland, client, file)
+            // A drill of this length returns only if it ends early.
+            _ = try await drill.run(for: .seconds(86_400)) { said.yield($0) }
+          } catch { said.yield("\(error)") }
+        }
+        defer { run.cancel() }
         func untilDrill(says text: String) async throws {
-          _ = try await eventually("the drill says '\(text)'") {
-            LabFiles.text(of: log).contains(text) ? true : nil
-          }
+          try #require(await lines.contains { $0.contains(text) }, "the drill did not say '\(text)'")
         }
         try await untilDrill(says: "despite the partition")
         try await lab.kill(home[1])
