@@ -115,7 +115,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     tests("RightsTests", ["Rights", "Wire", "Model", "Base"]),
     tests("AdministrationTests", ["Administration", "Rights", "JSON", "Topology", "Raft", "Model", "Wire", "Base", "TestSupport"]),
     tests("SQLiteTests", ["SQLite", "CQuartetSQLite", "Rig", "Storage", "Base", "TestSupport"]),
-    tests("ReplicaTests", ["Replica", "Administration", "Rights", "Topology", "Raft", "Model", "Wire", "Rig", "Storage", "Base"]),
+    tests("ReplicaTests", ["Replica", "Administration", "Rights", "Topology", "Raft", "Model", "Wire", "Rig", "Storage", "Base", "TestSupport"]),
     tests(
       "StorageTests", ["Rig", "Storage", "Replica", "SQLite", "CQuartetSQLite", "Raft", "Model", "Wire", "Base", "TestSupport", "System"]),
     tests(
@@ -176,7 +176,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       [
         "Base", "Model", "Wire", "JSON", "HTTP", "Network", "Rights", "Administration", "QuartetClient", "Identifiers", "FHIR",
         "Encounters", "Import", "CQuartetBoard", "Logging", "Topology",
-      ], optimisedOnlyIfFull, exclude: ["README.md", "board.png", "Board/README.md", "Board/Page", "Example"]),
+      ], optimisedOnlyIfFull, exclude: ["README.md", "SUPPLIER.md", "board.png", "Board/README.md", "Board/Page", "Example"]),
     tests("GatewayTests", ["Gateway", "Rights", "QuartetClient", "QuartetTesting", "HTTP", "Network", "JSON", "Wire", "Model", "Base", "TestSupport", "System"]),
     tests(
       "ServeTests",
@@ -192,7 +192,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       ], exclude: ["tokens.json", "tokens.py"]),
     tests(
       "NodeTests",
-      ["Node", "QuartetTesting", "Logging", "JSON", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base"]),
+      ["Node", "QuartetTesting", "Logging", "JSON", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base", "TestSupport"]),
   ],
   "Commands": [
     library(

@@ -174,6 +174,16 @@ groups:
             had its state of {{ $labels.keyspace }} rebuilt from the leader.
           runbook: RECOVERY.md#a-replica-is-out-of-service
 
+      - alert: QuartetDataFilesAreMissing
+        expr: quartet_data_files_missing > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            Data files of {{ or $labels.node $labels.instance }}{{ with $labels.supplier }} (supplier {{ . }}){{ end }}
+            are deleted or replaced. Do not restart it.
+          runbook: RECOVERY.md#data-files-are-missing
+
       - alert: QuartetDiskIsLow
         expr: quartet_disk_low == 1
         for: 1m

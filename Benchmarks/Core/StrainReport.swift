@@ -16,8 +16,9 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
   case archive
   case archiveGrowth = "archive-growth"
   case reconnect
+  case costlyRequests = "costly-requests"
 
-  var hasWindows: Bool { self != .archiveGrowth && self != .reconnect }
+  var hasWindows: Bool { ![.archiveGrowth, .reconnect, .costlyRequests].contains(self) }
 
   var summary: String {
     switch self {
@@ -35,6 +36,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .archive: "Four services take calls while --keys old calls are archived."
     case .archiveGrowth: "Archive --keys calls in each round, and measure the state file's growth."
     case .reconnect: "800 TLS clients, or --connections, start together and write 200 times a second."
+    case .costlyRequests: "Over --keys keys, one caller repeats the costliest request of each kind."
     }
   }
 
@@ -44,7 +46,9 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .missingNode, .stalledClients, .watchers, .recordedReads: 0.9
     case .overload: 0.8
     case .largeStore: 0.8
-    case .compaction, .backup, .oldQueue, .stolenKey, .upkeep, .archive, .archiveGrowth, .reconnect: nil
+    case .compaction, .backup, .oldQueue, .stolenKey, .upkeep, .archive, .archiveGrowth, .reconnect,
+      .costlyRequests:
+      nil
     }
   }
 
@@ -53,7 +57,9 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .missingNode, .stolenKey, .archive: 2
     case .compaction: 3
     case .backup: 1.5
-    case .stalledClients, .overload, .largeStore, .oldQueue, .watchers, .recordedReads, .upkeep, .archiveGrowth, .reconnect: nil
+    case .stalledClients, .overload, .largeStore, .oldQueue, .watchers, .recordedReads, .upkeep, .archiveGrowth, .reconnect,
+      .costlyRequests:
+      nil
     }
   }
 
@@ -73,6 +79,7 @@ public enum Strain: String, Hashable, Sendable, CaseIterable {
     case .recordedReads: "each read recorded"
     case .archive, .archiveGrowth: "while archiving"
     case .reconnect: "while clients connect"
+    case .costlyRequests: "beside costly requests"
     }
   }
 }

@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetBenchmarking
 import QuartetClient
+import QuartetWire
 
 extension QuartetCluster {
   /// The maximum number of clients that connect at the same time.
@@ -34,6 +35,9 @@ extension QuartetCluster {
 }
 
 extension QuartetClient {
+  /// It grows with each election in any keyspace.
+  func sumOfTerms() async throws -> UInt64 { try await cluster().keyspaces.reduce(0) { $0 + $1.term } }
+
   /// Returns the addresses at which no node answers in time.
   func unreachable(among addresses: [String], within timeout: Interval) async -> Set<String> {
     await withTaskGroup(of: String?.self) { group in

@@ -58,7 +58,7 @@ struct ReconnectStorm {
     // Load all TLS files in advance. Loading is slow enough to stagger the clients, which must start together.
     let credentials: [TLSCredentials?] = try (0..<count).map { _ in try cluster.tls.map { try TLSCredentials($0) } }
     try await cluster.waitUntilSettled(earlier, keyspaces: QuartetCluster.keyspaces)
-    let termsBefore: UInt64 = try await sumOfTerms(earlier)
+    let termsBefore: UInt64 = try await earlier.sumOfTerms()
     let earlierWriter = Task { await Self.write(earlier, every: .milliseconds(100), timeout: .seconds(10)) }
     defer { earlierWriter.cancel() }
 
@@ -80,7 +80,7 @@ struct ReconnectStorm {
       client.close()
     }
     let undisturbed: WriteResults = await earlierWriter.value
-    let elections: UInt64 = max(try await sumOfTerms(earlier), termsBefore) - termsBefore
+    let elections: UInt64 = max(try await earlier.sumOfTerms(), termsBefore) - termsBefore
     let waits: [Double] = writes.map { (min($0.firstAnswer, end) - start).seconds }.sorted()
 
     var report = StrainReport(options: options, strain: .reconnect)
@@ -131,10 +131,6 @@ struct ReconnectStorm {
       }
       return await group.reduce(0) { $0 + ($1 ? 0 : 1) }
     }
-  }
-
-  private func sumOfTerms(_ client: QuartetClient) async throws -> UInt64 {
-    try await client.cluster().keyspaces.reduce(0) { $0 + $1.term }
   }
 
   /// Writes until the task is cancelled.

@@ -25,6 +25,7 @@ struct StrainRun {
     guard let strain = Strain(rawValue: options.words[0]) else { preconditionFailure("the parser checks the scenario") }
     if [.archive, .archiveGrowth].contains(strain) { return try await ArchiveStrain.measure(strain, options) }
     if strain == .reconnect { return try await ReconnectStorm.measure(options) }
+    if strain == .costlyRequests { return try await CostlyRequestStrain.measure(options) }
     let root = try Run.dataRoot(options)
     let cluster = try await QuartetCluster.start(
       nodes: options.nodes, usesTLS: strain == .stolenKey, writesBackups: [.backup, .upkeep].contains(strain),
@@ -62,7 +63,7 @@ struct StrainRun {
       case .backup:
         try await onItsOwnThread { [cluster] in try cluster.setBackups(running: true) }
         report.strained.append(try await window(name))
-      case .largeStore, .oldQueue, .stolenKey, .recordedReads, .upkeep, .archive, .archiveGrowth, .reconnect:
+      case .largeStore, .oldQueue, .stolenKey, .recordedReads, .upkeep, .archive, .archiveGrowth, .reconnect, .costlyRequests:
         preconditionFailure("this scenario must be measured by its own function")
       }
     }

@@ -64,6 +64,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuartetClientPortsAreBlocked"}', value: 1}
 
+  - name: missing data files alert at once, and until they are back
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x9}
+      - {series: 'quartet_data_files_missing{job="q", instance="a"}', values: 0 0 12 12 0x5}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m}
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="QuartetDataFilesAreMissing", instance="a"}', value: 1}
+      - {expr: *firing, eval_time: 4m}
+
   - name: a node that is down alerts once, and a restart does not
     interval: 1m
     input_series:

@@ -93,7 +93,7 @@ extension ClusterScenarios {
 
       // From here on every write needs england and the moved node. SIGHUP must not stop either.
       nodes[0].signal(SIGHUP)
-      try await hosts.until("england.log", has: "ignoring SIGHUP")
+      try await hosts.until("england.log", has: "the log level is now")
       nodes[1].signal(SIGTERM)
       #expect(try await nodes[1].end() == 0)
       try await untilMoreWrites(hosts)

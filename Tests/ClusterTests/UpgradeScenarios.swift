@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetClient
+import QuartetModel
 import QuartetWire
 import Testing
 
@@ -14,7 +15,7 @@ extension ClusterScenarios {
     private let released = Lab.environment("QUARTET_RELEASED") ?? ""
     /// True if the release under test is 0.2.0, which has no key leases or watches.
     private static let isAtLevelOne = Lab.environment("QUARTET_RELEASED_VERSION") == "0.2.0"
-    /// True if the release under test has the current feature level, so that an upgrade need not raise it.
+    /// True if the release under test has feature level 4.
     private static let hasEras = ["0.5.0", "0.6.0"].contains(Lab.environment("QUARTET_RELEASED_VERSION"))
 
     @Test(
@@ -40,7 +41,7 @@ extension ClusterScenarios {
         try await restart(lab.nodes.prefix(3), of: lab, with: released)
         try await restart(lab.nodes, of: lab, with: nil)
         let finished = try await lab.does("cluster", "upgrade", "--finish")
-        #expect(finished.contains("level \(Versions.featureLevel)" + (Self.hasEras ? "" : " now")))
+        #expect(finished.contains("level \(Versions.featureLevel) now"))
 
         try await lease.renew()
         #expect(try await wales.get("leased").value?.modRevision == first.revision)
@@ -78,6 +79,39 @@ extension ClusterScenarios {
           #expect(Term(try await lab.client.keyspace(keyspace).put("era", "x").origin.term).era == 2)
           try LabFiles.run(released, "kv", "put", "era", "y", "--keyspace", keyspace, "--cluster", lab.clusterFile)
         }
+      }
+    }
+
+    @Test("Old and new nodes agree on every digest after costly transactions, whichever leads")
+    func costlyTransactions() async throws {
+      try await LabCluster.with(LabCluster.Options(program: released).onThreeNodes) { lab in
+        try await restart(lab.nodes.prefix(2), of: lab, with: nil)
+        let wales = lab.client.keyspace("wales")
+        try await lab.put(12_000, in: "wales") { (Key("k/\($0)"), [1]) }
+        func write(_ name: String) async throws {
+          let past = try await wales.get("k/0").revision
+          let all = RangeQuery(range: KeyRange(prefix: "k/"), limit: 1)
+          let steps: [Operation] = [
+            .range(all), .put(key: Key("k/\(name)"), value: "", wantsPrevious: false), .range(all),
+            .range(RangeQuery(range: all.range, revision: past, limit: 1)),
+          ]
+          let counts = try await wales.transaction(Transaction(success: steps)).value.responses.compactMap {
+            if case .range(let page) = $0 { page.count } else { nil }
+          }
+          #expect(counts[0] >= 12_000 && counts == [counts[0], counts[0] + 1, counts[0]])
+          try await lab.untilCaughtUp()
+          var chains: Set<Digest?> = []
+          for node in lab.nodes { chains.insert(try await lab.awaitStatus(node.name).groups.first { $0.keyspace == "wales" }?.chainHead) }
+          #expect(chains.count == 1)
+          try await lab.does("cluster", "verify")
+        }
+        for node in lab.nodes {
+          try await lab.does("cluster", "transfer", "wales", node.name)
+          try await write(node.name)
+        }
+        try await restart(lab.nodes.suffix(1), of: lab, with: nil)
+        try await lab.does("cluster", "upgrade", "--finish")
+        try await write("finished")
       }
     }
 

@@ -238,7 +238,9 @@ public struct ClientMachine: Sendable {
     switch call.body {
     case .write(let keyspace, let write):
       (body, needsLeases) = (.propose(keyspace: keyspace, command: call.bytes), write.body.usesLeases)
-    case .read(let keyspace, let request, _): body = .read(keyspace: keyspace, request)
+    case .read(let keyspace, var request, _):
+      if nodes[node].version < ClientRequest.forwardedVersion { request.forwardedFor = "" }
+      body = .read(keyspace: keyspace, request)
     case .ask(let question, _): body = question
     }
     guard (needsLeases ? 3 : body.versionNeeded) <= nodes[node].version else {

@@ -8,6 +8,8 @@ public struct ReadOptions: Hashable, Sendable {
   public var timeout: Interval?
   /// Only this node is asked, whatever it answers; nil: the nearest that answers.
   public var node: String?
+  /// See `ReadRequest.forwardedFor`.
+  package var forwardedFor = ""
 
   public init(timeout: Interval? = nil, node: String? = nil) {
     self.timeout = timeout

@@ -40,7 +40,8 @@ public struct Keyspace: KeyValueStore {
     } catch {
       throw QuartetError(error)
     }
-    let request = ReadRequest(consistency: consistency, query: query)
+    var request = ReadRequest(consistency: consistency, query: query)
+    if query.isWide { request.forwardedFor = options.forwardedFor }
     let call = Call(.read(keyspace: name, request, node: options.node), timeout: options.timeout)
     return try await client.perform(call)
   }

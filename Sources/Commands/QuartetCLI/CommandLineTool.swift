@@ -11,7 +11,7 @@ public enum CommandLineTool {
     let exit = carryOut(words, engine, console)
     let lost = console.lostOutput()
     guard lost != 0, exit == .ok || exit == .no else { return exit }
-    console.say("quartet: the output is incomplete: \(SystemText.error(lost))")
+    console.fail("quartet: the output is incomplete: \(SystemText.error(lost))\n")
     return .storage
   }
 
@@ -38,7 +38,7 @@ public enum CommandLineTool {
       }
     } catch let error as UsageError {
       report(CommandFailure(error), isJSON, console)
-      if !isJSON { console.say(raw: usage(after: error)) }
+      if !isJSON { console.fail(usage(after: error)) }
       return .usage
     } catch {
       let failure = CommandFailure(error)
@@ -71,9 +71,9 @@ public enum CommandLineTool {
 
   private static func report(_ failure: CommandFailure, _ isJSON: Bool, _ console: Console) {
     if isJSON {
-      console.say(json: failure.json)
+      console.fail(json: failure.json)
     } else {
-      console.say(raw: failure.text)
+      console.fail(failure.text)
     }
   }
 

@@ -35,14 +35,14 @@ public struct RunningNode: Sendable {
   public var stop: @Sendable () -> Void
   /// Waits until it has stopped; says why when that was not asked for.
   public var wait: @Sendable () -> String?
-  /// Tells it of a SIGHUP, and returns at once.
-  public var noteHangUp: @Sendable () -> Void
+  /// Takes the log level from the settings that the argument reads.
+  public var reloadLogLevel: @Sendable (() throws -> NodeConfiguration) -> Void
 
   public init(
     stop: @escaping @Sendable () -> Void, wait: @escaping @Sendable () -> String?,
-    noteHangUp: @escaping @Sendable () -> Void = {}
+    reloadLogLevel: @escaping @Sendable (() throws -> NodeConfiguration) -> Void = { _ in }
   ) {
-    self.noteHangUp = noteHangUp
+    self.reloadLogLevel = reloadLogLevel
     self.stop = stop
     self.wait = wait
   }

@@ -19,6 +19,8 @@ public protocol Files: AnyObject, Sendable {
   func exists(_ path: String) throws(StorageError) -> Bool
   /// Returns a file's size in bytes. On mounted object storage this should not open the file, which costs a request.
   func size(of path: String) throws(StorageError) -> Int64
+  /// Returns the device and inode that `path` leads to, or nil on storage that has none.
+  func identity(of path: String) throws(StorageError) -> FileIdentity?
   /// Names (without the directory) of the files and directories in `directory`, in byte order.
   func list(_ directory: String) throws(StorageError) -> [String]
   /// Makes a directory and those above it that are missing; durable on return. One that is there already is left alone.
@@ -37,6 +39,8 @@ public protocol Files: AnyObject, Sendable {
 
 extension Files {
   public func share(_ path: String, below root: String) {}
+
+  public func identity(of path: String) throws(StorageError) -> FileIdentity? { nil }
 
   public func size(of path: String) throws(StorageError) -> Int64 {
     let file = try open(path, .readOnly)
@@ -109,6 +113,17 @@ extension File {
     }
     if let failure { throw failure }
     return bytes
+  }
+}
+
+/// Tells a file from all others for as long as it is open, whatever its name.
+public struct FileIdentity: Hashable, Sendable {
+  private let device: UInt64
+  private let inode: UInt64
+
+  public init(device: UInt64, inode: UInt64) {
+    self.device = device
+    self.inode = inode
   }
 }
 

@@ -10,6 +10,8 @@ public enum Limits {
   public static let transactionBytesMax = 4 << 20
   /// Keys that one range delete or expiry may touch in one entry: bounds the time that one entry holds the applier.
   public static let rangeDeleteKeysMax = 10_000
+  /// Keys that a replica counts for one transaction. The leader completes a larger count on a reader thread.
+  package static let countedKeysMax = 10_000
   /// Bytes of one answer to a range; more is reported as `more` and fetched by the next page.
   public static let rangeBytesMax = 4 << 20
   /// Keys of one page of a range.

@@ -5,14 +5,16 @@ public enum Versions {
   /// Entry headers and command envelopes.
   public static let entryFormat: UInt16 = 1
   /// The highest feature level that this program can apply. The cluster's own level stands in `system`.
-  public static let featureLevel: UInt16 = 4
+  public static let featureLevel: UInt16 = 5
   /// The rules by which commands are evaluated; stamped on each entry so that all replicas use the same.
   public static let evaluation: UInt16 = 1
   /// The lowest and highest protocol version spoken to peers and clients. The storage page says what each adds.
-  public static let protocolRange: ClosedRange<UInt16> = 1...6
+  public static let protocolRange: ClosedRange<UInt16> = 1...7
   /// The feature level and the protocol from which terms have an era.
   package static let levelOfEras: UInt16 = 4
   package static let protocolOfEras: UInt16 = 5
+  /// The feature level from which replicas leave the costly parts of a transaction's answer to the leader.
+  package static let levelOfOpenAnswers: UInt16 = 5
 
   /// The highest version that both sides speak; nil when they have none in common.
   public static func highest(

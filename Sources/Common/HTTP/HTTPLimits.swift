@@ -42,6 +42,8 @@ public struct HTTPLimits: Hashable, Sendable {
   public var idleTimeout = Interval.seconds(60)
   /// Open connections. One more takes the place of the one that is idle for longest, or is answered 503 if none is idle.
   public var connectionsMax = 4_096
+  /// Sockets in any state, including handshakes and connections that are closing. It must exceed ``connectionsMax``.
+  package var socketsMax = Int.max
   /// Requests of one connection without an answer; then nothing more of it is read. One by one, pipelined requests take
   /// effect in their order (RFC 9112 §9.3.2); more is for handlers that see to the order themselves.
   public var pipelinedMax = 1
@@ -58,4 +60,14 @@ public struct HTTPLimits: Hashable, Sendable {
   public var stopTimeout = Interval.seconds(5)
 
   public init() {}
+}
+
+extension HTTPLimits {
+  var longBody: HTTPRefusal { HTTPRefusal(.contentTooLarge, "the body has too many bytes", limit: bodyBytesMax) }
+  var longHeader: HTTPRefusal { HTTPRefusal(.headersTooLarge, "the header has too many bytes", limit: headerBytesMax) }
+  var manyFields: HTTPRefusal { HTTPRefusal(.headersTooLarge, "there are too many header fields", limit: headerCountMax) }
+
+  func longFirstLine(_ status: HTTPStatus) -> HTTPRefusal {
+    HTTPRefusal(status, "the first line has too many bytes", limit: requestLineBytesMax)
+  }
 }

@@ -8,18 +8,22 @@ public struct HTTPRefusal: Error, Hashable, Sendable, CustomStringConvertible {
   public let reason: StaticText
   /// Whether it stands in the place of an answer: the request was carried out, and to send it again may be to do it twice.
   public let isCarriedOut: Bool
+  /// The limit that the request exceeds, so that the caller knows what would work.
+  private let limit: Int?
 
-  init(_ status: HTTPStatus, _ reason: StaticText, isCarriedOut: Bool = false) {
+  init(_ status: HTTPStatus, _ reason: StaticText, limit: Int? = nil, isCarriedOut: Bool = false) {
+    self.limit = limit
     self.status = status
     self.reason = reason
     self.isCarriedOut = isCarriedOut
   }
 
-  public var description: String { "\(status): \(reason)" }
+  package var message: String { limit.map { "\(reason): the limit is \($0)" } ?? "\(reason)" }
+  public var description: String { "\(status): \(message)" }
 
   /// The answer that says so in plain text.
   public var response: HTTPResponse {
-    var response = HTTPResponse.text(status, "\(reason)\n")
+    var response = HTTPResponse.text(status, "\(message)\n")
     response.closesConnection = true
     return response
   }

@@ -188,9 +188,9 @@ public struct HTTPRequestParser: Sendable {
         guard index > 0, span[index - 1] == UInt8(ascii: "\r") else {
           throw HTTPRefusal(.badRequest, "a line ends without CR")
         }
-        if index + 1 > limits.headerBytesMax { throw HTTPRefusal(.headersTooLarge, "the header is too long") }
+        if index + 1 > limits.headerBytesMax { throw limits.longHeader }
         if first && index + 1 - start > limits.requestLineBytesMax {
-          throw HTTPRefusal(longLine, "the first line is too long")
+          throw limits.longFirstLine(longLine)
         }
         if index - 1 == start && !(first && longLine == .uriTooLong) { return index + 1 }
         start = index + 1
@@ -200,8 +200,8 @@ public struct HTTPRequestParser: Sendable {
     }
     guard found == nil else { return found }
     (scanned, lineStart, isFirstLine) = (count, start, first)
-    if first && count - start > limits.requestLineBytesMax { throw HTTPRefusal(longLine, "the first line is too long") }
-    if count > limits.headerBytesMax { throw HTTPRefusal(.headersTooLarge, "the header is too long") }
+    if first && count - start > limits.requestLineBytesMax { throw limits.longFirstLine(longLine) }
+    if count > limits.headerBytesMax { throw limits.longHeader }
     return nil
   }
 
@@ -222,7 +222,7 @@ public struct HTTPRequestParser: Sendable {
       return true
     }
     guard size <= limits.bodyBytesMax - (pending?.body.count ?? 0) else {
-      throw HTTPRefusal(.contentTooLarge, "the body is too long")
+      throw limits.longBody
     }
     state = .chunkData(left: size)
     return true
@@ -233,8 +233,7 @@ public struct HTTPRequestParser: Sendable {
     var size = 0
     var index = 0
     while index < count, let digit = hexDigit(span[index]) {
-      guard size < 1 << 48 else { throw HTTPRefusal(.contentTooLarge, "the body is too long") }
-      size = size << 4 | Int(digit)
+      size = min(size, 1 << 48) << 4 | Int(digit)
       index += 1
     }
     guard index > 0 else { throw HTTPRefusal(.badRequest, "a chunk has no size") }

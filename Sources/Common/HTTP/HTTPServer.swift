@@ -70,6 +70,7 @@ public final class HTTPServer: Sendable {
         // Nothing else would end a quiet stream whose peer's machine has gone.
         unacknowledgedMax: limits.idleTimeout)
       let (listener, actual) = try reactor.listen(on: address, options: options, tls: tls?.options, report: report)
+      reactor.limit(listener, toSockets: limits.socketsMax)
       let control = ServerControl(waking: reactor.waker)
       let loop = ServerLoop(reactor, listener, limits, tls, control, proving, refusing, handler)
       let thread = try WorkerThread(name: "http") { reactor.run(loop) }

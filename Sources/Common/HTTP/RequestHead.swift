@@ -117,7 +117,7 @@ struct RequestHead {
       throw HTTPRefusal(.badRequest, "Content-Length is not a number")
     }
     guard let count = Int(length), count <= limits.bodyBytesMax else {
-      throw HTTPRefusal(.contentTooLarge, "the body is too long")
+      throw limits.longBody
     }
     framing = .length(count)
   }
@@ -139,7 +139,7 @@ func readFields(
 ) throws(HTTPRefusal) -> HTTPHeaders {
   var headers = HTTPHeaders()
   while let line = lines.next(), !line.isEmpty {
-    guard headers.count < limits.headerCountMax else { throw HTTPRefusal(.headersTooLarge, "too many header fields") }
+    guard headers.count < limits.headerCountMax else { throw limits.manyFields }
     guard !isBlank(bytes[line.lowerBound]) else {
       throw HTTPRefusal(.badRequest, "a header field is folded or begins with a blank")
     }

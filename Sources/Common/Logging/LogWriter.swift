@@ -10,6 +10,9 @@ package struct LogLine: Equatable, Sendable {
     case warning = 4
     case info = 6
     case debug = 7
+
+    /// The journal takes a line's priority from this prefix, and removes it.
+    package var journalPrefix: String { "<\(rawValue)>" }
   }
 
   package let level: Level
@@ -28,23 +31,25 @@ package struct LogWriter: Sendable {
   private let descriptor: Int32
   private let isJournal: Bool
 
-  /// - Parameters:
-  ///   - source: the name of the node or server.
-  ///   - journalStream: overrides `JOURNAL_STREAM`, which holds the device and inode of the stream to the journal.
-  ///     A child with redirected output inherits that variable too, so systemd.exec(5) asks programs to compare it with
-  ///     their own stream.
+  /// - Parameter source: the name of the node or server.
   package init(source: String, isJSON: Bool, descriptor: Int32 = 2, journalStream: String? = nil) {
     self.source = source
     self.isJSON = isJSON
     self.descriptor = descriptor
+    isJournal = Self.leadsToJournal(descriptor, journalStream: journalStream)
+  }
+
+  /// - Parameter journalStream: overrides `JOURNAL_STREAM`, which holds the device and inode of the stream to the journal.
+  ///   A child with redirected output inherits that variable too, so systemd.exec(5) asks programs to compare it with
+  ///   their own stream.
+  package static func leadsToJournal(_ descriptor: Int32, journalStream: String? = nil) -> Bool {
     let journal: String? = journalStream ?? getenv("JOURNAL_STREAM").map { String(cString: $0) }
     var stream = stat()
-    isJournal = fstat(descriptor, &stream) == 0 && journal == "\(stream.st_dev):\(stream.st_ino)"
+    return fstat(descriptor, &stream) == 0 && journal == "\(stream.st_dev):\(stream.st_ino)"
   }
 
   package func write(_ line: LogLine) {
-    // The journal takes the priority from this prefix, and removes it.
-    let prefix: String = isJournal ? "<\(line.level.rawValue)>" : ""
+    let prefix: String = isJournal ? line.level.journalPrefix : ""
     let bytes: [UInt8] = Array(prefix.utf8) + format(line) + [0x0A]
     // Drop the line if the output is not writable. Event loops log too, so a full pipe or a paused terminal must not
     // block them.

@@ -26,6 +26,8 @@ final class Connection {
   var tls: TLSLink?
   /// nil of a connection that was accepted.
   var dialled: Address?
+  /// The listener towards whose limit the socket counts.
+  var listener: ListenerID?
   /// The connection that it is spliced to.
   var partner: ConnectionID?
   /// Bytes that wait to be written, encrypted or not yet.

@@ -9,6 +9,9 @@ struct Listener {
   let options: ConnectionOptions
   let tls: TLSOptions?
   var handshakeCount = 0
+  /// Its accepted sockets in any state, including those that are closing.
+  var socketCount = 0
+  var socketsMax = Int.max
   /// Each handshake that it advances while others are queuing moves this on.
   var busyUntil: Moment = .zero
   /// When it last lacked a descriptor or memory to accept a connection.
@@ -91,6 +94,24 @@ extension Reactor {
     return actual
   }
 
+  /// Bounds the listener's sockets. At the limit a new connection takes the place of one that is closing or has not
+  /// begun its handshake, or else waits in the kernel's backlog.
+  package func limit(_ listener: ListenerID, toSockets count: Int) { listeners[listener]?.socketsMax = count }
+
+  /// Returns false if the listener cannot take another connection now.
+  func makeRoom(on id: ListenerID) -> Bool {
+    guard let listener = listeners[id] else { return false }
+    if listener.handshakeCount >= handshakesMax { return closeSilentHandshake(on: id) }
+    guard listener.socketCount >= listener.socketsMax else { return true }
+    // A lingering connection has written all its output, so its peer loses the least.
+    for state in [Connection.State.lingering, .flushing] {
+      guard let place = closing.firstIndex(where: { $0.state == state && $0.listener == id }) else { continue }
+      tearDown(closing.remove(at: place), .local)
+      return true
+    }
+    return closeSilentHandshake(on: id)
+  }
+
   /// Accepts no more on `listener`; its connections stay.
   public func close(_ listener: ListenerID) {
     guard let gone = listeners.removeValue(forKey: listener) else { return }
@@ -106,14 +127,15 @@ extension Reactor {
   private func acceptAll(_ id: ListenerID, at descriptor: Int32) -> Bool {
     guard let listener = listeners[id], listener.pausedUntil == .never else { return false }
     for _ in 0..<Self.acceptsMax {
-      guard makeRoomForHandshake(on: id) else {
-        pause(id)
+      guard makeRoom(on: id) else {
+        // The handler may make room when it hears of the new connections.
+        if acceptedNews.isEmpty { pause(id) }
         return false
       }
       let (made, peer) = Socket.accept(descriptor)
       if made >= 0 {
         Socket.setNoDelay(made)
-        guard let connection = adopt(made, listener.options, state: .open) else { continue }
+        guard let connection = adopt(made, listener.options, state: .open, for: id) else { continue }
         admit(connection, from: Address(peer), on: id)
         continue
       }

@@ -42,7 +42,9 @@ extension Reactor {
   }
 
   /// Takes a socket over; nil, closing it, if the kernel or the reactor has no room for it.
-  func adopt(_ descriptor: Int32, _ options: ConnectionOptions, state: Connection.State) -> Connection? {
+  func adopt(
+    _ descriptor: Int32, _ options: ConnectionOptions, state: Connection.State, for listener: ListenerID? = nil
+  ) -> Connection? {
     guard let slot = freeSlots.popLast() ?? newSlot() else {
       _ = Glibc.close(descriptor)
       return nil
@@ -57,6 +59,8 @@ extension Reactor {
     }
     slots[slot] = connection
     connectionCount += 1
+    connection.listener = listener
+    if let listener { listeners[listener]?.socketCount += 1 }
     return connection
   }
 
@@ -180,6 +184,7 @@ extension Reactor {
     slots[connection.id.slot] = nil
     freeSlots.append(connection.id.slot)
     connectionCount -= 1
+    if let listener = connection.listener { listeners[listener]?.socketCount -= 1 }
     closedNews.append((connection.id, reason))
     if let partner = connection.partner { close(partner, afterFlush: true) }
   }

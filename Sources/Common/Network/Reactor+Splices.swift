@@ -43,23 +43,23 @@ extension Reactor {
 
   /// Treats what comes through the tunnel `outer` as a new connection to the listener, with all of its checks.
   package func accept(through outer: ConnectionID, on id: ListenerID) {
-    guard let listener = listeners[id], makeRoomForHandshake(on: id) else { return close(outer) }
-    guard let (inner, peer) = openInnerConnection(outer, listener.options, state: .open) else { return }
+    guard let listener = listeners[id], makeRoom(on: id) else { return close(outer) }
+    guard let (inner, peer) = openInnerConnection(outer, listener.options, state: .open, for: id) else { return }
     admit(inner, from: peer, on: id)
   }
 
   /// Splices `outer` to a new socket pair, and returns the inner connection with the peer's address. Closes `outer` on
   /// failure.
   private func openInnerConnection(
-    _ outer: ConnectionID, _ options: ConnectionOptions, state: Connection.State
+    _ outer: ConnectionID, _ options: ConnectionOptions, state: Connection.State, for listener: ListenerID? = nil
   ) -> (Connection, Address)? {
     guard let carrier = find(outer), let (near, far) = Socket.pair() else {
       close(outer)
       return nil
     }
-    let pipe = adopt(near, Self.spliceOptions, state: .open)
+    let pipe = adopt(near, Self.spliceOptions, state: .open, for: listener)
     if let pipe { splice(outer, pipe.id) } else { close(outer) }
-    guard let inner = adopt(far, options, state: state) else { return nil }
+    guard let inner = adopt(far, options, state: state, for: listener) else { return nil }
     return (inner, carrier.tls?.peer ?? localAddress(of: outer))
   }
 

@@ -5,6 +5,8 @@ package struct FileProblem: Error, Hashable, Sendable, CustomStringConvertible {
   package let what: String
   package let path: String
   package let code: Int32
+  /// The size limit that the file exceeds.
+  private var bytesMax: Int?
 
   package init(_ what: String, _ path: String, code: Int32 = errno) {
     self.what = what
@@ -12,8 +14,15 @@ package struct FileProblem: Error, Hashable, Sendable, CustomStringConvertible {
     self.code = code
   }
 
+  init(_ path: String, exceeds limit: Int) {
+    self.init("read", path, code: EFBIG)
+    bytesMax = limit
+  }
+
   package var isMissing: Bool { code == ENOENT || code == ENOTDIR }
-  package var description: String { "cannot \(what) '\(path)': \(SystemText.error(code))" }
+  package var description: String {
+    "cannot \(what) '\(path)': \(bytesMax.map { "it is larger than the limit of \($0) bytes" } ?? SystemText.error(code))"
+  }
 }
 
 package enum SystemText {
@@ -25,6 +34,19 @@ package enum SystemText {
 
 /// Files that commands, benchmarks and tests read and write. A node's data goes through `Files` instead.
 package enum LocalFiles {
+  /// Where large temporary files go. `/tmp` is memory on many systems, Debian 13 among them.
+  package static var scratchDirectory: String { getenv("TMPDIR").map { String(cString: $0) } ?? "/var/tmp" }
+
+  /// Opens a new file without a name in the scratch directory, so that nobody else can open it and nothing is left behind.
+  package static func openScratchFile() throws(FileProblem) -> Int32 {
+    var path = Array("\(scratchDirectory)/quartet-XXXXXX".utf8CString)
+    let descriptor = mkstemp(&path)
+    guard descriptor >= 0 else { throw FileProblem("write", scratchDirectory) }
+    _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
+    unlink(path)
+    return descriptor
+  }
+
   /// The whole file.
   package static func contents(of path: String, limit: Int = 64 << 20) throws(FileProblem) -> [UInt8] {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
@@ -50,7 +72,7 @@ package enum LocalFiles {
       if count < 0, errno == EINTR { continue }
       guard count >= 0 else { throw FileProblem("read", path) }
       if count == 0 { return bytes }
-      guard bytes.count + count <= limit else { throw FileProblem("read", path, code: EFBIG) }
+      guard bytes.count + count <= limit else { throw FileProblem(path, exceeds: limit) }
       bytes += chunk[..<count]
     }
   }

@@ -19,7 +19,7 @@ struct CallersKeyspace: KeyValueStore {
 
   func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError) -> Reply<ReadResult.Value> {
     try require(.read(query))
-    let reply = try await store.read(query, options: options)
+    let reply = try await store.read(query, options: naming(options))
     if case .outcome(let outcome) = reply.value { try require(.see(outcome)) }
     return reply
   }
@@ -28,7 +28,7 @@ struct CallersKeyspace: KeyValueStore {
     _ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions
   ) async throws(QuartetError) -> StaleReply<ReadResult.Value> {
     try require(.read(query))
-    let reply = try await store.readStale(query, within: bound, options: options)
+    let reply = try await store.readStale(query, within: bound, options: naming(options))
     if case .outcome(let outcome) = reply.staleValue { try require(.see(outcome)) }
     return reply
   }
@@ -38,6 +38,13 @@ struct CallersKeyspace: KeyValueStore {
     var options = options
     options.actor = caller.actor(claiming: options.actor.principal)
     return try await store.write(command, options: options)
+  }
+
+  /// Names the caller, so that its long reads hold up no other caller of this gateway.
+  private func naming(_ options: ReadOptions) -> ReadOptions {
+    var options = options
+    options.forwardedFor = caller.principal.description
+    return options
   }
 
   func require(_ act: AccessRules.Act) throws(QuartetError) {

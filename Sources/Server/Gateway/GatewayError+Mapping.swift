@@ -109,7 +109,7 @@ extension GatewayError {
       default: (EtcdFace(.invalidArgument), "invalidArgument")
       }
     self.init(
-      face.code, reason: reason, error: face.text, "\(refusal.reason)",
+      face.code, reason: reason, error: face.text, refusal.message,
       // Of other refusals no fields were read: the request may be a write's second copy, whose first one was applied.
       outcome: face.code.isFinal ? .notApplied : .unknown, status: refusal.status)
   }

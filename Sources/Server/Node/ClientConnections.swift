@@ -11,6 +11,9 @@ struct ClientConnections {
   private struct Client {
     var connection: ConnectionID
     var number: UInt64
+    var address: Address?
+    /// What the client calls itself in its hello.
+    var name = ""
     /// It is nil until the preamble has come.
     var role: ConnectionPreamble.Role?
     var caller: Caller?
@@ -37,8 +40,8 @@ struct ClientConnections {
   var names: some Sequence<Principal> { countsByName.keys }
   func count(of name: Principal) -> Int { countsByName[name] ?? 0 }
 
-  mutating func accepted(_ connection: ConnectionID) {
-    byConnection[connection] = Client(connection: connection, number: next)
+  mutating func accepted(_ connection: ConnectionID, from address: Address? = nil) {
+    byConnection[connection] = Client(connection: connection, number: next, address: address)
     byNumber[next] = connection
     next += 1
   }
@@ -52,8 +55,15 @@ struct ClientConnections {
     if let caller { countsByName[caller.principal, default: 0] += 1 }
   }
   func caller(_ connection: ConnectionID) -> Caller? { byConnection[connection]?.caller }
-  mutating func speaks(_ version: UInt16, on number: UInt64) {
-    if let connection = byNumber[number] { byConnection[connection]?.version = version }
+  mutating func speaks(_ version: UInt16, on number: UInt64, as name: String = "") {
+    guard let connection = byNumber[number] else { return }
+    byConnection[connection]?.version = version
+    byConnection[connection]?.name = name
+  }
+  /// Identifies a client that has no certificate. Returns nil if it has disconnected.
+  func description(of number: UInt64) -> String? {
+    guard let client = byNumber[number].flatMap({ byConnection[$0] }), let address = client.address else { return nil }
+    return client.name.isEmpty ? "the client at \(address)" : "the client '\(client.name)' at \(address)"
   }
   func version(_ number: UInt64) -> UInt16 { byNumber[number].flatMap { byConnection[$0]?.version } ?? 1 }
   func number(_ connection: ConnectionID) -> UInt64 { byConnection[connection]?.number ?? 0 }

@@ -8,6 +8,7 @@ final class DiskGauge: Sendable {
   private let logBegan = Atomic<Int64>(0)
   /// The same of the state thread.
   private let stateBegan = Atomic<Int64>(0)
+  private let stateThread = Mutex<ThreadState?>(nil)
   private let worst = Atomic<Int64>(0)
   private let previousWorst = Atomic<Int64>(0)
   private let windowBegan = Atomic<Int64>(0)
@@ -18,7 +19,7 @@ final class DiskGauge: Sendable {
   private let holdsNoReserve = Atomic<Bool>(false)
   static let slowWrite = Interval.milliseconds(75)
   private static let window = Interval.seconds(60)
-  /// Applying a batch is computing as well, so only when it takes longer than any batch does the disk count as the cause.
+  /// A batch may read thousands of pages, so only a long wait says that the disk is the cause.
   private static let statePatience = Interval.seconds(1)
 
   /// The log thread begins a write.
@@ -46,6 +47,16 @@ final class DiskGauge: Sendable {
   /// the opening of a file, and those are long: they are not told.
   func beginState(at now: Moment) { stateBegan.store(now.nanoseconds, ordering: .releasing) }
   func endState() { stateBegan.store(0, ordering: .releasing) }
+
+  /// Call it on the state thread.
+  func watchStateThread() { stateThread.withLock { $0 = ThreadState() } }
+
+  /// Takes the time since the last call off the state thread's wait, if that thread is computing now.
+  func discountComputing(since last: Moment, at now: Moment) {
+    let began = stateBegan.load(ordering: .acquiring)
+    guard began != 0, began <= last.nanoseconds, stateThread.withLock({ $0?.isRunnable == true }) else { return }
+    _ = stateBegan.compareExchange(expected: began, desired: began + (now - last).nanoseconds, ordering: .acquiringAndReleasing)
+  }
 
   /// Each thread tells of its own writes and takes back only what it has told: a log that still fits must not hide a
   /// state that does not, and a state that waits must not keep the log from its reserve.

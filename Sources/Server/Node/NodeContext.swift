@@ -14,6 +14,7 @@ import QuartetWire
 struct NodeContext {
   var configuration: NodeConfiguration
   let log: NodeLog
+  let warnings: LastingWarnings
   let clock: @Sendable () -> WallTime
   let started: Moment
   let gauge: DiskGauge
@@ -82,6 +83,9 @@ final class UsageGauge: Sendable {
     var files: [String: UInt64] = [:]
     var fullIn: Interval?
     var snapshotProgress: [String: Double] = [:]
+    var missingFiles: [String] = []
+    var openFiles: Int?
+    var freeInodes: UInt64?
   }
   private let usage = Mutex(Usage())
 

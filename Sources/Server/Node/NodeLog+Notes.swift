@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetLogging
 import QuartetRaft
 import QuartetReplica
 import QuartetWire
@@ -24,6 +25,10 @@ extension NodeLog {
     case .snapshotSent(let group, let node, let index): info("\(name(group)) sent its snapshot at index \(index) to \(node)")
     case .snapshotInstalled(let group, let index): info("\(name(group)) installed a snapshot at index \(index)")
     case .snapshotNotNeeded(let group): info("\(name(group)) has caught up from the log, and discards the incoming snapshot")
+    case .snapshotFailed(let failure): warning(NodeWarnings.snapshotFailure(failure))
+    case .missingFiles:
+      let problem = replicas.missingFilesText.map { LogLine(.error, "this node is out of service: \($0)") }
+      write(problem ?? LogLine(.info, "all data files are back in their places, and this node is in service again"))
     // Of interest where it is counted.
     case .leaseRanOut, .fateTold: break
     case .allReplicasHandedOver: info("this node no longer leads any keyspace")
@@ -33,7 +38,7 @@ extension NodeLog {
       info("\(name(group)) is changing its members to \(members.joined(separator: ", "))")
     case .readmitted(let group, let replica): info("this node is a member of \(name(group)) again, as replica \(replica)")
     // The node logs it where it counts it.
-    case .callerRefused: break
+    case .callerRefused, .slowRequest, .upkeepFailed: break
     case .supplierCut(let cut):
       switch cut.purpose {
       case .isolation: warning("disconnecting from \(cut.subject), which is being isolated")

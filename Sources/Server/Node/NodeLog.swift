@@ -8,12 +8,12 @@ public import QuartetTopology
 /// again and again is written at a falling rate (``Repetitions``): a node that is refused says so ten times a second.
 public struct NodeLog: Sendable {
   let node: String
-  private let level: LogLine.Level
   private let writer: LogWriter
-  private let repetitions = Shared()
+  private let shared = Shared()
 
   private final class Shared: Sendable {
-    let state = Mutex(Repetitions())
+    let repetitions = Mutex(Repetitions())
+    let level = Atomic<Int>(0)
   }
 
   public init(node: String, level: NodeConfiguration.LogLevel, descriptor: Int32 = 2) {
@@ -22,14 +22,32 @@ public struct NodeLog: Sendable {
 
   init(node: String, level: NodeConfiguration.LogLevel, isJSON: Bool, descriptor: Int32 = 2) {
     self.node = node
-    self.level =
+    writer = LogWriter(source: node, isJSON: isJSON, descriptor: descriptor)
+    setLevel(level)
+  }
+
+  private func setLevel(_ level: NodeConfiguration.LogLevel) {
+    let lowest: LogLine.Level =
       switch level {
       case .debug: .debug
       case .info: .info
       case .warning: .warning
       case .error: .error
       }
-    writer = LogWriter(source: node, isJSON: isJSON, descriptor: descriptor)
+    shared.level.store(lowest.rawValue, ordering: .relaxed)
+  }
+
+  private func shows(_ level: LogLine.Level) -> Bool { level.rawValue <= shared.level.load(ordering: .relaxed) }
+
+  /// Takes the level from the settings. Its line is written at any level, because an administrator waits for it.
+  func reloadLevel(from settings: () throws -> NodeConfiguration) {
+    do {
+      let level = try settings().logLevel
+      setLevel(level)
+      writer.write(LogLine(.info, "the log level is now \(level.rawValue); other changed settings need a restart"))
+    } catch {
+      writer.write(LogLine(.warning, "cannot reload the settings, so the log level stays as it was: \(error)"))
+    }
   }
 
   public func error(_ text: @autoclosure () -> String) { write(.error, text) }
@@ -40,13 +58,13 @@ public struct NodeLog: Sendable {
   public func debug(_ text: @autoclosure () -> String) { write(.debug, text) }
 
   /// Writes a change of state. A repeated one is not held back, or the log would end on the wrong state.
-  func write(_ line: LogLine) { if line.level.rawValue <= level.rawValue { writer.write(line) } }
+  func write(_ line: LogLine) { if shows(line.level) { writer.write(line) } }
 
   private func write(_ line: LogLine.Level, _ text: () -> String, fact: String? = nil) {
-    guard line.rawValue <= level.rawValue else { return }
+    guard shows(line) else { return }
     var text = text()
     if line != .debug {
-      guard let silent = repetitions.state.withLock({ $0.tell(fact ?? text, at: Clock.now()) }) else { return }
+      guard let silent = shared.repetitions.withLock({ $0.tell(fact ?? text, at: Clock.now()) }) else { return }
       if silent > 0 { text += " (repeats since it was last logged: \(silent))" }
     }
     writer.write(LogLine(line, text))

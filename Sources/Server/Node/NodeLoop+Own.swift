@@ -16,6 +16,10 @@ extension NodeLoop {
       var status = status(at: now)
       status.detail?.facts?.certificates = certificateReport(for: token)
       if clients.version(token.connection) >= 6 { status.detail?.facts?.snapshots = replicas.snapshotStatus }
+      if clients.version(token.connection) < 7 {
+        status.detail?.facts?.lacksFiles = false
+        status.detail?.facts?.stalledNodes = []
+      }
       answer(token, .status(status))
     case .identity: answer(token, .identity(identity))
     case .genesis(let bytes): found(token, bytes)
@@ -45,7 +49,7 @@ extension NodeLoop {
     }
     // Clients know a node by its name, and must go on to the one that has this name now.
     guard !replicas.controlView.isReplaced else { return refuse(token, .notServing, ControlView.replacedText) }
-    clients.speaks(version, on: token.connection)
+    clients.speaks(version, on: token.connection, as: hello.name)
     answer(token, .hello(version: version))
   }
 
@@ -167,7 +171,7 @@ extension NodeLoop {
     guard now - shortagesLogged >= .seconds(10) else { return }
     shortagesLogged = now
     for warning in NodeWarnings.shares(callerUses(at: now)) { context.log.warning(warning) }
-    for warning in healthWarnings { context.log.warning(warning) }
+    for warning in healthWarnings + replicas.stalledFollowers.map(NodeWarnings.stalledFollower) { context.log.warning(warning) }
     if replicas.isLowOnSpace {
       let free = Quantities.bytes(status(at: now).diskFree)
       context.log.warning("the node's disk is low on space, with \(free) free: see 'Full disks' in RECOVERY.md", fact: "low space")
@@ -187,11 +191,14 @@ extension NodeLoop {
     }
     if context.gauge.isSlow { warnings.append("the node's disk is slow: fsyncs keep taking over \(DiskGauge.slowWrite). Check it; \(drain)") }
     if context.gauge.lacksReserve { warnings.append(NodeWarnings.reserve(context.configuration.storage.reserveBytes)) }
+    warnings += context.warnings.current(at: reactor.now)
+    warnings += replicas.snapshotFailures.map(NodeWarnings.snapshotFailure)
+    warnings += replicas.stalledFollowers.map(NodeWarnings.stalledFollower)
     warnings += replicas.snapshotShortages.map(NodeWarnings.snapshot)
     warnings += replicas.abandonedCatchUps.map(NodeWarnings.abandonedCatchUp)
     warnings += replicas.suspectKeyspaces.map(NodeWarnings.indexMismatch)
     if let warning = backups?.lossWarning { warnings.append(warning) }
-    if !retentionProblem.isEmpty { warnings.append("[retention] cannot compact old revisions: \(retentionProblem)") }
+    if !retentionProblem.isEmpty { warnings.append(NodeWarnings.retention(retentionProblem)) }
     if let lack = replicas.clockLack { warnings.append(NodeWarnings.clock(lack)) }
     for (group, detail) in zip(groups, details) {
       if let warning = NodeWarnings.memory(of: group.keyspace, remembered: detail.remembered) { warnings.append(warning) }

@@ -112,7 +112,7 @@ final class NodeLoop: ReactorHandler {
         lastTurnedAway = reactor.now
         return noteCut()
       }
-      clients.accepted(connection)
+      clients.accepted(connection, from: peer)
     }
   }
 
@@ -353,7 +353,7 @@ final class NodeLoop: ReactorHandler {
         }
       case .backedUp(let progress, let problem, let loss): backedUp(progress, problem: problem, lossNoticed: loss)
       case .compact(let keyspace, let revision): compactByRule(keyspace, through: revision)
-      case .retention(let problem): retentionProblem = problem
+      case .retention(let problem): noteRetention(problem)
       case .readDone(let done): replicas.handle(.readDone(done), at: now, into: &effects)
       case .loaded(let group, let load, let entries):
         replicas.handle(.loaded(group, load, entries), at: now, into: &effects)
@@ -362,8 +362,6 @@ final class NodeLoop: ReactorHandler {
       case .founded(let founding): founded(founding, at: now)
       case .foundingFailed(let error): fail("the cluster's genesis record could not be stored: \(error)")
       case .status(let question): question.answer(status(at: now), revocationWait == nil && replicas.servesReads(at: now))
-      case .hangUp:
-        context.log.info("ignoring SIGHUP: renewed TLS files are loaded automatically, and changed settings need a restart")
       case .stop:
         stopBy = now + Self.stopPatience
         replicas.handle(.stopping, at: now, into: &effects)
@@ -375,11 +373,12 @@ final class NodeLoop: ReactorHandler {
 
   private func reportDisk(at now: Moment) {
     guard now - lastDisk >= Self.diskInterval else { return }
+    context.gauge.discountComputing(since: lastDisk, at: now)
     lastDisk = now
     let usage = context.usage.latest()
     var report = DiskReport(
       fsyncAge: context.gauge.age(at: now), isFull: context.gauge.isFull, free: usage.free, files: usage.files)
-    report.snapshotProgress = usage.snapshotProgress
+    (report.snapshotProgress, report.missingFiles) = (usage.snapshotProgress, usage.missingFiles)
     replicas.handle(.disk(report), at: now, into: &effects)
   }
 
@@ -437,6 +436,7 @@ final class NodeLoop: ReactorHandler {
       revocationWait?.answered(reply, at: reactor.now)
       return
     }
+    if token == Self.retentionToken, case .failed(let failure) = reply.body { noteRetention(failure.message) }
     guard let connection = clients.connection(token.connection) else { return }
     let version = clients.version(token.connection)
     var reply = version < 2 ? reply.forProtocol1 : version < 3 ? reply.forProtocol2 : version < 4 ? reply.forProtocol3 : reply

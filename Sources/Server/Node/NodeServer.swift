@@ -31,6 +31,7 @@ public final class NodeServer: Sendable {
   private let mailbox: Mailbox<ReactorMessage>
   private let threads: Mutex<[WorkerThread]>
   private let ending: Ending
+  private let log: NodeLog
 
   /// What the threads leave behind.
   private final class Ending: Sendable {
@@ -38,7 +39,8 @@ public final class NodeServer: Sendable {
   }
 
   private init(
-    client: Address, peer: Address, http: Address, mailbox: Mailbox<ReactorMessage>, thread: WorkerThread, ending: Ending
+    client: Address, peer: Address, http: Address, mailbox: Mailbox<ReactorMessage>, thread: WorkerThread, ending: Ending,
+    log: NodeLog
   ) {
     self.client = client
     self.peer = peer
@@ -46,13 +48,14 @@ public final class NodeServer: Sendable {
     self.mailbox = mailbox
     threads = Mutex([thread])
     self.ending = ending
+    self.log = log
   }
 
   /// Asks for a graceful stop: leadership is handed over, what was accepted is made durable. Returns at once.
   public func stop() { mailbox.put(.stop) }
 
-  /// Says in the log that SIGHUP has no effect.
-  public func noteHangUp() { mailbox.put(.hangUp) }
+  /// Takes the log level from `settings`, and logs the outcome.
+  public func reloadLogLevel(from settings: () throws -> NodeConfiguration) { log.reloadLevel(from: settings) }
 
   /// Waits until the node has stopped.
   /// - Returns: why it stopped by itself; nil after ``stop()``.
@@ -80,7 +83,8 @@ public final class NodeServer: Sendable {
     if !record.damage.isEmpty { log.error("this node will not vote or stand for election until it has caught up: \(record.damage)") }
     if !record.restored.isEmpty { log.info("this node has restored data, and is waiting for 'quartet cluster init --restored'") }
     var configuration = configuration
-    let clientsMax = OpenFiles.clientsMax()
+    OpenFiles.raiseLimit()
+    let clientsMax = OpenFiles.connections(within: OpenFiles.socketsMax(ofListeners: 2))
     if clientsMax < configuration.service.maxConnections {
       log.warning("at most \(clientsMax) clients are served: the system allows the process no more open files (ulimit -n)")
     }
@@ -116,15 +120,18 @@ public final class NodeServer: Sendable {
       (clientListener, clientAddress) = try Self.listen(
         reactor, configuration.node.clientAddress, NodeLoop.clientOptions, tls.map { TLSOptions($0.credentials) }, .client,
         listenStates)
+      reactor.limit(clientListener, toSockets: OpenFiles.socketsMax(ofListeners: 2))
       (peerListener, peerAddress) = try Self.listen(
         reactor, configuration.node.peerAddress, NodeLoop.peerOptions, tls.map { peerCertificates.options($0.credentials) },
         .peer, listenStates)
+      reactor.limit(peerListener, toSockets: OpenFiles.peerSocketsMax)
       // Ports given as 0 are known now; clients and peers are told the real ones.
       var configuration = configuration
       configuration.node.clientAddress = clientAddress.description
       configuration.node.peerAddress = peerAddress.description
       context = NodeContext(
-        configuration: configuration, log: log, clock: clock, started: Clock.now(), gauge: DiskGauge(), usage: UsageGauge(),
+        configuration: configuration, log: log, warnings: LastingWarnings(log: log), clock: clock, started: Clock.now(),
+        gauge: DiskGauge(), usage: UsageGauge(),
         logQueue: BlockingQueue(), stateQueue: BlockingQueue(), snapshotQueue: BlockingQueue(),
         readers: ReaderPool(
           threadCount: configuration.storage.readerThreads, hasSpare: configuration.backup != nil, mailbox: mailbox),
@@ -189,7 +196,8 @@ public final class NodeServer: Sendable {
           + "peer \(peerAddress), http \(gateway.address)\(context.tls == nil ? ", without TLS" : ", with TLS")")
       if !Build.isOptimised { context.log.warning("this program is \(Build.unoptimisedNotice)") }
       return NodeServer(
-        client: clientAddress, peer: peerAddress, http: gateway.address, mailbox: mailbox, thread: thread, ending: ending)
+        client: clientAddress, peer: peerAddress, http: gateway.address, mailbox: mailbox, thread: thread, ending: ending,
+        log: context.log)
     }
 
     private func startWorkers() throws -> [WorkerThread] {
@@ -220,49 +228,14 @@ public final class NodeServer: Sendable {
         let thread = BackupThread(
           settings: settings, name: SeriesName.writer(context.configuration.node.id.name, store: record.store),
           dataDirectory: context.configuration.dataDirectory, queue: context.backupQueue, mailbox: mailbox,
-          readers: context.readers, log: context.log)
+          readers: context.readers, log: context.log, warnings: context.warnings)
         _ = try WorkerThread(name: "backup") { thread.run() }
       }
-      workers.append(try startUsageThread())
-      return workers
-    }
-
-    private func startUsageThread() throws -> WorkerThread {
-      let usage = context.usage
-      let gauge = context.gauge
-      let logQueue = context.logQueue
-      let stateQueue = context.stateQueue
-      let stores = Handover(value: stores)
-      let waker = reactor.waker
-      let tls = context.tls
       // The start may have found no room.
-      logQueue.put(.takeReserve)
-      let lowSpaceBytes = UInt64(context.configuration.storage.lowSpaceBytes)
-      return try WorkerThread(name: "usage") {
-        var forecast = SpaceForecast(lowSpaceBytes: lowSpaceBytes, at: Clock.now())
-        while !waker.isStopping {
-          var latest = UsageGauge.Usage()
-          latest.memory = UsageGauge.residentBytes()
-          if let disk = try? stores.value.diskUsage() {
-            latest.free = disk.free
-            latest.used = disk.used
-            latest.files = disk.files
-            latest.fullIn = forecast.timeLeft(free: disk.free, at: Clock.now())
-          }
-          latest.snapshotProgress = stores.value.snapshotProgress
-          usage.store(latest)
-          // Where nothing is written the log's thread would not look for room.
-          if gauge.lacksReserve, !gauge.isFull { logQueue.put(.takeReserve) }
-          // This begins well above the mark, so that free pages inside the files never keep a node low.
-          if let free = latest.free, free <= 2 * lowSpaceBytes {
-            // A thread that waits for space takes nothing from its queue, which must not grow without end.
-            if !gauge.isFull || logQueue.count == 0 { logQueue.put(.releaseSpace) }
-            if !gauge.isFull { stateQueue.put(.releaseSpace) }
-          }
-          tls?.reloadCertificates()
-          Pause.untilStopping(waker, for: .seconds(1))
-        }
-      }
+      context.logQueue.put(.takeReserve)
+      let usageThread = Handover(value: UsageThread(stores: stores, context: context, waker: reactor.waker))
+      workers.append(try WorkerThread(name: "usage") { usageThread.value.run() })
+      return workers
     }
 
     private func startGateway() throws -> (server: HTTPServer, client: QuartetClient, address: Address) {
@@ -292,6 +265,7 @@ public final class NodeServer: Sendable {
       limits.idleTimeout = configuration.service.httpIdle
       limits.requestTimeout = configuration.service.httpRequestMax
       limits.connectionsMax = min(limits.connectionsMax, configuration.service.maxConnections)
+      limits.socketsMax = OpenFiles.socketsMax(ofListeners: 2)
       let text = configuration.node.httpAddress
       let tls = context.tls.map { [log = context.log] tls in
         var options = HTTPServer.TLS(tls.credentials) { log.failure("an HTTP connection from", $0, $1) }

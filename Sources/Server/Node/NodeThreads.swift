@@ -20,7 +20,6 @@ enum ReactorMessage: Sendable {
   /// Why `[retention]` compacts nothing. It is empty if it works.
   case retention(problem: String)
   case stop
-  case hangUp
   case storageFailed(StorageFailure)
 }
 
@@ -193,6 +192,7 @@ struct StateThread {
     var batch: [Request] = []
     var worker: StateWorker?
     var hasFailed = false
+    gauge.watchStateThread()
     while queue.takeAll(into: &batch) {
       var done: [StateDone] = []
       for request in batch {
@@ -207,6 +207,8 @@ struct StateThread {
           received.put(SnapshotThread.Request(group: group, transfer: transfer, name: name, description: description))
         case .operation(let operation):
           guard let worker, !hasFailed else { continue }
+          // A batch may be costly, and the results of other keyspaces must not wait for it.
+          if case .apply = operation, !done.isEmpty { mailbox.put(.stateDone(exchange(&done, with: []))) }
           if let result = run(operation, worker, &hasFailed) { done.append(result) }
           if case .adopt(let group, _) = operation { refreshReaders(worker, group, &hasFailed) }
         case .keep(let revisions): worker?.backedUp = revisions
@@ -281,7 +283,7 @@ extension StateOperation {
   fileprivate var isAwaited: Bool {
     switch self {
     case .apply, .commit, .export, .readChunk, .writeChunk, .checkpoint: true
-    case .verify, .adopt, .remove, .condemn, .dispute, .confirm, .aside: false
+    case .verify, .adopt, .remove, .condemn, .dispute, .confirm, .keepHistory, .aside: false
     }
   }
 }

@@ -67,6 +67,27 @@ enum NodeWarnings {
     return "the node's disk has \(free) free, and \(room) for \(snapshot), which a new or lagging node needs. \(advice)"
   }
 
+  static func snapshotFailure(_ failure: SnapshotFailure) -> String {
+    let task =
+      failure.receivers.isEmpty
+      ? "store a snapshot of '\(failure.keyspace)', so it cannot catch up"
+      : "make a snapshot of '\(failure.keyspace)', so \(failure.receivers.map(\.name).joined(separator: ", ")) cannot catch up"
+    guard case .full = failure.error else { return "the node cannot \(task): \(failure.error). It keeps trying" }
+    return "the node cannot \(task): its disk has no space or no inodes left. See 'No room for a snapshot' in RECOVERY.md"
+  }
+
+  static func stalledFollower(_ node: NodeID, keyspace: String) -> String {
+    "\(node) is behind in '\(keyspace)' and makes no progress: see 'A node does not catch up' in RECOVERY.md"
+  }
+
+  /// A snapshot, a backup's progress and a change of state file each need a few new files.
+  static let inodesMin: UInt64 = 64
+  static let inodes =
+    "the node's disk has fewer than \(inodesMin) free inodes, so it may be unable to create files: find and remove "
+    + "other programs' files ('df -i', 'du --inodes')"
+
+  static func retention(_ problem: String) -> String { "[retention] cannot compact old revisions: \(problem)" }
+
   static func abandonedCatchUp(of node: NodeID, keyspace: String) -> String {
     "\(node) needs another snapshot of '\(keyspace)', because this node ran low on disk space while it kept the log for "
       + "the last one. Enlarge this node's disk, or see 'No room for a snapshot' in RECOVERY.md"

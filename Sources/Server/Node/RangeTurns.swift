@@ -41,10 +41,15 @@ struct RangeTurns {
     struct Name: Hashable {
       var keyspace: String
       var isStale: Bool
+      /// A gateway's callers share its connection.
+      var forwardedFor = ""
 
       init(_ question: Question) {
         switch question.body {
-        case .read(let name, let request): (keyspace, isStale) = (name, request.consistency != .linearizable)
+        case .read(let name, let request):
+          (keyspace, isStale, forwardedFor) = (name, request.consistency != .linearizable, request.forwardedFor)
+          // Anybody else could get more lines by making up names.
+          if let caller = question.caller, caller.principal.kind != .node { forwardedFor = "" }
         case .changes(let name, _, let consistency): (keyspace, isStale) = (name, consistency != .linearizable)
         default: preconditionFailure("only read requests can be queued")
         }
@@ -152,16 +157,4 @@ struct RangeTurns {
   mutating func drained(_ connection: UInt64) -> [Question] { connections[connection]?.drained() ?? [] }
 
   mutating func closed(_ connection: UInt64) { connections[connection] = nil }
-}
-
-extension ReadRequest.Query {
-  /// Whether it may read many rows.
-  var isWide: Bool {
-    switch self {
-    case .range(let query): !query.range.isOneKey
-    case .history: true
-    // Its answer is no larger than one row may be.
-    case .rows, .outcome, .sessionOutcome: false
-    }
-  }
 }

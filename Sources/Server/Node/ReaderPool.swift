@@ -51,7 +51,7 @@ final class ReaderPool: Sendable {
   /// A query that waited longer is refused unread: its caller may be gone, and those behind it are about to be. Where more
   /// is asked than can be read, a queue that is worked off in any case comes to answer nobody in time.
   static let patience = Interval.milliseconds(500)
-  /// Short requests that are served between two parts of a long one, and how far back in the queue they are looked for.
+  /// Short requests that are served between two slices of long ones, and how far back in the queue they are looked for.
   private static let shortMax = 64
 
   let threadCount: Int
@@ -82,7 +82,10 @@ final class ReaderPool: Sendable {
   /// The body of reader thread `number`.
   func run(_ number: Int, log: any LogReader) {
     var readers = Readers(number: number)
-    while let request = queue.takeFirst() { serve(request, &readers, log) }
+    while let request = queue.takeFirst() {
+      serve(request, &readers, log)
+      if !request.isShort { serveShort(&readers, log) }
+    }
   }
 
   /// Short reads of one group that wait together share a read transaction, and wake the reactor once.
@@ -99,7 +102,7 @@ final class ReaderPool: Sendable {
     reader.together {
       for job in jobs {
         let isOverdue = Clock.now() - now > Self.patience
-        messages.append(done(job, isOverdue ? .failed(.storage(.locked(holder: nil))) : reader.result(of: job.work) {}))
+        messages.append(done(job, isOverdue ? .failed(.storage(.locked(holder: nil))) : reader.result(of: job.work)))
       }
     }
     mailbox.put(contentsOf: messages)
@@ -117,7 +120,7 @@ final class ReaderPool: Sendable {
       do throws(StorageError) {
         let reader = try readers.reader(of: job.group, slots.withLock { $0[job.group] })
         guard !request.isShort else { return serveTogether(job, reader) }
-        result = reader.result(of: job.work) { serveShort(&readers, log) }
+        result = reader.result(of: job.work)
       } catch {
         result = .failed(.storage(error))
       }
@@ -125,8 +128,7 @@ final class ReaderPool: Sendable {
     }
   }
 
-  /// Between two parts of a long range: two callers who count millions of rows would otherwise keep everybody who asks
-  /// for one waiting until both are done.
+  /// Lets short requests pass the queued slices of long reads, so that they wait for one slice at most.
   private func serveShort(_ readers: inout Readers, _ log: any LogReader) {
     for _ in 0..<Self.shortMax {
       guard let request = queue.takeWaiting(within: Self.shortMax, where: \.isShort) else { return }

@@ -111,6 +111,8 @@ package final class FHIRServer: Sendable {
     limits.unfinishedBytesMax = Self.unfinishedBytesMax
     limits.unfinishedOfCaller.bytes = Self.unfinishedBytesMax / 16
     limits.stopTimeout = .seconds(2)
+    limits.socketsMax = OpenFiles.socketsMax(ofListeners: 1)
+    limits.connectionsMax = min(limits.connectionsMax, OpenFiles.connections(within: limits.socketsMax))
     var tls = settings.https.map { HTTPServer.TLS($0) { _, _ in } }
     tls?.shown = { [callers] in callers?.note($0) }
     let server = HTTPServer(

@@ -82,7 +82,7 @@ struct Problem: Error, Sendable {
   }
 
   init(_ refusal: HTTPRefusal) {
-    self.init(refusal.status, "bad-http", "\(refusal.reason)")
+    self.init(refusal.status, "bad-http", refusal.message)
     if refusal.isCarriedOut { outcome = .unknown }
   }
 

@@ -24,6 +24,8 @@ package final class BackupWriter {
     package var clock: () -> (now: Moment, wall: WallTime) = { (Clock.now(), Clock.wall()) }
     /// Receives messages for the node's log.
     package var note: (String) -> Void = { _ in }
+    /// Receives failures that do not stop the backups.
+    package var warn: (String) -> Void = { _ in }
 
     package init(
       repository: String, cluster: Identifier, writer: String,
@@ -258,7 +260,7 @@ package final class BackupWriter {
         let written = try series[index].step(task, from: state, setting)
         if series[index].lastFile?.label.header.featureLevel ?? 0 >= LabelIndex.featureLevel { writesIndexes = true }
         if let written, writesIndexes {
-          indexes[name, default: LabelIndex.Writer()].add(written, in: setting.repository)
+          indexes[name, default: LabelIndex.Writer()].add(written, in: setting.repository, warn: setting.warn)
         }
       } catch let reason as SeriesWriter.EndReason {
         setting.note(
@@ -291,7 +293,7 @@ package final class BackupWriter {
 
     let mark = BackupProgressMarker(written: clock.wall, entries: entries)
     let written = try mark.write(in: "\(directory)/marks/\(setting.writer)", of: setting.repository, files)
-    if writesIndexes { markIndex.add(written, in: setting.repository) }
+    if writesIndexes { markIndex.add(written, in: setting.repository, warn: setting.warn) }
     lastMark = WrittenProgressMarker(writtenAt: clock.now, positions: positions)
   }
 

@@ -25,9 +25,11 @@ package enum LabelIndex {
 
     package init() {}
 
-    /// Records a file, and writes an index if one is due. A failure to write the index is ignored, because the backup
-    /// file itself is safe.
-    package mutating func add(_ written: LabelledFile.FileWriteResult, in repository: String) {
+    /// Records a file, and writes an index if one is due. A failure to write the index only goes to `warn`, because the
+    /// backup file itself is safe.
+    package mutating func add(
+      _ written: LabelledFile.FileWriteResult, in repository: String, warn: (String) -> Void = { _ in }
+    ) {
       offsets.append(list.count)
       list.text(LabelIndex.name(of: written.file))
       list.u32(UInt32(written.summary.fileBytes))
@@ -37,7 +39,9 @@ package enum LabelIndex {
       guard let length = runLengths.first(where: offsets.count.isMultiple(of:)) else { return }
       let run = Array(list.bytes[offsets[offsets.count - length]...])
       let index = LabelledFile(written.file.path + suffix, written.file.files)
-      _ = try? index.write(Gzip.compress(run), in: repository) { $0.u32(UInt32(run.count)) }
+      do { _ = try index.write(Gzip.compress(run), in: repository) { $0.u32(UInt32(run.count)) } } catch {
+        warn("cannot write an index of its backups, so restores read more files: \(error)")
+      }
       if length == runLengths[0] { self = Writer() }
     }
   }

@@ -20,10 +20,13 @@ package struct SavedBackupProgress: Hashable, Sendable {
   package init() {}
 
   /// Loads the record. A missing or corrupt file gives an empty record, so that backups can continue.
-  package init(readFrom directory: String, _ files: any Files) {
-    let bytes = try? files.contents(of: "\(directory)/\(Self.fileName)", limit: Self.bytesMax)
-    guard let bytes, let memory = try? SavedBackupProgress(bytes: bytes) else { return }
-    self = memory
+  package init(readFrom directory: String, _ files: any Files, warn: (String) -> Void = { _ in }) {
+    do {
+      self = try SavedBackupProgress(bytes: files.contents(of: "\(directory)/\(Self.fileName)", limit: Self.bytesMax))
+    } catch {
+      guard (error as? StorageError)?.isMissing != true else { return }
+      warn("cannot read \(Self.fileName), so it cannot tell whether the backup storage was replaced: \(error)")
+    }
   }
 
   /// Decodes the file. Its fields, with sizes in bytes: version (2), loss flag (1), time of the loss if flagged (8),

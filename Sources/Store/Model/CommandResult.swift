@@ -8,7 +8,8 @@ public enum CommandResult: Hashable, Sendable {
   case sessionClosed
   /// It had no effect, or none any more; the reason tells the outcome.
   case refused(CommandRefusal)
-  /// It was applied before, at `revision`; of a result too long to be remembered only this is left.
+  /// It was applied before, at `revision`; of a result too long to be remembered, or whose history is compacted, only
+  /// this is left.
   case appliedBefore(revision: Revision, succeeded: Bool)
 }
 

@@ -35,6 +35,7 @@ private struct Evaluator<View: StateView> {
   private var earlierRequest: Remembered?
   private var sessionCount: UInt64
   private var rememberedCount: UInt64
+  private var cost = Evaluation.Cost()
 
   private enum Decision {
     case run
@@ -157,12 +158,14 @@ private struct Evaluator<View: StateView> {
       var run = LeaseRun(context: context, view: view, sessionCount: sessionCount)
       let result = try run.run(transaction)
       effects.append(contentsOf: run.effects)
+      cost = run.cost
       return result
     case .transaction(let transaction):
       var run = TransactionRun(context: context, view: view)
       let result = try run.run(transaction)
       if let stamp = context.stamp, !run.effects.isEmpty { effects.append(.stamp(stamp)) }
       effects.append(contentsOf: run.effects)
+      cost = run.cost
       return result
     case .compact(let revision):
       guard revision < context.revision else { return .refused(.futureRevision(context.newestReadable)) }
@@ -188,7 +191,8 @@ private struct Evaluator<View: StateView> {
   // MARK: Remembering
 
   private func remembered(_ result: CommandResult, _ body: UInt64) -> Remembered {
-    let bytes = result.bytes
+    // An open answer is stored like one that is too long, so that a retry is completed from the history too.
+    let bytes = if case .appliedBefore = result { [UInt8]() } else { result.bytes }
     return Remembered(
       body: body, revision: context.revision, logTime: context.logTime,
       keepUntil: context.logTime.saturating(adding: envelope.keepFor),
@@ -219,7 +223,9 @@ private struct Evaluator<View: StateView> {
 
   private mutating func finish(_ result: CommandResult, at revision: Revision, _ logTime: LogTime) -> Evaluation {
     if let session { effects.append(.putSession(id: envelope.session, session)) }
-    return Evaluation(effects: effects, result: result, revision: revision, logTime: logTime)
+    var evaluation = Evaluation(effects: effects, result: result, revision: revision, logTime: logTime)
+    evaluation.cost = cost
+    return evaluation
   }
 }
 

@@ -12,6 +12,10 @@ public struct EvaluationContext: Hashable, Sendable {
   public var stamp: Stamp?
   /// So many leases do not count against the limit of sessions, because their holders are shut out.
   package var uncountedLeases: UInt64 = 0
+  /// It must be the same on all replicas. Only tests lower it.
+  package var countedKeysMax = Limits.countedKeysMax
+  /// Whether the entry's feature level lets a transaction leave its answer to the leader.
+  var mayLeaveOpen: Bool { header.featureLevel >= Versions.levelOfOpenAnswers }
   public init(revision: Revision, logTime: LogTime, header: StateHeader) {
     self.revision = revision
     self.logTime = logTime
@@ -28,6 +32,19 @@ public struct Evaluation: Hashable, Sendable {
   public var revision: Revision
   /// The log time of the same entry.
   public var logTime: LogTime
+  package var cost = Cost()
+
+  /// The work of a command beyond what its own bytes show. It is no part of any digest.
+  package struct Cost: Hashable, Sendable {
+    /// The keys that it counted, fetched or deleted.
+    package var keys = 0
+    /// The encoded bytes of the rows that it fetched for its answer.
+    package var bytes = 0
+
+    /// Both as one figure, in keys. Fetching 256 bytes takes about as long as visiting a key.
+    package var total: Int { keys + bytes / 256 }
+  }
+
   public init(effects: [StateEffect], result: CommandResult, revision: Revision, logTime: LogTime) {
     self.effects = effects
     self.result = result

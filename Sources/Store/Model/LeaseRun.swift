@@ -14,6 +14,7 @@ struct LeaseRun<View: StateView> {
   /// The number of sessions and leases that remain after this log entry has removed expired ones.
   private let sessionCount: UInt64
   private(set) var effects: [StateEffect] = []
+  private(set) var cost = Evaluation.Cost()
   private var ordinal: UInt32 = 0
 
   init(context: EvaluationContext, view: View, sessionCount: UInt64) {
@@ -68,6 +69,7 @@ struct LeaseRun<View: StateView> {
   private mutating func attach(_ transaction: Transaction) throws(StorageError) -> CommandResult {
     var run = TransactionRun(context: context, view: view)
     let result = try run.run(transaction)
+    cost = run.cost
     var added: [LeaseID: Set<Key>] = [:]
     for case .put(_, let key, _, _, _, _, let id?) in run.effects { added[id, default: []].insert(key) }
     var grown: [StateEffect] = []
@@ -90,6 +92,7 @@ struct LeaseRun<View: StateView> {
         if let stamp, ordinal == 0 { effects.append(.stamp(stamp)) }
         effects.append(.delete(ordinal: ordinal, key: key, replaced: row))
         ordinal += 1
+        cost.keys += 1
       }
       effects.append(.removeSession(id: id.rawValue))
     }

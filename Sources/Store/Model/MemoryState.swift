@@ -8,6 +8,9 @@ public final class MemoryState: StateView {
   /// The whole state.
   public private(set) var contents: Contents
 
+  /// See ``EvaluationContext/countedKeysMax``.
+  package var countedKeysMax = Limits.countedKeysMax
+
   public init(_ contents: Contents) { self.contents = contents }
 
   /// An empty state with this header, whose sums must be those of an empty state.
@@ -34,6 +37,7 @@ public final class MemoryState: StateView {
     let revision = Revision(index + header.base)
     var context = EvaluationContext(revision: revision, logTime: logTime, header: header)
     context.stamp = stamp
+    context.countedKeysMax = countedKeysMax
     let evaluation = try evaluate(command, in: context, view: self)
     apply(evaluation.effects, revision: revision)
     contents.header.applied = index

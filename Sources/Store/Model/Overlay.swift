@@ -1,68 +1,80 @@
-import QuartetBase
+package import QuartetBase
 
-/// What the steps of one list have changed so far, in key order, over a state that does not show it yet.
-struct Overlay {
-  struct Entry {
-    let key: Key
-    /// Whether the state below has the key.
-    let isLiveBelow: Bool
-    /// The row as it is now; nil when it was deleted.
-    var row: Row?
-  }
-
-  struct Row {
-    var head: RowHead
-    var value: Value
-
-    func item(_ key: Key, keysOnly: Bool) -> KeyValue { head.item(key, value: keysOnly ? nil : value) }
+/// What the steps of one list have changed so far, over a state that does not show it yet.
+///
+/// A deletion is kept as its range, so that later steps skip the deleted keys instead of visiting each.
+package struct Overlay<Row> {
+  /// A part of a range.
+  package enum Segment {
+    /// No step has changed any of these keys.
+    case untouched(KeyRange)
+    case put(Key, Row)
   }
 
   /// Invariant: ascending by key, each key once.
-  private(set) var entries: [Entry] = []
+  private var puts: [(key: Key, row: Row)] = []
+  private var deleted: [KeyRange] = []
 
-  /// The position of the first entry whose key is not before `key`.
+  package init() {}
+
+  /// The position of the first put whose key is not before `key`.
   private func position(_ key: Key) -> Int {
-    // Keys of a range delete come in order: most searches end at the last entry.
-    if let last = entries.last, last.key < key { return entries.count }
     var low = 0
-    var high = entries.count
+    var high = puts.count
     while low < high {
       let middle = (low + high) / 2
-      if entries[middle].key < key { low = middle + 1 } else { high = middle }
+      if puts[middle].key < key { low = middle + 1 } else { high = middle }
     }
     return low
   }
 
-  /// The change of `key`; nil when no step has touched it.
-  func entry(_ key: Key) -> Entry? {
+  /// The row of `key`, or `.some(nil)` if it was deleted; nil when no step has touched it.
+  func change(of key: Key) -> Row?? {
     let position = position(key)
-    guard position < entries.count, entries[position].key == key else { return nil }
-    return entries[position]
+    if position < puts.count, puts[position].key == key { return puts[position].row }
+    return deleted.contains { $0.contains(key) } ? .some(nil) : nil
   }
 
-  /// Records what `key` is now. `isLiveBelow` counts when this is the first step to touch it.
-  mutating func set(_ key: Key, _ row: Row?, isLiveBelow: Bool) {
+  package mutating func put(_ key: Key, _ row: Row) {
     let position = position(key)
-    if position < entries.count, entries[position].key == key {
-      entries[position].row = row
+    if position < puts.count, puts[position].key == key {
+      puts[position].row = row
     } else {
-      entries.insert(Entry(key: key, isLiveBelow: isLiveBelow, row: row), at: position)
+      puts.insert((key, row), at: position)
     }
   }
 
-  /// The changes to keys of `range`, in key order.
-  func entries(in range: KeyRange) -> ArraySlice<Entry> {
-    let start = position(range.start)
-    let end = range.end.map(position) ?? entries.count
-    return entries[start..<max(start, end)]
+  package mutating func delete(_ range: KeyRange) {
+    guard !range.isEmpty else { return }
+    puts.removeAll { range.contains($0.key) }
+    deleted.append(range)
   }
 
-  /// How many more live keys `range` has than below.
-  func countChange(in range: KeyRange) -> Int {
-    var change = 0
-    for entry in entries(in: range) {
-      change += (entry.row == nil ? 0 : 1) - (entry.isLiveBelow ? 1 : 0)
+  /// The parts of `range` that may hold keys, in key order or its reverse.
+  package func segments(of range: KeyRange, reverse: Bool) -> [Segment] {
+    var changes: [(range: KeyRange, row: Row?)] = deleted.filter(range.overlaps).map { ($0, nil) }
+    for (key, row) in puts[position(range.start)...].prefix(while: { range.contains($0.key) }) {
+      changes.append((KeyRange(only: key), row))
     }
-    return change
+    changes.sort { $0.range.start < $1.range.start }
+
+    var segments: [Segment] = []
+    // The first key that no change so far covers; nil once one has reached the end of all keys.
+    var next: Key? = range.start
+    for (changed, row) in changes {
+      if let start = next, start < changed.start {
+        segments.append(.untouched(KeyRange(start: start, end: changed.start)))
+      }
+      if let row { segments.append(.put(changed.start, row)) }
+      next = next.flatMap { start in changed.end.map { max(start, $0) } }
+    }
+    if let next, case let rest = KeyRange(start: next, end: range.end), !rest.isEmpty { segments.append(.untouched(rest)) }
+    return reverse ? segments.reversed() : segments
+  }
+}
+
+extension KeyRange {
+  fileprivate func overlaps(_ other: KeyRange) -> Bool {
+    (end.map { other.start < $0 } ?? true) && (other.end.map { start < $0 } ?? true)
   }
 }

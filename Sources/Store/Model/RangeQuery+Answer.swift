@@ -36,7 +36,7 @@ extension RangeQuery {
   }
 
   /// How many of `total` rows a page has at most.
-  func rowsWanted(of total: Int) -> Int {
+  package func rowsWanted(of total: Int) -> Int {
     min(total, limit > 0 ? min(limit, Limits.rangeKeysMax) : Limits.rangeKeysMax)
   }
 }

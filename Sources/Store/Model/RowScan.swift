@@ -6,7 +6,8 @@ struct RowScan<View: StateView> {
   private let revision: Revision?
   private let keysOnly: Bool
   private let reverse: Bool
-  private let pageRows: Int
+  /// How many more rows will be asked for. No page holds more, because each may have a megabyte.
+  private var expected: Int
   /// What no page has covered yet.
   private var rest: KeyRange
   private var page: [KeyValue] = []
@@ -21,8 +22,7 @@ struct RowScan<View: StateView> {
     self.reverse = reverse
     rest = range
     isExhausted = range.isEmpty
-    // Sixty-four of the largest values are 64 MiB.
-    pageRows = max(1, min(expected, keysOnly ? 1_024 : 64))
+    self.expected = expected
   }
 
   /// The next row, without passing it; nil at the end.
@@ -35,6 +35,9 @@ struct RowScan<View: StateView> {
   mutating func advance() { position += 1 }
 
   private mutating func fetch() throws(StorageError) {
+    // Sixteen of the largest values are 16 MiB.
+    let pageRows = max(1, min(expected, keysOnly ? 1_024 : 16))
+    expected -= pageRows
     page = try view.rows(rest, asOf: revision, limit: pageRows, keysOnly: keysOnly, reverse: reverse)
     position = 0
     guard page.count >= pageRows, let last = page.last else {

@@ -139,6 +139,8 @@ public protocol StateView: AnyObject {
     throws(StorageError) -> [KeyValue]
   /// How many live keys `range` has as of `revision` (nil: now).
   func count(_ range: KeyRange, asOf revision: Revision?) throws(StorageError) -> Int
+  /// How many live keys `range` has now, or `limit` if it has more.
+  func count(_ range: KeyRange, atMost limit: Int) throws(StorageError) -> Int
   func session(_ id: UInt64) throws(StorageError) -> SessionHead?
   func sessionResult(_ id: UInt64, sequence: UInt64) throws(StorageError) -> Remembered?
   func remembered(_ request: Identifier) throws(StorageError) -> Remembered?
@@ -153,6 +155,9 @@ public protocol StateView: AnyObject {
 }
 
 extension StateView {
+  public func count(_ range: KeyRange, atMost limit: Int) throws(StorageError) -> Int {
+    min(try count(range, asOf: nil), limit)
+  }
   public func leases() -> [(id: LeaseID, head: SessionHead)] { [] }
   public func sessionHeads() -> [UInt64: SessionHead] { [:] }
 }

@@ -1,23 +1,36 @@
 import QuartetBase
 
 /// One transaction while it runs. Its effects count only if the result is not a refusal.
+///
+/// From ``QuartetBase/Versions/levelOfOpenAnswers`` on, it counts a bounded number of keys, and skips ranges of several
+/// keys at an earlier revision. Its result is then ``CommandResult/appliedBefore(revision:succeeded:)``, from which the
+/// leader completes the answer. Only live keys decide that, so every replica leaves the same answers open.
 struct TransactionRun<View: StateView> {
+  private struct Row {
+    var head: RowHead
+    var value: Value
+
+    func item(_ key: Key, keysOnly: Bool) -> KeyValue { head.item(key, value: keysOnly ? nil : value) }
+  }
+
   private let context: EvaluationContext
   private let view: View
-  private var overlay = Overlay()
+  private var overlay = Overlay<Row>()
   /// Nobody will ask the overlay any more. Most transactions have one operation.
   private var isAtLast = false
   /// What changed, with ordinals 0, 1, 2… in order of change; empty after a refusal.
   private(set) var effects: [StateEffect] = []
+  private(set) var cost = Evaluation.Cost()
   private var ordinal: UInt32 = 0
   private var responses: [OperationResult] = []
-  /// Encoded bytes of all rows in `responses`.
-  private var resultBytes = 0
   private var keysDeleted = 0
+  private var keysCountable: Int
+  private var isOpen = false
 
   init(context: EvaluationContext, view: View) {
     self.context = context
     self.view = view
+    keysCountable = context.mayLeaveOpen ? context.countedKeysMax : .max - 1
   }
 
   /// Runs `transaction`; to be called once.
@@ -34,6 +47,7 @@ struct TransactionRun<View: StateView> {
         return .refused(refusal)
       }
     }
+    if isOpen { return .appliedBefore(revision: context.revision, succeeded: succeeded) }
     return .transaction(TransactionResult(succeeded: succeeded, responses: responses))
   }
 
@@ -48,38 +62,52 @@ struct TransactionRun<View: StateView> {
   // MARK: Rows as this step sees them
 
   private func head(_ key: Key) throws(StorageError) -> RowHead? {
-    if let entry = overlay.entry(key) { return entry.row?.head }
+    if let changed = overlay.change(of: key) { return changed?.head }
     return try view.head(key)
   }
 
   private func row(_ key: Key) throws(StorageError) -> KeyValue? {
-    if let entry = overlay.entry(key) { return entry.row?.item(key, keysOnly: false) }
+    if let changed = overlay.change(of: key) { return changed?.item(key, keysOnly: false) }
     return try view.row(key)
   }
 
-  /// Hands live rows of `range` to `body` in order, until it returns false.
-  private func scan(
-    _ range: KeyRange, expected: Int, keysOnly: Bool, reverse: Bool, _ body: (KeyValue) -> Bool
-  ) throws(StorageError) {
-    let changes = Array(overlay.entries(in: range))
-    var below = RowScan(
-      range, asOf: nil, expected: expected + changes.count, keysOnly: keysOnly, reverse: reverse, view: view)
-    for step in 0..<changes.count {
-      let change = changes[reverse ? changes.count - 1 - step : step]
-      while let row = try below.peek(), reverse ? row.key > change.key : row.key < change.key {
-        below.advance()
-        guard body(row) else { return }
-      }
-      // The row below is hidden by what this list made of it.
-      if change.isLiveBelow, try below.peek()?.key == change.key { below.advance() }
-      if let row = change.row {
-        guard body(row.item(change.key, keysOnly: keysOnly)) else { return }
+  /// Hands at most `limit` live rows of the query's range to `body` in order, until it returns false.
+  private func scan(_ query: RangeQuery, limit: Int, _ body: (KeyValue) -> Bool) throws(StorageError) {
+    let past: Revision? = query.revision > .zero ? query.revision : nil
+    var left = limit
+    for segment in past == nil ? overlay.segments(of: query.range, reverse: query.reverse) : [.untouched(query.range)] {
+      guard left > 0 else { return }
+      switch segment {
+      case .put(let key, let row):
+        left -= 1
+        guard body(row.item(key, keysOnly: query.keysOnly)) else { return }
+      case .untouched(let range):
+        var rows = RowScan(range, asOf: past, expected: left, keysOnly: query.keysOnly, reverse: query.reverse, view: view)
+        while left > 0, let row = try rows.peek() {
+          rows.advance()
+          left -= 1
+          guard body(row) else { return }
+        }
       }
     }
-    while let row = try below.peek() {
-      below.advance()
-      guard body(row) else { return }
+  }
+
+  /// Counts the live keys of `range`. Returns nil if the count is left to the leader.
+  private mutating func countKeys(_ range: KeyRange) throws(StorageError) -> Int? {
+    if let key = range.onlyKey { return try head(key) == nil ? 0 : 1 }
+    var total = 0
+    for segment in overlay.segments(of: range, reverse: false) where !isOpen {
+      guard case .untouched(let part) = segment else {
+        total += 1
+        continue
+      }
+      let found = try view.count(part, atMost: keysCountable + 1)
+      cost.keys += found
+      keysCountable -= found
+      total += found
+      isOpen = keysCountable < 0
     }
+    return isOpen ? nil : total
   }
 
   // MARK: Steps
@@ -101,7 +129,7 @@ struct TransactionRun<View: StateView> {
         ordinal: ordinal, key: key, value: value, createRevision: new.createRevision, version: new.version,
         replaced: replaced, lease: lease))
     ordinal += 1
-    if !isAtLast { overlay.set(key, Overlay.Row(head: new, value: value), isLiveBelow: replaced != nil) }
+    if !isAtLast { overlay.put(key, Row(head: new, value: value)) }
     responses.append(.put(previous: previous))
     return nil
   }
@@ -112,11 +140,12 @@ struct TransactionRun<View: StateView> {
     if let key = range.onlyKey {
       if try head(key) != nil { keys.append(key) }
     } else {
-      try scan(range, expected: allowed + 1, keysOnly: true, reverse: false) { row in
+      try scan(RangeQuery(range: range, keysOnly: true), limit: allowed + 1) { row in
         keys.append(row.key)
-        return keys.count <= allowed
+        return true
       }
     }
+    cost.keys += keys.count
     guard keys.count <= allowed else { return .tooManyKeys }
     keysDeleted += keys.count
 
@@ -129,8 +158,8 @@ struct TransactionRun<View: StateView> {
       guard let replaced = try head(key) else { throw .corrupt(what: "index of live rows") }
       effects.append(.delete(ordinal: ordinal, key: key, replaced: replaced))
       ordinal += 1
-      overlay.set(key, nil, isLiveBelow: true)
     }
+    if !isAtLast, !keys.isEmpty { overlay.delete(range) }
     responses.append(.delete(count: keys.count, previous: previous))
     return nil
   }
@@ -141,40 +170,33 @@ struct TransactionRun<View: StateView> {
       guard query.revision < context.revision else { return .futureRevision(context.newestReadable) }
       if let known = context.header.replacement(for: query.revision) { return .compacted(known) }
     }
-    var total = try view.count(query.range, asOf: isPast ? query.revision : nil)
-    if !isPast { total += overlay.countChange(in: query.range) }
-    guard !query.countOnly else {
-      responses.append(.range(RangeResult(items: [], more: false, count: total)))
+    if isPast, context.mayLeaveOpen, query.range.onlyKey == nil {
+      isOpen = true
       return nil
     }
+    let total: Int? = isPast ? try view.count(query.range, asOf: query.revision) : try countKeys(query.range)
+    if isPast { cost.keys += total ?? 0 }
 
-    let wanted = query.rowsWanted(of: total)
+    // The rows are fetched even if the answer is open, because their size can refuse the transaction.
     var items: [KeyValue] = []
-    var bytes = resultBytes
-    func take(_ row: KeyValue) -> Bool {
-      guard items.count < wanted else { return false }
+    var bytes = cost.bytes
+    try scan(query, limit: query.countOnly ? 0 : query.rowsWanted(of: total ?? .max)) { row in
       bytes += row.encodedBytes
       items.append(row)
-      return bytes <= Limits.rangeBytesMax && items.count < wanted
+      return bytes <= Limits.rangeBytesMax
     }
-    if isPast {
-      var past = RowScan(
-        query.range, asOf: query.revision, expected: wanted, keysOnly: query.keysOnly, reverse: query.reverse,
-        view: view)
-      while let row = try past.peek(), take(row) { past.advance() }
-    } else if wanted > 0 {
-      try scan(query.range, expected: wanted, keysOnly: query.keysOnly, reverse: query.reverse, take)
-    }
+    cost.keys += items.count
+    cost.bytes = bytes
     guard bytes <= Limits.rangeBytesMax else { return .resultTooLarge }
-    resultBytes = bytes
-    responses.append(.range(RangeResult(items: items, more: total > items.count, count: total)))
+    guard let total else { return nil }
+    responses.append(.range(RangeResult(items: items, more: !query.countOnly && total > items.count, count: total)))
     return nil
   }
 
   /// Adds a row of the answer; false when the answer became too large.
   private mutating func count(_ row: KeyValue) -> Bool {
-    resultBytes += row.encodedBytes
-    return resultBytes <= Limits.rangeBytesMax
+    cost.bytes += row.encodedBytes
+    return cost.bytes <= Limits.rangeBytesMax
   }
 }
 

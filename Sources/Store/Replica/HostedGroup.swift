@@ -27,6 +27,7 @@ struct HostedGroup {
   var weight: LogWeight
   /// A batch is with the state thread; the next one gathers meanwhile.
   var isApplying = false
+  var applyBegan = Moment.zero
   /// Entries to apply that are being read from disk: they are below the memory tail. Known by the whole of the question,
   /// since the replica may go by another id when the answer comes.
   var loadingToApply: LogLoad?
@@ -39,12 +40,16 @@ struct HostedGroup {
   var queuedProposals: [Proposal] = []
   var queuedTokens: [ClientToken] = []
   var proposals = ProposalTable()
+  var windows = WriteWindows()
+  var completions = CompletionTable()
   var pace = ProposalPace()
   var commits = CommitPace()
   /// How long nothing was applied although entries were committed, and how long new entries take to be applied.
   var applyStall = StallTimer()
   var writeStall = StallTimer()
+  var followerStalls: [ReplicaID: StallTimer] = [:]
   var reads: ReadTable
+  var scheduler = ReadScheduler()
   var watches = WatchTable()
   var leaseTimer = LeaseTimer()
   var holdings = Holdings()
@@ -65,6 +70,7 @@ struct HostedGroup {
   /// another try under the same name, and the file's removal may yet come.
   var givenUp: [UInt64] = []
   var holds = LogHolds()
+  var snapshotFailure: SnapshotFailure?
   var snapshotWork: (phase: SnapshotStatus.Phase, meter: ProgressMeter)?
   var receiving: SnapshotReceiving?
   var digests = DigestLedger()

@@ -38,6 +38,8 @@ public struct ReplicaConfiguration: Sendable {
   public var snapshotChunkBytes = Limits.snapshotChunkBytes
   /// How often replicas compare their digests, in entries: the same on all nodes.
   public var digestInterval = Limits.digestInterval
+  /// Keys that a replica counts for one transaction: the same on all nodes.
+  package var countedKeysMax = Limits.countedKeysMax
   /// One of so many nanoseconds that the clocks of two machines may differ by.
   public var clockDrift: Int64 = 20_000
   /// The highest feature level that this node can apply.

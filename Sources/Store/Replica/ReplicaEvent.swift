@@ -75,6 +75,8 @@ public struct DiskReport: Hashable, Sendable {
   public var files: [String: UInt64]
   /// See ``NodeStore/snapshotProgress``.
   package var snapshotProgress: [String: Double] = [:]
+  /// See ``NodeStore/checkFiles()``.
+  package var missingFiles: [String] = []
   public init(fsyncAge: Interval, isFull: Bool, free: UInt64? = nil, files: [String: UInt64] = [:]) {
     self.fsyncAge = fsyncAge
     self.isFull = isFull
@@ -105,6 +107,8 @@ public enum StateOperation: Hashable, Sendable {
   indirect case dispute(GroupID, file: String, Dispute?)
   /// Record up to when the state in `file` is known to have been the newest.
   indirect case confirm(GroupID, file: String, Confirmation)
+  /// Delete no compacted row that the state needs as of this revision or a later one.
+  case keepHistory(GroupID, after: Revision)
   /// What concerns histories that are given up.
   indirect case aside(AsideOperation)
 }
@@ -117,7 +121,8 @@ public enum StateDone: Hashable, Sendable {
   indirect case exported(GroupID, StateSnapshot)
   case chunkRead(GroupID, transfer: UInt64, offset: UInt64, bytes: [UInt8])
   case chunkWritten(GroupID, transfer: UInt64, end: UInt64)
-  case verified(GroupID, transfer: UInt64, Bool)
+  /// The received snapshot was checked, or could not be written. `failure` is nil if it is good.
+  case verified(GroupID, transfer: UInt64, failure: StorageError?)
   indirect case adopted(GroupID, StateHeader)
   /// The file is in force all the same, and cannot be used.
   case adoptionFailed(GroupID, ApplyError)
@@ -126,6 +131,8 @@ public enum StateDone: Hashable, Sendable {
   /// Exporting or sending a snapshot failed; it may be tried again.
   case exportFailed(GroupID, StorageError)
   indirect case aside(AsideDone)
+  /// Work that nobody waits for has failed. It is tried again, or can be done without.
+  indirect case upkeepFailed(task: String, StorageError)
 }
 
 /// A read for a reader thread.
@@ -144,6 +151,10 @@ public struct ReadJob: Hashable, Sendable {
     indirect case changes(ChangeQuery)
     /// What is remembered under the envelope's session and sequence, or else under its request id.
     indirect case remembered(Envelope)
+    /// The next slice of a range.
+    indirect case range(RangeRead)
+    /// The next slice of a transaction's answer.
+    indirect case completion(AnswerCompletion)
   }
 }
 
@@ -161,6 +172,9 @@ public struct ReadDone: Hashable, Sendable {
     case digest(DigestResult)
     indirect case changes(ChangePage, Revision)
     indirect case remembered(Remembered?)
+    indirect case completed(CommandResult)
+    /// One slice is done, and this work remains.
+    indirect case unfinished(ReadJob.Work)
     case failed(ReadError)
   }
 }
@@ -205,6 +219,12 @@ public enum ReplicaNote: Hashable, Sendable {
   case snapshotInstalled(GroupID, LogIndex)
   /// A snapshot came for nothing: the log had come by another way meanwhile.
   case snapshotNotNeeded(GroupID)
+  indirect case snapshotFailed(SnapshotFailure)
+  /// The node could not do a task that nobody waits for. The task completes "cannot …".
+  indirect case upkeepFailed(task: String, cause: String)
+  indirect case slowRequest(SlowRequest)
+  /// These files are missing from the data directory now. It is empty when all are back.
+  case missingFiles([String])
   case allReplicasHandedOver
   /// A read was ready to be answered when the lease that it rests on had run out: it is asked again.
   case leaseRanOut(GroupID)

@@ -31,7 +31,7 @@ extension Replicas {
     case .digest(let keyspace, let query):
       let covered: KeyRange = ScrubCursor(query.range.start).isTableScan ? .all : query.range
       guard allows(.read(.range(RangeQuery(range: covered))), in: keyspace) else { return }
-      digest(token, keyspace, query, into: &effects)
+      digest(token, keyspace, query, for: Requester(caller, token), at: now, into: &effects)
     case .transfer(let keyspace, let target):
       if allows(.transferLeadership, in: keyspace) { transfer(token, keyspace, target, at: now, into: &effects) }
     case .cut(let order):
@@ -69,6 +69,8 @@ extension Replicas {
     for slot in groups.indices {
       groups[slot].proposals.drop(connection: connection)
       groups[slot].reads.drop(connection: connection)
+      groups[slot].completions.drop(connection: connection)
+      _ = groups[slot].windows.takeWaiting { $0.client.connection == connection }
     }
   }
 
@@ -121,6 +123,7 @@ extension Replicas {
 
   /// Why the node does not serve; empty when it does.
   public func notServing(at now: Moment) -> String {
+    if let missingFilesText { return missingFilesText }
     if genesis == nil {
       let refusals = text(of: links.refusals.map(\.why))
       return refusals.isEmpty ? "belongs to no cluster yet" : refusals
@@ -164,11 +167,17 @@ extension Replicas {
   private static let digestJobsMax = 64
 
   private mutating func digest(
-    _ token: ClientToken, _ keyspace: String, _ query: DigestQuery, into effects: inout [ReplicaEffect]
+    _ token: ClientToken, _ keyspace: String, _ query: DigestQuery, for requester: Requester, at now: Moment,
+    into effects: inout [ReplicaEffect]
   ) {
     guard let slot = slot(keyspace: keyspace) else {
       _ = serving(token, keyspace, into: &effects)
       return
+    }
+    // The open files would verify, but no restart would find them.
+    guard disk.missingFiles.isEmpty else {
+      let result = DigestResult(corruption: "files are missing from its data directory or replaced")
+      return answer(slot, token, revision: groups[slot].revision, .digest(result), into: &effects)
     }
     guard jobs.count < Self.digestJobsMax else {
       reply(slot, token, failure(slot, .overloaded), into: &effects)
@@ -177,7 +186,7 @@ extension Replicas {
     let job = nextJob
     nextJob += 1
     jobs.append((job, token, keyspace))
-    effects.append(.read(ReadJob(id: job, group: groups[slot].group, work: .digest(query))))
+    schedule(slot, ReadJob(id: job, group: groups[slot].group, work: .digest(query)), for: requester, at: now, into: &effects)
   }
 
   mutating func digestDone(
@@ -191,7 +200,7 @@ extension Replicas {
       // A file that did not even open is a finding of the check, and no failure to answer.
       answer(slot, client, revision: groups[slot].revision, .digest(DigestResult(corruption: what)), into: &effects)
     case .failed(let error): reply(slot, client, failure(error), into: &effects)
-    case .value, .changes, .remembered: preconditionFailure("a digest job gave a value")
+    case .value, .changes, .remembered, .completed, .unfinished: preconditionFailure("a digest job gave a value")
     }
   }
 

@@ -12,6 +12,9 @@ extension Replicas {
     slot(group).flatMap { node($0, replica) }?.name ?? "replica \(replica)"
   }
 
+  /// The long polls that wait at this node, for each keyspace.
+  package var openWatches: [(keyspace: String, count: Int)] { groups.map { ($0.keyspace, $0.watches.count) } }
+
   package func peer(on link: LinkID) -> NodeID? { links.node(of: link) }
 
   /// Calls `body` for each group that this node leads. Unlike building the status, this is cheap enough for every turn

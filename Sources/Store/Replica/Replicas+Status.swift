@@ -43,6 +43,8 @@ extension Replicas {
   package var statusFacts: NodeStatus.Facts {
     var facts = NodeStatus.Facts()
     facts.isDiskFull = disk.isFull
+    facts.lacksFiles = !disk.missingFiles.isEmpty
+    facts.stalledNodes = stalledNodes
     facts.isRefusedByCluster = isRefusedByCluster
     facts.rows.revision = control.copy.revision
     facts.rows.rows = control.copy.rows.filter { row in
@@ -52,13 +54,13 @@ extension Replicas {
       default: false
       }
     }
-    facts.replicas = groups.indices.map { slot in
+    facts.replicas = groups.indices.map { [facts] slot in
       let raft = groups[slot].raft
       let heard = raft.progress.filter { $0.lastContact != nil }.compactMap { raft.configuration.member($0.replica) }
       // Commands rank configurations by it, and those of a banned replica may be of another history.
       let configurationIndex = raft.isBanned ? .genesis : raft.committedConfigurationIndex
       return NodeStatus.ReplicaFacts(
-        group: groups[slot].group, serves: availability(slot).allows(.serve) && !disk.isFull,
+        group: groups[slot].group, serves: availability(slot).allows(.serve) && !disk.isFull && !facts.lacksFiles,
         hasLostEntries: raft.hardState.suspended, configurationIndex: configurationIndex.rawValue,
         heard: heard.map(\.node.name))
     }
@@ -128,7 +130,7 @@ extension Replicas {
   /// Why the node does not serve, for its administrator; empty when it does. What ``notServing(at:)`` says, but of a store
   /// that belongs to no cluster what the others say of it, rather than that it refuses them.
   public func reasonNotToServe(at now: Moment) -> String {
-    guard genesis == nil else { return notServing(at: now) }
+    guard genesis == nil, disk.missingFiles.isEmpty else { return notServing(at: now) }
     guard let first = causes.refusals.min(by: { $0.node < $1.node }) else { return "belongs to no cluster yet" }
     let names = causes.refusals.map(\.node.name).sorted().joined(separator: ", ")
     return "refused by \(names): \(explain(first.why.refusal, refused: configuration.node.name, by: first.node.name))"
@@ -171,7 +173,7 @@ extension Replicas {
   private func roleName(_ slot: Int) -> String {
     let group = groups[slot]
     if group.causes.quarantine != nil { return "quarantined" }
-    if group.raft.isCatchingUp || isDisowned { return "suspended" }
+    if group.raft.isCatchingUp || isDisowned || !disk.missingFiles.isEmpty { return "suspended" }
     if group.raft.configuration.member(group.replica)?.role == .learner { return "learner" }
     return group.raft.role.rawValue
   }

@@ -359,6 +359,9 @@ public struct Replicas: Sendable {
     links.forgetRefusals(at: now)
     for slot in groups.indices {
       retryReads(slot, at: now, into: &effects)
+      refuseStarvedReads(slot, at: now, into: &effects)
+      releaseWrites(slot, at: now, into: &effects)
+      if groups[slot].completions.historyKeptAfter != nil { keepHistory(slot, into: &effects) }
       if groups[slot].watches.isInUse { endWaits(slot, at: now, into: &effects) }
       expireLeases(slot, at: now)
       tendHolders(slot, at: now)
@@ -389,13 +392,16 @@ public struct Replicas: Sendable {
   }
 
   private mutating func diskReport(_ report: DiskReport, at now: Moment, into effects: inout [ReplicaEffect]) {
-    let wasFull = disk.isFull
+    let (wasFull, hadAllFiles) = (disk.isFull, disk.missingFiles.isEmpty)
+    if report.missingFiles != disk.missingFiles { effects.append(.note(.missingFiles(report.missingFiles))) }
     disk = report
     sawSpace(report)
     tellSpace(at: now, into: &effects)
     for slot in groups.indices {
       step(slot, .fsyncAge(report.fsyncAge), at: now, into: &effects)
-      if report.isFull != wasFull { updateSuspension(slot, at: now, into: &effects) }
+      if report.isFull != wasFull || report.missingFiles.isEmpty != hadAllFiles {
+        updateSuspension(slot, at: now, into: &effects)
+      }
     }
   }
 
@@ -416,5 +422,5 @@ public struct Replicas: Sendable {
   }
 
   /// Whether callers wait to learn what became of their writes: a stopping node stays for them if it can.
-  public var owesAnswers: Bool { groups.contains { $0.proposals.count > 0 } }
+  public var owesAnswers: Bool { groups.contains { $0.proposals.count > 0 || !$0.completions.pending.isEmpty } }
 }

@@ -163,7 +163,8 @@ final class OpenFile {
     do throws(StorageError) { try syncFile() } catch { return VFSCore.code(error, Code.ioSync) }
     guard owesDirectorySync, let path else { return SQLITE_OK }
     do throws(StorageError) { try core.files.syncDirectory(parentDirectory(of: path)) } catch {
-      return VFSCore.code(error, Code.ioSyncDirectory)
+      // A node whose directory is gone must not exit, because its open files may be the last copy.
+      return error.isMissing ? SQLITE_OK : VFSCore.code(error, Code.ioSyncDirectory)
     }
     owesDirectorySync = false
     return SQLITE_OK

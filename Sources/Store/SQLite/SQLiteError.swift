@@ -35,7 +35,7 @@ public struct SQLiteError: Error, Hashable, Sendable, CustomStringConvertible {
     case SQLITE_CONSTRAINT: .corrupt(what: what)
     case SQLITE_IOERR where extended == Code.ioData || extended == Code.ioCorruptFileSystem: .corrupt(what: what)
     case SQLITE_BUSY, SQLITE_LOCKED: .locked(holder: nil)
-    default: .io(code: extended, what: what)
+    default: .io(code: extended >> Code.errnoShift > 0 ? extended >> Code.errnoShift : -extended, what: what)
     }
   }
 }
@@ -63,6 +63,8 @@ enum Code {
   static let ioCorruptFileSystem = SQLITE_IOERR | (33 << 8)
   /// Ours: the disk is full. SQLite's own codes of this kind end far below.
   static let ioNoSpace = SQLITE_IOERR | (200 << 8)
+  /// SQLite passes a VFS's result code on unchanged, so ours puts errno into the bits from here on.
+  static let errnoShift: Int32 = 16
   /// SQLITE_FCNTL_CKPT_START and SQLITE_FCNTL_CKPT_DONE.
   static let checkpointBegins: Int32 = 39
   static let checkpointEnds: Int32 = 37

@@ -257,7 +257,8 @@ final class VFSCore: Sendable {
     case .full: Code.ioNoSpace
     case .corrupt: Code.ioData
     case .locked: SQLITE_BUSY
-    case .io, .compacted, .unknownFormat: general
+    case .io(let errno, _): general | max(errno, 0) << Code.errnoShift
+    case .compacted, .unknownFormat: general
     }
   }
 }

@@ -36,6 +36,8 @@ public final class SQLiteNodeStore: NodeStore {
     }
   }
 
+  private static let logName = "raft.db"
+
   private let directory: String
   private var removed = RemovedSnapshots()
   private let files: any Files
@@ -49,6 +51,7 @@ public final class SQLiteNodeStore: NodeStore {
   private let verifying = SnapshotCheck()
   private let snapshotGauge: SnapshotGauge = SnapshotGauge()
   private let aside: AsideDirectory
+  private let inForce: FilesInForce
 
   public var log: any LogStore { raftLog }
 
@@ -67,6 +70,7 @@ public final class SQLiteNodeStore: NodeStore {
       let (found, log) = try openLog(directory, files, vfs, &random, options)
       var record = found
       let store = SQLiteNodeStore(directory, files, vfs, options, lock, log)
+      try store.inForce.add(Self.logName)
       // Before anything is removed: the log may have given a state up whose file has not been renamed yet.
       let kept = try store.finishSettingAside()
       for slot in record.groups.indices {
@@ -119,6 +123,7 @@ public final class SQLiteNodeStore: NodeStore {
     reserve = SpaceReserve(files: files, directory: directory, bytes: options.reserveBytes)
     chunks = ChunkFile(files)
     aside = AsideDirectory(directory, files)
+    inForce = FilesInForce(in: directory, files)
   }
 
   deinit { close() }
@@ -127,6 +132,8 @@ public final class SQLiteNodeStore: NodeStore {
   public func close() {
     chunks.close()
     removed.close()
+    // SQLite deletes a WAL by its path, at which somebody may have put a saved copy.
+    if !inForce.remove(Self.logName) { raftLog.connection.leaveWALOnClose() }
     raftLog.close()
     lock.release()
   }
@@ -155,6 +162,8 @@ public final class SQLiteNodeStore: NodeStore {
     let stateOptions = SQLiteStateStore.Options(checkpointFrames: min(max(frames / 2, 4), 4_000), walFramesMax: frames)
     let state = try SQLiteStateStore.open(path: path(file), files: files, vfs: vfs, options: stateOptions)
     state.snapshotGauge = snapshotGauge
+    state.ownsPathsAtClose = { [inForce] in inForce.remove(file) }
+    try inForce.add(file)
     return state
   }
 
@@ -279,6 +288,8 @@ public final class SQLiteNodeStore: NodeStore {
   public func openAside(_ aside: SetAside) throws(StorageError) -> any StateReader {
     try self.aside.reader(of: aside, vfs: vfs)
   }
+
+  public func checkFiles() -> (missing: [String], failure: StorageError?) { inForce.check() }
 
   // MARK: space
 

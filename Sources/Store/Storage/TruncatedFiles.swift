@@ -81,20 +81,22 @@ package struct TruncatedFiles {
     }
   }
 
-  /// Deletes the oldest files until the size and count limits are met, and returns their names. A failed deletion is
-  /// retried by the next call.
-  func trim(to bytesMax: Int) -> [FileName] {
-    var (bytes, dropped) = (Int64(0), [FileName]())
-    for (newer, name) in ((try? list()) ?? []).reversed().enumerated() {
-      if let file = try? files.open(path(name), .readOnly) {
-        bytes += (try? file.size()) ?? 0
-        file.close()
+  /// Deletes the oldest files until the size and count limits are met, and passes each name to `deleted`. After a
+  /// failure, the next call tries again.
+  func trim(to bytesMax: Int, deleted: (FileName) -> Void) throws(StorageError) {
+    var bytes: Int64 = 0
+    for (newer, name) in try list().reversed().enumerated() {
+      do throws(StorageError) {
+        bytes += try files.size(of: path(name))
+        guard bytes > bytesMax || newer >= Self.countMax else { continue }
+        try files.delete(path(name))
+        deleted(name)
+        try files.delete(notes.path(name.id, AsideDirectory.Suffix.exported))
+      } catch {
+        // An operator may discard a file meanwhile, and most files have no note of an export.
+        guard error.isMissing else { throw error }
       }
-      guard bytes > bytesMax || newer >= Self.countMax, (try? files.delete(path(name))) != nil else { continue }
-      try? files.delete(notes.path(name.id, AsideDirectory.Suffix.exported))
-      dropped.append(name)
     }
-    return dropped
   }
 
   // MARK: The operator's side

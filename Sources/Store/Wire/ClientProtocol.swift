@@ -67,6 +67,9 @@ public enum ReadConsistency: Hashable, Sendable {
 public struct ReadRequest: Hashable, Sendable {
   public var consistency: ReadConsistency
   public var query: Query
+  /// The HTTP caller for whom a gateway reads, or empty. It decides whose turn the read takes, and grants nothing. Only
+  /// nodes of protocol 7 or later are sent it.
+  package var forwardedFor = ""
   public init(consistency: ReadConsistency, query: Query) {
     self.consistency = consistency
     self.query = query
@@ -90,6 +93,16 @@ public struct ReadRequest: Hashable, Sendable {
       case .range(let query): query.revision
       case .rows(_, let revision): revision
       case .history, .outcome, .sessionOutcome: .zero
+      }
+    }
+
+    /// Whether it may read many rows.
+    package var isWide: Bool {
+      switch self {
+      case .range(let query): !query.range.isOneKey
+      case .history: true
+      // Its answer is no larger than one row may be.
+      case .rows, .outcome, .sessionOutcome: false
       }
     }
   }

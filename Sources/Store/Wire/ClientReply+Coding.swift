@@ -15,6 +15,7 @@ import QuartetModel
 /// | … | version 5: the same, and then the certificates |
 /// | … | version 6 of a status: as version 4, and then the certificates (optional) and the snapshots (a list) |
 /// | … | version 6: the map, and then the busy nodes (names) |
+/// | … | version 7 of a status: as version 6, and then whether it lacks files (1) and the stalled nodes (names) |
 extension ClientReply: WireForm {
   /// Without anything that protocol 2 adds.
   public static let version: UInt16 = 1
@@ -26,12 +27,14 @@ extension ClientReply: WireForm {
   fileprivate static let certificatesVersion: UInt16 = 5
   fileprivate static let snapshotsVersion: UInt16 = 6
   private static let busyNodesVersion: UInt16 = 6
+  fileprivate static let faultsVersion: UInt16 = 7
 
   /// The lowest version that holds all of this reply.
   private var versionNeeded: UInt16 {
     if case .status(let status) = body, let detail = status.detail {
       guard let facts = detail.facts else { return Self.fullVersion }
       guard facts.callers != nil else { return Self.factsVersion }
+      guard !facts.lacksFiles, facts.stalledNodes.isEmpty else { return Self.faultsVersion }
       guard facts.snapshots.isEmpty else { return Self.snapshotsVersion }
       return facts.certificates == nil ? Self.callersVersion : Self.certificatesVersion
     }
@@ -69,6 +72,10 @@ extension ClientReply: WireForm {
         if version >= Self.snapshotsVersion { writer.bool(status.facts.certificates != nil) }
         if version >= Self.certificatesVersion { status.detail?.facts?.certificates?.write(to: &writer) }
         if version >= Self.snapshotsVersion { writer.list(status.facts.snapshots) }
+        if version >= Self.faultsVersion {
+          writer.bool(status.facts.lacksFiles)
+          writer.names(status.facts.stalledNodes)
+        }
       }
     case .identity(let identity): identity.write(to: &writer)
     case .done: break
@@ -88,7 +95,7 @@ extension ClientReply: WireForm {
     var reader = ByteReader(bytes)
     let tag = try reader.u8("reply kind")
     let version = try reader.u16("reply version")
-    guard (Self.version...Self.busyNodesVersion).contains(version) else { throw .unknownVersion(version) }
+    guard (Self.version...Self.faultsVersion).contains(version) else { throw .unknownVersion(version) }
     number = try reader.u64("reply number")
     header = try ReplyHeader(from: &reader)
     if version >= Self.fullVersion, try reader.bool("whether the reply has a time") {
@@ -146,6 +153,10 @@ extension ClientReply.Body {
           detail.facts?.certificates = try CertificateReport(from: &reader)
         }
         if hasSnapshots { detail.facts?.snapshots = try reader.list("status' snapshots", limit: Bounds.groupsMax, each: 7) }
+        if version >= ClientReply.faultsVersion {
+          detail.facts?.lacksFiles = try reader.bool("status' lack of files")
+          detail.facts?.stalledNodes = try reader.names("status' stalled nodes", limit: Bounds.nodesMax)
+        }
         status.detail = detail
       }
       self = .status(status)

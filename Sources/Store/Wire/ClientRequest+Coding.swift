@@ -9,15 +9,21 @@ import QuartetModel
 /// | … | hello: versions (2, 2), name. propose: keyspace, command (blob). read: keyspace, the read |
 /// | … | genesis: the record (blob). digest: keyspace, the query. transfer: keyspace, node |
 /// | … | changes: keyspace, the query, consistency. cut: the cut. backup: wants a base (1) |
+/// | … | version 7 of a read: the same, and then the caller for whom it is forwarded |
 ///
 /// The form of hello never changes.
 extension ClientRequest: WireForm {
-  /// The version of every request that this program writes.
+  /// The version of every request that this program writes, except for a forwarded read.
   public static let version: UInt16 = 1
+  package static let forwardedVersion: UInt16 = 7
+
+  private var versionNeeded: UInt16 {
+    if case .read(_, let read) = body, !read.forwardedFor.isEmpty { Self.forwardedVersion } else { Self.version }
+  }
 
   public func encode(into writer: inout ByteWriter) {
     writer.u8(body.tag)
-    writer.u16(Self.version)
+    writer.u16(versionNeeded)
     writer.u64(number)
     switch body {
     case .hello(let hello): hello.write(to: &writer)
@@ -27,6 +33,7 @@ extension ClientRequest: WireForm {
     case .read(let keyspace, let read):
       writer.text(keyspace)
       read.write(to: &writer)
+      if !read.forwardedFor.isEmpty { writer.text(read.forwardedFor) }
     case .cluster, .status, .identity: break
     case .genesis(let record): writer.blob(record)
     case .digest(let keyspace, let query):
@@ -47,9 +54,15 @@ extension ClientRequest: WireForm {
   public init(decoding bytes: [UInt8]) throws(DecodeError) {
     var reader = ByteReader(bytes)
     let tag = try reader.u8("request kind")
-    try reader.version(Self.version, "request version")
+    let version = try reader.u16("request version")
+    guard version == Self.version || version == Self.forwardedVersion else { throw .unknownVersion(version) }
     number = try reader.u64("request number")
     body = try Body(tag: tag, from: &reader)
+    if version == Self.forwardedVersion, case .read(let keyspace, var read) = body {
+      read.forwardedFor = try reader.text("read's caller", limit: Principal.bytesMax)
+      body = .read(keyspace: keyspace, read)
+    }
+    guard version == versionNeeded else { throw .invalid(field: "request version") }
     try reader.finish()
   }
 

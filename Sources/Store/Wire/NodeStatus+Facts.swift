@@ -27,6 +27,10 @@ extension NodeStatus {
     /// may see credentials.
     package var certificates: CertificateReport?
     package var snapshots: [SnapshotStatus] = []
+    /// Whether files that the node has open are missing from its data directory. Only sent on protocol 7 or later.
+    package var lacksFiles = false
+    /// The nodes that, as far as this one sees, are behind and make no progress. Only sent on protocol 7 or later.
+    package var stalledNodes: [String] = []
 
     package init() {}
   }

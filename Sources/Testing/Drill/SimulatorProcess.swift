@@ -27,15 +27,12 @@ final class SimulatorProcess {
 
   private func start() throws(FileProblem) {
     // What it says before it dies is read when it is dead: a file without a name.
-    errors = open("/tmp", O_RDWR | Self.unnamedFile | O_CLOEXEC, 0o600)
+    errors = (try? LocalFiles.openScratchFile()) ?? -1
     let backtrace = "SWIFT_BACKTRACE=enable=yes,color=no,interactive=no,limit=12,threads=crashed,images=none,registers=none"
     (pid, input, output) = try ChildProcess.spawnWithPipes(
       executable, [SimulationWorker.word], errors: .descriptor(errors >= 0 ? errors : STDERR_FILENO),
       environment: [backtrace] + ChildProcess.ownEnvironment)
   }
-
-  /// glibc's O_TMPFILE, which its header shows only under _GNU_SOURCE.
-  private static let unnamedFile: Int32 = 0o20200000
 
   func begin(_ request: SimulationOptions) {
     precondition(self.request == nil, "a process has one request at a time")

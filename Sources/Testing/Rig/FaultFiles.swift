@@ -159,6 +159,11 @@ public final class FaultFiles: Files {
     return try base.exists(path)
   }
 
+  public func identity(of path: String) throws(StorageError) -> FileIdentity? {
+    try meet(.other, path)
+    return try base.identity(of: path)
+  }
+
   public func list(_ directory: String) throws(StorageError) -> [String] {
     try meet(.other, directory)
     return try base.list(directory)

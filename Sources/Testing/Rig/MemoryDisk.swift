@@ -88,6 +88,7 @@ struct MemoryDisk {
   /// How often the power came back: handles of an earlier era are dead.
   private(set) var era = 0
   var isPowered = true
+  var hidesPaths = false
   var faults = MemoryDiskFaults()
   var effects = MemoryFiles.Effects()
 
@@ -132,6 +133,11 @@ struct MemoryDisk {
     throw error
   }
 
+  mutating func enterByPath() throws(StorageError) {
+    try enter()
+    if hidesPaths { throw .missing }
+  }
+
   /// Counts a change; true when the power goes during it.
   private mutating func cuts(_ counter: WritableKeyPath<MemoryFiles.Counts, Int>) -> Bool {
     counts[keyPath: counter] += 1
@@ -170,7 +176,7 @@ struct MemoryDisk {
   // MARK: names
 
   mutating func open(_ path: String, _ mode: FileMode) throws(StorageError) -> MemoryInode {
-    try enter()
+    try enterByPath()
     if let inode = names[path] { return inode }
     guard mode == .create, directories.contains(parentDirectory(of: path)) else { throw .missing }
     if cuts(\.names) { throw Self.noPower }
@@ -181,7 +187,7 @@ struct MemoryDisk {
   }
 
   mutating func delete(_ path: String) throws(StorageError) {
-    try enter()
+    try enterByPath()
     guard names[path] != nil else { throw .missing }
     if cuts(\.names) { throw Self.noPower }
     names[path] = nil
@@ -189,7 +195,7 @@ struct MemoryDisk {
   }
 
   mutating func rename(_ path: String, to newPath: String) throws(StorageError) {
-    try enter()
+    try enterByPath()
     guard let inode = names[path], directories.contains(parentDirectory(of: newPath)) else { throw .missing }
     if cuts(\.names) { throw Self.noPower }
     names[path] = nil
@@ -198,14 +204,14 @@ struct MemoryDisk {
   }
 
   mutating func list(_ directory: String) throws(StorageError) -> [String] {
-    try enter()
+    try enterByPath()
     guard directories.contains(directory) else { throw .missing }
     let inside = (Array(names.keys) + directories).filter { $0 != "/" && parentDirectory(of: $0) == directory }
     return Self.sorted(inside.map { String($0.dropFirst(directory == "/" ? 1 : directory.utf8.count + 1)) })
   }
 
   mutating func createDirectory(_ path: String) throws(StorageError) {
-    try enter()
+    try enterByPath()
     var missing = path
     while !directories.contains(missing) {
       directories.insert(missing)
@@ -215,7 +221,7 @@ struct MemoryDisk {
   }
 
   mutating func syncDirectory(_ path: String) throws(StorageError) {
-    try enter()
+    try enterByPath()
     guard directories.contains(path) else { throw .missing }
     if cuts(\.directorySyncs) { throw Self.noPower }
     if options.syncIsNoop { return }

@@ -164,6 +164,12 @@ public final class MemoryFiles: Files {
 
   public func makeRoom() { disk.withLock { $0.faults.fullAtWrite = .max } }
 
+  /// While it is true no path leads anywhere, as if the directories were deleted. Open files go on working.
+  package var hidesPaths: Bool {
+    get { disk.withLock { $0.hidesPaths } }
+    set { disk.withLock { $0.hidesPaths = newValue } }
+  }
+
   /// Takes back every fault that is set and has not happened.
   public func clearFaults() { disk.withLock { $0.clearFaults() } }
 
@@ -219,7 +225,15 @@ public final class MemoryFiles: Files {
   public func exists(_ path: String) throws(StorageError) -> Bool {
     try disk.withLock { disk throws(StorageError) in
       try disk.enter()
-      return disk.names[path] != nil || disk.directories.contains(path)
+      return !disk.hidesPaths && (disk.names[path] != nil || disk.directories.contains(path))
+    }
+  }
+
+  public func identity(of path: String) throws(StorageError) -> FileIdentity? {
+    try disk.withLock { disk throws(StorageError) in
+      try disk.enterByPath()
+      guard let inode = disk.names[path] else { throw .missing }
+      return FileIdentity(device: 0, inode: UInt64(UInt(bitPattern: ObjectIdentifier(inode))))
     }
   }
 
@@ -237,7 +251,7 @@ public final class MemoryFiles: Files {
 
   public func freeSpace(_ path: String) throws(StorageError) -> Int64 {
     try disk.withLock { disk throws(StorageError) in
-      try disk.enter()
+      try disk.enterByPath()
       return disk.isFull(extra: 0) ? 0 : disk.options.capacity - disk.used
     }
   }

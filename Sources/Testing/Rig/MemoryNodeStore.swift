@@ -29,6 +29,7 @@ public final class MemoryNodeStore: NodeStore {
     var checkpointCommits = 16
     var capacity: UInt64 = 1 << 40
     var isReserveHeld = true
+    var lacksFiles = false
   }
 
   /// The log, with its own planted bugs.
@@ -96,6 +97,14 @@ public final class MemoryNodeStore: NodeStore {
   }
 
   public var isReserveHeld: Bool { disk.withLock { $0.isReserveHeld } }
+
+  /// Makes ``checkFiles()`` report the log as missing. Everything else goes on working.
+  package var lacksFiles: Bool {
+    get { disk.withLock { $0.lacksFiles } }
+    set { disk.withLock { $0.lacksFiles = newValue } }
+  }
+
+  public func checkFiles() -> (missing: [String], failure: StorageError?) { (lacksFiles ? ["raft.db"] : [], nil) }
 
   /// Loses what was not durable, of the log and of every state and snapshot file. States that are open are dead.
   public func powerLoss() {

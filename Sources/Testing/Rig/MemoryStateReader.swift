@@ -25,9 +25,7 @@ final class MemoryStateReader: StateReader {
     return state
   }
 
-  func answer(
-    _ query: ReadRequest.Query, between: () -> Void
-  ) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
+  func answer(_ query: ReadRequest.Query) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
     switch query {
     case .range(let query): return try range(query)
     case .history(let key, let before, let limit):

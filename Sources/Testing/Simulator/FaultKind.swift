@@ -20,6 +20,8 @@ public enum FaultKind: String, Hashable, Sendable, CaseIterable {
   case divergedReplica
   /// A node says that its disk has little room left.
   case lowSpace
+  /// The data directory of a running node is deleted.
+  case filesDeleted
   /// A leader cut from all or from a minority; a crash of who has just promised; a voter that restarts while a candidate
   /// is waiting for its vote; a leader that is answered late and then not heard.
   case leaderCut, promiserCrash, candidateHelped, answersLate

@@ -36,6 +36,7 @@ struct FaultPlan {
   let isPlaced: Bool
   /// Whether a ``BareMajority`` must serve before all nodes are healed.
   let healsBareMajority: Bool
+  let deletesFiles: Bool
 
   init(_ random: inout SplitMix64, everybodyVotes: Bool = false) {
     topology = SimulatedTopology(&random, everybodyVotes: everybodyVotes)
@@ -73,6 +74,8 @@ struct FaultPlan {
     isPlaced = everybodyVotes && topology.count >= 5 && topology.suppliers.count >= 3 && !aside.oneIn(3)
     // In the smallest pieces, the snapshots for an outdated voter alone take longer than the majority is given.
     healsBareMajority = everybodyVotes && knobs.snapshotChunkBytes >= 1_000 && !aside.oneIn(3)
+    deletesFiles = aside.oneIn(3)
+    if aside.oneIn(2) { knobs.countedKeysMax = [1, 3, 8][aside.below(3)] }
     if !hasUnevenTimers { timing.slowDownWhenQuiet() }
     self.timing = timing
   }
@@ -101,6 +104,7 @@ struct FaultPlan {
     earlierClusterRunsOlderProgram = nil
     isPlaced = false
     healsBareMajority = false
+    deletesFiles = false
   }
 
   /// Time-outs leave room for several round trips and writes, or nobody would ever lead; how much room differs.

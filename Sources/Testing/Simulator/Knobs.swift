@@ -17,6 +17,8 @@ struct Knobs {
   var digestInterval: UInt64 = 64
   var followerRest = Interval.milliseconds(250)
   var followerRestEntries: UInt64 = 4_096
+  /// Where it is lowered, a range of a few keys is as costly as one of millions.
+  var countedKeysMax = Limits.countedKeysMax
 
   init() {}
 
@@ -55,6 +57,7 @@ struct Knobs {
     configuration.followerRest = followerRest
     configuration.followerRestEntries = followerRestEntries
     configuration.digestInterval = digestInterval
+    configuration.countedKeysMax = countedKeysMax
   }
 
   /// Each leader reads `system` before it changes members. Nodes ask in step, so a queue with fewer places than nodes can

@@ -27,7 +27,7 @@ public enum Probe: String, Hashable, Sendable, CaseIterable {
   // Answers.
   case fateToldLateApplied, fateToldLateNotApplied, fateUnseen
   case sessionUnknown, acknowledgedBefore, appliedBefore, overloaded, diskFull, spaceShort
-  case outcomeAsked, retriedElsewhere
+  case outcomeAsked, retriedElsewhere, answerCompleted
   // States.
   case digestsCompared, leftService, inDoubt, rebuilt
   // Stores that are not what they were, by the reason of the refusal.

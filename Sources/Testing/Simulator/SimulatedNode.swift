@@ -74,6 +74,9 @@ final class SimulatedNode {
   var diskFactor: Int64 = 1
   /// Its disk has little room left.
   var isLow = false
+  /// Whether this process's files were ever deleted, and what its clock showed when it learnt that they are.
+  var hasLackedFiles = false
+  var knowsOfMissingFilesSince: Moment?
 
   var outbound = OutboundLinks()
   /// When it next dials whom it has no link to.
@@ -128,7 +131,7 @@ final class SimulatedNode {
     let (record, stores) = try disk.open(random: &random)
     self.stores = stores
     damageFound = record.damage
-    let states = try stores.openStates(of: record.groups)
+    let states = try stores.openStates(of: record.groups, countedKeysMax: configuration.countedKeysMax)
     statesDamaged = states.compactMap { state in state.store.damage.map { (state.group, $0) } }
     let headers = states.map { $0.store.header }
     let made = StateWorker(stores, states: states)
@@ -212,6 +215,7 @@ final class SimulatedNode {
       worker = nil
       stores = nil
     }
+    (disk.lacksFiles, hasLackedFiles, knowsOfMissingFilesSince) = (false, false, nil)
   }
 }
 

@@ -27,6 +27,7 @@ struct Workload {
   let keys: [Key]
   /// How long sessions outlive their last command, by clients that choose.
   let sessionTimeToLive: Interval
+  var makesCostlyTransactions = false
   private var lastCall: UInt64 = 0
   private var lastNumber: UInt64 = 0
   private var singleReads = 0
@@ -142,6 +143,7 @@ struct Workload {
   private mutating func drawTransaction(
     _ memory: ClientMemory, _ group: GroupID, _ random: inout SplitMix64
   ) -> Transaction {
+    if makesCostlyTransactions, random.oneIn(5) { return drawCostly(memory, group, &random) }
     switch random.below(11) {
     case 0...3: return Transaction(success: [put(drawKey(&random), &random)])
     case 4: return Transaction(success: puts(drawKeys(2 + random.below(3), &random), &random))
@@ -152,6 +154,22 @@ struct Workload {
       let range = QuartetModel.Operation.range(drawRange(&random))
       return Transaction(success: [range, put(drawKey(&random), &random), range])
     }
+  }
+
+  /// Ranges, current and earlier, around a put and a range delete that share no key.
+  private mutating func drawCostly(
+    _ memory: ClientMemory, _ group: GroupID, _ random: inout SplitMix64
+  ) -> Transaction {
+    let key = drawKey(&random)
+    var steps = [put(key, &random)]
+    if random.oneIn(3) { steps.append(.delete(KeyRange(start: key.successor, end: nil), wantsPrevious: random.oneIn(2))) }
+    for _ in 0...random.below(3) {
+      var query = drawRange(&random)
+      let seen = memory.seen[group].rawValue
+      if seen > 8, random.oneIn(3) { query.revision = Revision(seen - UInt64(random.below(6))) }
+      steps.insert(.range(query), at: random.below(steps.count + 1))
+    }
+    return Transaction(success: steps)
   }
 
   private mutating func put(_ key: Key, _ random: inout SplitMix64) -> QuartetModel.Operation {

@@ -105,7 +105,7 @@ extension World {
     case .remove:
       nodes[node].receivesSnapshot = false
       nodes[node].sendsSnapshot = false
-    case .apply, .commit, .checkpoint, .condemn, .dispute, .confirm, .aside: return
+    case .apply, .commit, .checkpoint, .condemn, .dispute, .confirm, .keepHistory, .aside: return
     }
     guard huntsSnapshots, !isHealing, nodes[node].receivesSnapshot || nodes[node].sendsSnapshot else { return }
     // The end of it, when a file takes another's place, is short.

@@ -57,7 +57,7 @@ extension World {
       stateReplaced(node, group)
     }
     if case .leftService(let group, let reason) = what, !isRotten(node, group), !isDamaged(node, group),
-      !nodes[node].isRival
+      !nodes[node].isRival, !nodes[node].hasLackedFiles
     {
       violation = violation ?? "service: a replica left: \(nodes[node].id) \(group): \(reason)"
     }
@@ -147,7 +147,9 @@ extension World {
   private func reportDisk(_ node: Int) {
     let age = nodes[node].log.isBusy ? now - nodes[node].log.begun : .zero
     let free: UInt64 = nodes[node].isLow ? 0 : World.roomBytes
-    arrive(node, .disk(DiskReport(fsyncAge: age, isFull: nodes[node].isFull, free: free)))
+    var report = DiskReport(fsyncAge: age, isFull: nodes[node].isFull, free: free)
+    report.missingFiles = missingFiles(of: node)
+    arrive(node, .disk(report))
   }
 
   // MARK: State device
@@ -257,7 +259,9 @@ extension World {
     guard let reader = nodes[node].readers[job.group] else {
       return .failed(.storage(.corrupt(what: "there is no state file to read")))
     }
-    return reader.result(of: job.work) {}
+    let result = reader.result(of: job.work)
+    if case .completed = result { meet(.answerCompleted) }
+    return result
   }
 
   func load(_ node: Int, _ incarnation: Int, _ group: GroupID, _ load: LogLoad) {

@@ -302,6 +302,7 @@ extension World {
     for node in nodes.indices {
       disks?.hungUntil[node] = .zero
       nodes[node].letReadersGo()
+      returnFiles(node)
       nodes[node].sqlite?.files.clearFaults()
     }
   }

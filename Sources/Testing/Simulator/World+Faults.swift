@@ -10,6 +10,7 @@ extension World {
     guard writesBehind(10) < 80, duel == nil else { return }
     if !returning.isEmpty { return harmBesideCopies() }
     guard !isHeld, !beginRelapse(), !chooseLaggard() else { return }
+    if plan.deletesFiles, random.oneIn(8) { return deleteFiles() }
     guard let mischief = plan.mischief.next(&random), !administers(insteadOf: mischief) else { return }
     perform(mischief)
   }

@@ -31,6 +31,9 @@ extension World {
     switch event {
     case .client(let token, let body, _): observe(.asked(node: node, token, body))
     case .clientGone(let connection): observe(.hungUp(node: node, connection: connection))
+    case .disk(let report):
+      let since = nodes[node].knowsOfMissingFilesSince ?? reading(node)
+      nodes[node].knowsOfMissingFilesSince = report.missingFiles.isEmpty ? nil : since
     default: break
     }
   }
@@ -41,6 +44,7 @@ extension World {
     for message in messages {
       switch message.message.body {
       case .preVoteReply, .vote, .voteReply, .appendReply:
+        if message.message.body.isPromise { judgeVouching(node) }
         observe(.sent(node: node, group: message.group, message.message))
       case .preVote, .append, .heartbeat, .heartbeatReply, .readIndex, .readIndexReply, .timeoutNow, .question, .standing:
         break
@@ -102,6 +106,7 @@ extension World {
   }
 
   func observeElected(_ node: Int, _ group: GroupID, _ term: Term) {
+    judgeVouching(node)
     let replicas = nodes[node].replicas
     let held = checks.facts.newestCommitted(group, before: term).flatMap { replicas?.mark(of: group, at: $0.index) }
     observe(
@@ -147,7 +152,7 @@ extension World {
     case .adopted(let group, let header):
       nodes[node].isInstalling = false
       if let reader = nodes[node].readers[group] { observe(.adopted(node: node, group: group, header, reader)) }
-    case .exported, .chunkRead, .chunkWritten, .verified, .failed, .adoptionFailed, .exportFailed, .aside: break
+    case .exported, .chunkRead, .chunkWritten, .verified, .failed, .adoptionFailed, .exportFailed, .aside, .upkeepFailed: break
     }
   }
 

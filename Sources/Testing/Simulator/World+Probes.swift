@@ -24,7 +24,7 @@ extension World {
     case .fateTold(_, let wasApplied): meet(wasApplied ? .fateToldLateApplied : .fateToldLateNotApplied)
     case .membershipRefused(_, let refusal): probe(refusal)
     case .readmitted: meet(.readmitted)
-    case .membersProposed: break
+    case .membersProposed, .snapshotFailed, .upkeepFailed, .slowRequest, .missingFiles: break
     case .putBack: meet(.standstillNoticed)
     case .refusedBy, .rebuilding, .snapshotSent, .allReplicasHandedOver, .callerRefused, .supplierCut, .cutEnded: break
     }

@@ -56,6 +56,7 @@ public final class World {
     case stampsAreDue
     case strikeEra(node: Int, slot: Int)
     case diskHasSpace(node: Int)
+    case filesReturn(node: Int)
     case diskReport(node: Int, incarnation: Int)
     case diskFault
     case diskThaws(node: Int, incarnation: Int)
@@ -185,6 +186,7 @@ public final class World {
     plan = drawn
     disks = World.diskFaults(options, nodes: plan.topology.count, turn)
     workload = Workload(&random)
+    workload.makesCostlyTransactions = plan.knobs.countedKeysMax < Limits.countedKeysMax
     shift = options.profile == .encounters ? EncounterShift(seed: options.seed, defect: options.defect) : nil
     network = SimulatedNetwork(plan.topology)
     network.weather = plan.weather.without(options.calmed)
@@ -200,7 +202,7 @@ public final class World {
     genesis = try World.found(nodes, plan.topology, &random)
     checks = Checks(
       genesis, nodes: nodes.map(\.id), fastestClock: plan.clocks.fastest,
-      uncommittedBytes: plan.knobs.capacity.uncommittedBytes)
+      uncommittedBytes: plan.knobs.capacity.uncommittedBytes, countedKeysMax: plan.knobs.countedKeysMax)
     words = TraceWords(genesis)
     survival = FaultGuard(genesis, plan.topology)
     restoreBound = RestoreBound(genesis)
@@ -369,6 +371,7 @@ public final class World {
     case .stampsAreDue: stampChanges()
     case .strikeEra(let node, let slot): strikeEra(node, slot)
     case .diskHasSpace(let node): giveSpace(node)
+    case .filesReturn(let node): returnFiles(node)
     case .diskReport(let node, let incarnation): reportDisk(node, incarnation)
     case .diskFault: injectDiskFault()
     case .diskThaws(let node, let incarnation): diskThaws(node, incarnation)

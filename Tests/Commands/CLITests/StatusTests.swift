@@ -115,6 +115,8 @@ struct MadeUpCluster {
   func protocolVersion() throws {
     var status = try #require(MadeUpCluster().view { _, facts in facts.callers = [] }.nodes[0].status)
     #expect(UpgradeCommand.protocolVersion(of: status) == Versions.protocolRange.upperBound)
+    status.detail?.featureLevel = 4
+    #expect(UpgradeCommand.protocolVersion(of: status) == 6)
     status.version = "0.5.0"
     #expect(UpgradeCommand.protocolVersion(of: status) == 5)
     status.detail?.featureLevel = 3
@@ -170,6 +172,10 @@ struct MadeUpCluster {
     let line = "england: wales-1 is verifying a snapshot: 42 %, about 10m left"
     #expect(view.text.contains(line) && view.snapshotsFirst(["system: waits", line]).first == line)
     #expect(view.json.text(.pretty).contains("\"time_left_ms\": 600000"))
+    var leaderFacts = try #require(nodes[0].status).facts
+    leaderFacts.stalledNodes = ["wales-1"]
+    nodes[0].status?.detail?.facts = leaderFacts
+    #expect(ClusterView(nodes: nodes).nextStep?.hasPrefix("Next: find what holds up wales-1") == true)
 
     var meters: [String: ProgressMeter] = [:]
     let lines = try [(0, 30_000), (20, 60_000)].map { (seconds: Int64, copied: UInt64) in

@@ -1,4 +1,6 @@
 import QuartetBase
+import QuartetNetwork
+import QuartetTestSupport
 import Testing
 
 @testable import QuartetNode
@@ -38,7 +40,7 @@ struct DiskGaugeTests {
     #expect(gauge.writeCount == 0)
   }
 
-  @Test("The state thread counts only when it is slower than any batch, since a batch is computing as well")
+  @Test("The state thread counts only after a long wait")
   func state() {
     gauge.beginState(at: at(0))
     #expect(gauge.age(at: at(999)) == .zero)
@@ -47,5 +49,30 @@ struct DiskGaugeTests {
     #expect(gauge.age(at: at(1_100)) == .milliseconds(1_100))
     gauge.endState()
     #expect(gauge.age(at: at(1_100)) == .milliseconds(600))
+  }
+
+  @Test("The state thread's computing is no wait for the disk, but its sleeping is")
+  func computing() throws {
+    gauge.beginState(at: at(0))
+    gauge.watchStateThread()
+    gauge.discountComputing(since: at(0), at: at(5_000))
+    #expect(gauge.age(at: at(5_000)) == .zero)
+
+    let (watching, work) = (BlockingQueue<Int>(), BlockingQueue<Int>())
+    let sleeper: @Sendable () -> Void = { [gauge] in
+      gauge.watchStateThread()
+      watching.put(0)
+      _ = work.takeFirst()
+    }
+    try withThreads([sleeper]) {
+      defer { work.close() }
+      _ = watching.takeFirst()
+      let deadline = Clock.now() + .hangLimit
+      repeat {
+        gauge.beginState(at: at(0))
+        gauge.discountComputing(since: at(0), at: at(5_000))
+      } while gauge.age(at: at(5_000)) == .zero && Clock.now() < deadline
+      #expect(gauge.age(at: at(5_000)) == .seconds(5))
+    }
   }
 }

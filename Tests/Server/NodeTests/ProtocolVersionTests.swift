@@ -74,7 +74,7 @@ struct ProtocolVersionTests {
 
   @Test(
     "Each client is answered in the highest version that it knows: a status has its detail from version 2 on, its facts from 3 on",
-    arguments: [(1...1, 1), (1...2, 2), (1...3, 3), (1...4, 4), (1...5, 5), (2...9, 6)]
+    arguments: [(1...1, 1), (1...2, 2), (1...3, 3), (1...4, 4), (1...5, 5), (1...6, 6), (2...9, 7)]
       as [(ClosedRange<UInt16>, UInt16)])
   func status(_ offered: ClosedRange<UInt16>, _ agreed: UInt16) throws {
     let node = try NodeServer.start(try NodeConfiguration(parsing: Self.settings), storage: .memory)
@@ -106,12 +106,12 @@ struct ProtocolVersionTests {
       _ = node.wait()
     }
     let client = try PlainClient(node.client)
-    let reply = try ClientReply(decoding: try client.ask(.hello(ClientHello(versions: 7...9, name: "test"))))
+    let reply = try ClientReply(decoding: try client.ask(.hello(ClientHello(versions: 8...9, name: "test"))))
     guard case .failed(let failure) = reply.body else {
       Issue.record("it was greeted")
       return
     }
     #expect(failure.code == .unsupported)
-    #expect(failure.message.contains("1 to 6"))
+    #expect(failure.message.contains("1 to 7"))
   }
 }

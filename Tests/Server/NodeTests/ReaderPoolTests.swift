@@ -16,10 +16,7 @@ struct ReaderPoolTests {
     let error: StorageError
     init(_ error: StorageError) { self.error = error }
     func header() throws(ReadError) -> StateHeader { throw .storage(error) }
-    func answer(
-      _ query: ReadRequest.Query, between: () -> Void
-    ) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
-      if case .range = query { between() }
+    func answer(_ query: ReadRequest.Query) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
       throw .storage(error)
     }
     func digest(_ query: DigestQuery) throws(ReadError) -> DigestResult { throw .storage(error) }
@@ -93,7 +90,7 @@ struct ReaderPoolTests {
     #expect(results == Array(repeating: .failed(.storage(.locked(holder: nil))), count: 3))
   }
 
-  @Test("Whoever asks for one row, or for entries, waits for a part of a long range and not for all of it")
+  @Test("Whoever asks for one row, or for entries, waits for one slice of a long range, and passes the others")
   func betweenParts() {
     let pool = ReaderPool(threadCount: 1, mailbox: mailbox)
     pool.replace(group, [Broken(.corrupt(what: "a row"))])
@@ -106,8 +103,8 @@ struct ReaderPoolTests {
     pool.run(0, log: Broken(.compacted(first: LogIndex(5))))
     let heard = mailbox.takeAll()
     let read: [UInt64] = heard.compactMap { if case .readDone(let done) = $0 { done.id } else { nil } }
-    #expect(read == [2, 0, 1])
-    guard heard.count == 4, case .loaded = heard[1] else { return #expect(Bool(false), "\(heard)") }
+    #expect(read == [0, 2, 1])
+    guard heard.count == 4, case .loaded = heard[2] else { return #expect(Bool(false), "\(heard)") }
   }
 
   @Test("A state that did not open is read by nobody")

@@ -43,7 +43,7 @@ struct SnapshotThreadTests {
     #expect(done(mailbox) == [.exportFailed(Self.group, .missing)])
     let thread = SnapshotThread(stores: stores, queue: received, mailbox: mailbox)
     thread.check(try #require(received.takeFirst()))
-    #expect(done(mailbox) == [.verified(Self.group, transfer: 7, false)])
+    #expect(done(mailbox) == [.verified(Self.group, transfer: 7, failure: .missing)])
   }
 
   @Test("A node that stops does not wait for the snapshots that are still to be checked")

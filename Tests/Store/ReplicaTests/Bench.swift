@@ -32,6 +32,8 @@ final class Bench {
   /// Reads are answered at once; else they wait in ``reads`` for the test to do so.
   var readsAtOnce = false
   private(set) var reads: [ReadJob] = []
+  /// How much time passes while a batch is applied.
+  var applyTime = Interval.zero
   /// Entries are read from the log at once; else the questions wait in ``loads``.
   var loadsAtOnce = true
   private(set) var loads: [LogLoad] = []
@@ -184,6 +186,9 @@ final class Bench {
     for sequence in done { feed(.logDone(sequence: sequence)) }
   }
 
+  /// Carries out the oldest waiting read, or one slice of it.
+  func finishRead() { if !reads.isEmpty { feed(.readDone(read(reads.removeFirst()))) } }
+
   func housekeep() {
     do throws(StorageError) {
       for item in try worker.housekeep().done { feed(.stateDone(item)) }
@@ -204,6 +209,7 @@ final class Bench {
         do { try store.log.perform(operations) } catch { Issue.record("the log failed: \(error)") }
         if tellsLog { events.append(.logDone(sequence: sequence)) } else { logDone.append(sequence) }
       case .state(let operation):
+        if case .apply = operation { now = now + applyTime }
         do {
           if let done = try worker.run(operation) { events.append(.stateDone(done)) }
         } catch { Issue.record("the state failed: \(error)") }
@@ -232,7 +238,7 @@ final class Bench {
     do throws(ReadError) {
       let reader: any StateReader
       do throws(StorageError) { reader = try worker.makeReader(job.group) } catch { throw .storage(error) }
-      result = reader.result(of: job.work) {}
+      result = reader.result(of: job.work)
     } catch { result = .failed(error) }
     return ReadDone(id: job.id, group: job.group, result: result)
   }

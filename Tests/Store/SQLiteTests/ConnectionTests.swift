@@ -134,9 +134,10 @@ struct World {
     #expect(mapped(26) == .corrupt(what: "test"))
     #expect(mapped(10 | 32 << 8) == .corrupt(what: "test"))
     #expect(mapped(19 | 6 << 8) == .corrupt(what: "test"))
-    #expect(mapped(10 | 4 << 8) == .io(code: 10 | 4 << 8, what: "test"))
+    #expect(mapped(10 | 4 << 8) == .io(code: -(10 | 4 << 8), what: "test"))
+    #expect("\(mapped(10 | 3 << 8 | 30 << 16))".contains("the file system is read-only"))
     #expect(mapped(5) == .locked(holder: nil))
-    #expect(mapped(1) == .io(code: 1, what: "test"))
+    #expect(mapped(1) == .io(code: -1, what: "test"))
   }
 
   @Test func `a second writer is told busy at once, and after it waited`() throws {

@@ -11,6 +11,7 @@ extension Golden {
       .changes(
         keyspace: "wales", ChangeQuery(range: KeyRange(prefix: "q/"), after: Revision(40), through: Revision(99)),
         .linearizable)),
+    Sample("read-forwarded", ClientRequest(number: 1, body: .read(keyspace: "wales", forwardedRead)), version: 7),
     request("backup", .backup(wantsBase: true)),
     request("cut", .cut(SupplierCut(supplier: "b", purpose: .drill))),
     request("propose", .propose(keyspace: "wales", command: [1, 2, 3])),
@@ -121,6 +122,7 @@ extension Golden {
     reply("status", .status(statusWithCallers), version: 4),
     reply("status", .status(statusWithCertificates), version: 5),
     reply("status", .status(withSnapshots(statusWithCertificates)), version: 6),
+    reply("status", .status(withFaults(statusWithCallers)), version: 7),
     reply("status-plaintext", .status(withSnapshots(statusWithCallers)), version: 6),
     reply("identity", .identity(identity)),
     reply("done", .done),
@@ -177,6 +179,19 @@ extension Golden {
     let holder = CertificateReport.Holder(name: "b/service/booking", chain: chain, lastSeen: from, isGone: true)
     var status = statusWithCallers
     status.detail?.facts?.certificates = CertificateReport(holders: [holder], overflowed: ["b/person/"])
+    return status
+  }
+
+  private static var forwardedRead: ReadRequest {
+    var read = ReadRequest(consistency: .linearizable, query: .range(RangeQuery(range: .all)))
+    read.forwardedFor = "a/service/report"
+    return read
+  }
+
+  private static func withFaults(_ status: NodeStatus) -> NodeStatus {
+    var status = status
+    status.detail?.facts?.lacksFiles = true
+    status.detail?.facts?.stalledNodes = ["england-1"]
     return status
   }
 

@@ -7,6 +7,7 @@ import QuartetWire
 extension ClusterView {
   /// Why a node does not count as working. The cases are in the order in which an operator should deal with them.
   private enum NodeProblem: CaseIterable {
+    case lacksFiles
     case revoked
     case otherCluster
     case down
@@ -15,11 +16,13 @@ extension ClusterView {
     case partitioned
     case unreachableFromHere
     case slowDisk
+    case stalled
     case behind
 
     /// A phrase that completes "NODE is …" or "NODES are …".
     var text: String {
       switch self {
+      case .lacksFiles: "missing data files"
       case .revoked: "revoked"
       case .otherCluster: "in another cluster"
       case .down: "down"
@@ -28,12 +31,14 @@ extension ClusterView {
       case .partitioned: "partitioned from other nodes"
       case .unreachableFromHere: "unreachable from here"
       case .slowDisk: "waiting for a disk"
+      case .stalled: "behind and making no progress"
       case .behind: "not caught up"
       }
     }
 
     func step(for names: String) -> String {
       switch self {
+      case .lacksFiles: "do not stop or restart \(names): see 'Data files are missing' in RECOVERY.md"
       case .revoked: "replace \(names), or issue new certificates: see 'A supplier is compromised' in RECOVERY.md"
       case .otherCluster: "stop \(names): see 'A disk of another cluster' in RECOVERY.md"
       case .down: "restart or reconnect \(names): see 'A node is down' in RECOVERY.md"
@@ -42,6 +47,7 @@ extension ClusterView {
       case .partitioned: "check the peer ports of \(names): see 'A node is down' in RECOVERY.md"
       case .unreachableFromHere: "check \(names): the warnings below say why this command got no answer"
       case .slowDisk: "check the storage of \(names): see 'A disk is slow' in RECOVERY.md"
+      case .stalled: "find what holds up \(names): see 'A node does not catch up' in RECOVERY.md"
       case .behind: "wait for \(names) to catch up"
       }
     }
@@ -140,6 +146,7 @@ extension ClusterView {
   }
 
   private func fault(of node: NodeAnswer) -> NodeProblem? {
+    if node.status?.facts.lacksFiles == true { return .lacksFiles }
     if revoked[node.name] != nil { return .revoked }
     if node.isOfOtherCluster { return .otherCluster }
     guard let status = node.status else {
@@ -150,10 +157,11 @@ extension ClusterView {
       return isHeard(node.name) && silence <= KeyspaceHealth.doubleSilenceMax ? .unreachableFromHere : .down
     }
     if node.lacksRoom { return .lowOnSpace }
-    if !status.notServing.isEmpty { return isAwaitingSnapshots(node) ? .behind : .notServing }
+    let lag: NodeProblem = nodes.contains { $0.status?.facts.stalledNodes.contains(node.name) == true } ? .stalled : .behind
+    if !status.notServing.isEmpty { return isAwaitingSnapshots(node) ? lag : .notServing }
     if status.fsyncAge > KeyspaceHealth.delayMax { return .slowDisk }
     let voting: [KeyspaceHealth] = keyspaces.filter { $0.problem == nil && $0.voters.contains(node.name) }
     guard let keyspace = voting.first(where: { !$0.dependable.contains(node.name) }) else { return nil }
-    return keyspace.isCutOff(node.name) || keyspace.working.contains(node.name) ? .partitioned : .behind
+    return keyspace.isCutOff(node.name) || keyspace.working.contains(node.name) ? .partitioned : lag
   }
 }

@@ -210,6 +210,7 @@ package struct KeyspaceHealth {
     // A replica with a divergent history answers heartbeats, but accepts no entries until it is rebuilt.
     let hasOtherHistory =
       replica(name)?.group.role == "quarantined" && leader.group.followers.contains { $0.node == name && $0.match == 0 }
+    guard node(name)?.status?.facts.lacksFiles != true else { return false }
     return !hasOtherHistory && follows(name, leader) && node(name)?.status?.fsyncAge ?? .zero <= Self.delayMax
   }
 

@@ -137,7 +137,7 @@ enum AuditCommand {
       if invocation.isJSON {
         invocation.console.json(["changes": .array(entries), "warnings": .array(warnings.map { .string($0) })])
       } else {
-        for warning in warnings { invocation.console.say("warning: \(warning)") }
+        for warning in warnings { invocation.console.warn(warning) }
         invocation.console.say("revisions: \(revisions), changed keys: \(keys), compactions: \(compactions)")
         if revisions == 0, invocation.has("--by") {
           invocation.console.say(

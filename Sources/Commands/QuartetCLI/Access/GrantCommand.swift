@@ -67,7 +67,7 @@ enum GrantCommand {
       }
       return try access.takeBack(pairs)
     }
-    for grantee in strangers { invocation.console.say("warning: no grant names \(grantee): check its spelling") }
+    for grantee in strangers { invocation.console.warn("no grant names \(grantee): check its spelling") }
     if isChanged, !isUndo { await noteUnseen(pairs.map(\.grantee), invocation) }
     let left = remaining.map {
       "Access remains through another grant. To revoke it, run 'quartet grant \($0.grantee) \($0.role) --undo'"

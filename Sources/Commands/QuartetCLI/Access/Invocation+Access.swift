@@ -45,7 +45,7 @@ extension Invocation {
       guard !changes.isEmpty else { return false }
       let revision = try await editor.write(changes, as: caller)
       await warnOfNodesBehind(revision, editor)
-      if caller == nil { console.say("warning: the cluster has no TLS, so permissions are not enforced") }
+      if caller == nil { console.warn("the cluster has no TLS, so permissions are not enforced") }
       return true
     }
   }
@@ -56,13 +56,13 @@ extension Invocation {
     do {
       let behind = try await editor.nodesBehind(revision)
       if !behind.isEmpty {
-        console.say(
-          "warning: this change has not reached \(WriteProblem.list(behind)) yet, and does not apply there until it does"
+        console.warn(
+          "this change has not reached \(WriteProblem.list(behind)) yet, and does not apply there until it does"
         )
       }
     } catch {
-      console.say(
-        "warning: it is not known whether all nodes have applied this change: \(CommandFailure(error).message)")
+      console.warn(
+        "it is not known whether all nodes have applied this change: \(CommandFailure(error).message)")
     }
   }
 

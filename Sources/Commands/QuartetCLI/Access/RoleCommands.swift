@@ -67,7 +67,7 @@ enum RoleCommands {
     action: .asynchronous { invocation in
       let name = try roleName(invocation)
       let typed = try invocation.command.arguments.dropFirst().map(PermissionArgument.init)
-      for warning in typed.compactMap(\.warning) { invocation.console.say("warning: \(warning)") }
+      for warning in typed.compactMap(\.warning) { invocation.console.warn(warning) }
       let amounts = try QuotaOptions.read(from: invocation)
       let rights: [Right] = (invocation.has("--archive-job") ? Right.archiveJob : []) + typed.map(\.right)
       guard !rights.isEmpty || !amounts.isEmpty else {

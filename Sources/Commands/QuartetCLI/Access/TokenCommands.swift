@@ -119,8 +119,8 @@ enum TokenCommands {
       return changes
     }
     if !isKnown {
-      invocation.console.say(
-        "warning: the cluster has no other record of the supplier '\(supplier)'. If it is mistyped, revoke the token")
+      invocation.console.warn(
+        "the cluster has no other record of the supplier '\(supplier)'. If it is mistyped, revoke the token")
     }
     return report(token, secret, invocation)
   }

@@ -128,7 +128,7 @@ enum AsideCommands {
       count += 1
     }
     try file.finish()
-    if let warning = values.warning { invocation.console.say(warning) }
+    if let warning = values.warning { invocation.console.warn(warning) }
     let sum = digest.finish().description
     let whole = try LocalFiles.absolute(path)
     try item.noteExport("\(UTCText.time(Clock.wall())): \(count) \(item.unit)s to \(whole), SHA-256 \(sum)\n")

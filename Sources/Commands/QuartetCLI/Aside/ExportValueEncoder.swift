@@ -23,6 +23,6 @@ final class ExportValueEncoder {
   var warning: String? {
     guard encryptedCount > 0 else { return nil }
     let advice = cipher == nil ? "export with --index-keys" : "find the key file that decrypts them"
-    return "warning: \(encryptedCount) of the exported values are still encrypted: \(advice) before you discard them"
+    return "\(encryptedCount) of the exported values are still encrypted: \(advice) before you discard them"
   }
 }

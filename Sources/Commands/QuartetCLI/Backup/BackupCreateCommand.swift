@@ -37,7 +37,7 @@ enum BackupCreateCommand {
 
     show(backup, invocation)
     for node in backup.silent {
-      console.say("warning: \(node) does not answer. If it writes backups, they lack this recovery point")
+      console.warn("\(node) does not answer. If it writes backups, they lack this recovery point")
     }
     guard failures.isEmpty else { throw CommandFailure(.partly, "noBackup", failureText) }
     return .ok

@@ -36,7 +36,7 @@ enum BackupPruneCommand {
     let repositories = try BackupRepository.all(in: invocation.required(0))
     let now = Clock.wall()
     let plans = try repositories.map { try BackupPruner($0, keep: keep, at: now) }
-    for warning in Set(repositories.flatMap(\.unreadWarnings)).sorted() { console.say("warning: \(warning)") }
+    for warning in Set(repositories.flatMap(\.unreadWarnings)).sorted() { console.warn(warning) }
     let cutoff = UTCText.time(plans[0].cutoff)
     try requireRecentTestRestore(of: repositories, plans, console)
 
@@ -48,7 +48,7 @@ enum BackupPruneCommand {
       if !series.isEmpty { console.write(BackupSeries.table(series).text) }
     }
     if !series.isEmpty {
-      for warning in warnings(keep: keep, cutoff: plans[0].cutoff, repositories) { console.say("warning: \(warning)") }
+      for warning in warnings(keep: keep, cutoff: plans[0].cutoff, repositories) { console.warn(warning) }
     }
 
     let removes = !invocation.has("--plan")

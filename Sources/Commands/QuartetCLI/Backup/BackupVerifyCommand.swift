@@ -29,7 +29,7 @@ enum BackupVerifyCommand {
         "With --key: fail if the newest recovery point was older than this when the command started.", .duration
       ),
       OptionSpec("--keyspace", "NAME", "Only this nation and 'system'.", .keyspace),
-      OptionSpec("--scratch", "DIR", "Temporary directory for restored patient data. Default: $TMPDIR or /tmp."),
+      OptionSpec("--scratch", "DIR", "Temporary directory for restored patient data. Default: $TMPDIR or /var/tmp."),
     ],
     examples: [
       .init("quartet backup verify /mnt/backup/quartet", "Check for corrupt and missing files."),

@@ -59,7 +59,7 @@ enum RestoreCommand {
         "A person whose key was stolen. Revokes the name, and ignores the permission changes that it made after "
           + "the recovery point."),
       OptionSpec("--plan", nil, "Show what a restore would do, and write nothing."),
-      OptionSpec("--scratch", "DIR", "Where --plan puts its temporary copies. Default: $TMPDIR or /tmp."),
+      OptionSpec("--scratch", "DIR", "Where --plan puts its temporary copies. Default: $TMPDIR or /var/tmp."),
     ],
     examples: [
       .init("quartet restore /mnt/backup/quartet --key backup.key --into restored", "Restore everything."),
@@ -163,8 +163,7 @@ enum RestoreCommand {
 
   /// Returns the path of a new directory for temporary files.
   static func scratchDirectory(_ invocation: Invocation) -> String {
-    let variable = getenv("TMPDIR").map { String(cString: $0) }
-    let parent = invocation.text("--scratch") ?? variable ?? "/tmp"
+    let parent = invocation.text("--scratch") ?? LocalFiles.scratchDirectory
     return "\(parent)/quartet-scratch-\(Identifier.random().hex)"
   }
 

@@ -64,7 +64,7 @@ enum RenewCommand {
     let renewed = writes ? items.filter(\.action.isRenewal) : []
     let warnings = plan.warnings + failures.map { "not renewed: \($0)" }
     if !invocation.isJSON {
-      for warning in warnings { console.say("warning: \(warning)") }
+      for warning in warnings { console.warn(warning) }
     }
     let json: JSONValue = [
       "renewed": .bool(!renewed.isEmpty), "warnings": .array(warnings.map { .string($0) }),

@@ -43,8 +43,8 @@ enum RevokeByNameCommand {
         if out.isEmpty { await invocation.warnOfNodesBehind(revision, editor) }
       }
       if successor != nil, row != nil {
-        invocation.console.say(
-          "warning: a certificate made without --new-key has the old key. "
+        invocation.console.warn(
+          "a certificate made without --new-key has the old key. "
             + "If the accepted certificate was made that way, repeat this command without --accept"
         )
       }
@@ -67,8 +67,8 @@ enum RevokeByNameCommand {
     let isMember = name.kind == .node && cluster.nodes.contains { name.description.hasSuffix("/\($0.name)") }
     if isMember || editor.rows.grants[name.description] != nil { return }
     if await ClusterView.ask(editor.client, cluster).hasSeen(name) { return }
-    invocation.console.say(
-      "warning: no node has seen \(name), and no grant names it: check its spelling in 'quartet cluster credentials'. "
+    invocation.console.warn(
+      "no node has seen \(name), and no grant names it: check its spelling in 'quartet cluster credentials'. "
         + "If it is mistyped, revoke the right name, and repeat this command with --undo")
   }
 
@@ -78,7 +78,7 @@ enum RevokeByNameCommand {
   {
     invocation.warnOfSimilarNames(of: name, AccessChangeBuilder(editor.rows))
     guard let issuers = try? await editor.tokenIssuers() else {
-      return invocation.console.say("warning: see 'quartet token list' for any tokens that \(name) has issued")
+      return invocation.console.warn("see 'quartet token list' for any tokens that \(name) has issued")
     }
     let issued = editor.rows.access.tokens.filter { issuers[$0.key] == name.description }
     for token in Set(issued.values.map(\.principal.description)).sorted() {

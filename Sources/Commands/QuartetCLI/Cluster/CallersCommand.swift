@@ -38,7 +38,7 @@ enum CallersCommand {
       for line in lines(of: report) { invocation.console.line(line) }
     }
     for (keyspace, reason) in report.untold {
-      invocation.console.say("warning: the callers of '\(keyspace)' could not be listed: \(reason)")
+      invocation.console.warn("the callers of '\(keyspace)' could not be listed: \(reason)")
     }
     return report.untold.isEmpty ? .ok : .unavailable
   }

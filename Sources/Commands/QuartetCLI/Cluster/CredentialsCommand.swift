@@ -42,12 +42,12 @@ enum CredentialsCommand {
     _ = invocation.report(json(list), lines(of: list))
     var exit = ExitCode.ok
     for case (let node, .missing(let reason)) in list.nodes {
-      invocation.console.say("warning: the certificates that \(node) has seen are not listed: \(reason)")
+      invocation.console.warn("the certificates that \(node) has seen are not listed: \(reason)")
       exit = .unavailable
     }
     for prefix in list.overflowed {
-      invocation.console.say(
-        "warning: the list for \(prefix) is incomplete: "
+      invocation.console.warn(
+        "the list for \(prefix) is incomplete: "
           + "a node tracks only the \(SeenCertificates.holdersMax) certificates that expire first"
       )
     }

@@ -8,8 +8,9 @@ enum VerifyCommand {
     discussion: """
       Every node recomputes each keyspace's digest from disk, at the same revision. For a node that differs from the \
       majority, the command prints the hash of the first differing key, if it is among the first two million. It also \
-      names nodes that detected corruption and were rebuilt. Exit code 0: all nodes match; 1: one differs or is \
-      corrupt; 75: one did not answer, and the others match.
+      names nodes that detected corruption and were rebuilt. It does not read the Raft log (raft.db), whose \
+      entries are checked whenever they are read. Exit code 0: all nodes match; 1: one differs, is corrupt or \
+      lacks its files; 75: one did not answer, and the others match.
       """,
     options: [
       OptionSpec("--deep", nil, "Has no effect: every row is always read."),

@@ -21,15 +21,18 @@ extension VerifyReport {
       }
     }
     let skipped = silent.map { "keyspace \($0) was not verified, because no leader answered" }
-    return (table.lines + [""] + skipped + [conclusion]).page
+    return (table.lines + [""] + skipped + [Self.scope, conclusion]).page
   }
+
+  private static let scope = "checked: the rows in the state files. Not checked: the Raft log (raft.db) and backups"
 
   private var conclusion: String {
     switch exit {
     case .ok:
-      guard !mended.isEmpty else { return "every node holds the same data in every keyspace" }
+      let checked: String = WriteProblem.list(keyspaces.map(\.keyspace))
+      guard !mended.isEmpty else { return "every node holds the same data in \(checked)" }
       let list = mended.map { "\($0.node) (\($0.keyspace))" }.joined(separator: ", ")
-      return "every node holds the same data now. These replicas were rebuilt since their node started: \(list). "
+      return "every node holds the same data in \(checked) now. These replicas were rebuilt since their node started: \(list). "
         + "See the nodes' logs for the cause"
     case .partly:
       let missing = names { !$0.isVerified }

@@ -47,9 +47,9 @@ extension Invocation {
     do { try await accesses.flush(timeout: .seconds(1)) } catch {
       let message = "this read may be missing from the access log: \(error.message)"
       if isJSON {
-        console.say(json: ["warning": "not-recorded", "message": .string(message)])
+        console.warn(json: ["warning": "not-recorded", "message": .string(message)])
       } else {
-        console.say("warning: \(message)")
+        console.warn(message)
       }
     }
   }

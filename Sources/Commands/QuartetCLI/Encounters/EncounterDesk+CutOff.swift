@@ -54,7 +54,7 @@ extension EncounterDesk {
         console.say("In \(nation), \(missing): run 'quartet encounters rebuild'")
       }
     } catch {
-      console.say("warning: it is not known whether the indexes are complete, so \(missing): \(error.message)")
+      console.warn("it is not known whether the indexes are complete, so \(missing): \(error.message)")
     }
   }
 

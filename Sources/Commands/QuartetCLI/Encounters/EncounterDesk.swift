@@ -290,7 +290,7 @@ struct EncounterDesk: Sendable {
   /// A substance goes to standard output, because standard error often ends in a log.
   func show(_ warnings: [EncounterWarning]) {
     for warning in warnings {
-      console.say("warning: \(warning)")
+      console.warn("\(warning)")
       guard let substance = warning.substance else { continue }
       console.line("\(warning.code == .possibleAllergy ? "possibly allergic, according to another record" : "allergic"): \(substance)")
     }

@@ -16,8 +16,8 @@ extension EncounterDesk {
 
   func warnOfMore() {
     let message = "there are more results: raise --limit"
-    guard invocation.isJSON else { return console.say("warning: \(message)") }
-    console.say(json: ["warning": "more", "message": .string(message)])
+    guard invocation.isJSON else { return console.warn(message) }
+    console.warn(json: ["warning": "more", "message": .string(message)])
   }
 
   /// The table cell for a value that is not known, such as a time or rank that the record lacks.
@@ -95,10 +95,10 @@ extension Invocation {
     return { [console, isJSON] row in
       guard log.note(row) else { return }
       if isJSON {
-        console.say(json: ["warning": "damaged-row", "message": .string(row.warning)])
+        console.warn(json: ["warning": "damaged-row", "message": .string(row.warning)])
       } else {
         console.clearProgress()
-        console.say("warning: \(row.warning)")
+        console.warn(row.warning)
       }
     }
   }

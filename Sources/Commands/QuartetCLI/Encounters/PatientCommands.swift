@@ -169,7 +169,7 @@ extension EncounterDesk {
       }
       console.write(table.text)
       for match in found.patients where !match.differences.isEmpty {
-        console.say("warning: \(match.patient) may be somebody else: "
+        console.warn("\(match.patient) may be somebody else: "
           + "the record differs in \(match.differences.joined(separator: ", "))")
       }
       for nation in found.silent {

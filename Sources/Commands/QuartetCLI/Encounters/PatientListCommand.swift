@@ -61,7 +61,7 @@ extension EncounterDesk {
     }
     show(warnings)
     for name in found.value.doubtful where !warnings.contains(where: { $0.about.first == name }) {
-      console.say("warning: \(name) may also belong to this patient")
+      console.warn("\(name) may also belong to this patient")
     }
     return report(silent: found.silent)
   }

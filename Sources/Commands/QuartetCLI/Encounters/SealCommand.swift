@@ -53,9 +53,9 @@ enum SealCommand {
         "the key file \(cause), so every node's supplier can read what is stored. Enable encryption before storing any "
         + "patient: see 'quartet encounters encrypt --help'"
       if desk.invocation.isJSON {
-        desk.console.say(json: ["warning": "not-encrypted", "message": .string(message)])
+        desk.console.warn(json: ["warning": "not-encrypted", "message": .string(message)])
       } else {
-        desk.console.say("warning: \(message)")
+        desk.console.warn(message)
       }
     }
     return .ok

@@ -25,10 +25,10 @@ final class SealWarning: Sendable {
       "no --index-keys were given, so this command binds the cluster to the development index keys for ever. "
       + "Those keys are public: store no real patients here, and see 'quartet help index-keys'"
     if invocation.isJSON {
-      invocation.console.say(json: ["warning": "development-index-keys", "message": .string(message)])
+      invocation.console.warn(json: ["warning": "development-index-keys", "message": .string(message)])
     } else {
       invocation.console.clearProgress()
-      invocation.console.say("warning: \(message)")
+      invocation.console.warn(message)
     }
   }
 }

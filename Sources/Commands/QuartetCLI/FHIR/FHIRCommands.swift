@@ -166,7 +166,7 @@ enum FHIRCommands {
     if invocation.isJSON {
       console.json(report.json(took: took))
     } else {
-      for warning in report.warned { for line in warning.lines { console.say("warning: \(line)") } }
+      for warning in report.warned { for line in warning.lines { console.warn(line) } }
       console.write(report.text(took: took))
     }
     return report.isAllIn ? .ok : .partly

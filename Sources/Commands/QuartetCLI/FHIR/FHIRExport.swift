@@ -220,17 +220,17 @@ struct FHIRExport {
     let unchecked = parts.flatMap(\.unchecked)
     guard invocation.isJSON else {
       for one in gaps.doubtful {
-        invocation.console.say(
-          "warning: \(one) was not exported. It may be this patient's, "
+        invocation.console.warn(
+          "\(one) was not exported. It may be this patient's, "
             + "but is not linked to their record or a merged one")
       }
-      for warning in gaps.omissions { invocation.console.say("warning: \(warning)") }
+      for warning in gaps.omissions { invocation.console.warn("\(warning)") }
       for one in unchecked {
-        invocation.console.say("warning: \(one) may name the wrong patient, because its call could not be read")
+        invocation.console.warn("\(one) may name the wrong patient, because its call could not be read")
       }
       for nation in gaps.silent { invocation.console.say("The export may be incomplete: \(nation) did not answer") }
       if invocation.recordsReads, !gaps.isRecorded {
-        invocation.console.say("warning: this export may be missing from the access log")
+        invocation.console.warn("this export may be missing from the access log")
       }
       let places = parts.map(Self.text).joined(separator: ", ")
       return invocation.console.progress("\(count) resources: \(places)", isMilestone: true)

@@ -52,13 +52,7 @@ final class ImportFile: ImportInput {
   }
 
   private static func copy(of source: Int32, _ name: String) throws(FileProblem) -> Int32 {
-    let folder = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
-    var template = Array("\(folder)/quartet-import-XXXXXX".utf8CString)
-    let copy = template.withUnsafeMutableBufferPointer { $0.baseAddress.map { mkstemp($0) } ?? -1 }
-    guard copy >= 0 else { throw FileProblem("write", folder) }
-    _ = fcntl(copy, F_SETFD, FD_CLOEXEC)
-    // Unlink the file before writing patient data to it, so that nobody can open it by name and nothing is left behind.
-    template.withUnsafeBufferPointer { path in _ = path.baseAddress.map { unlink($0) } }
+    let (folder, copy) = (LocalFiles.scratchDirectory, try LocalFiles.openScratchFile())
     var chunk = [UInt8](repeating: 0, count: 256 << 10)
     while true {
       let count = chunk.withUnsafeMutableBytes { read(source, $0.baseAddress, $0.count) }

@@ -41,7 +41,7 @@ struct KVPlans {
   /// because the records share the keyspace with users' own keys, under prefixes as short as `r/`.
   func warnIfRecords(in range: KeyRange) {
     guard Nation(invocation.keyspaceName) != nil, RowCipher.overlaps(range) else { return }
-    console.say("warning: patients' records or their indexes are stored in this range, if the keyspace has any")
+    console.warn("patients' records or their indexes are stored in this range, if the keyspace has any")
   }
 
   func showCompaction(through revision: Revision) async throws -> ExitCode {

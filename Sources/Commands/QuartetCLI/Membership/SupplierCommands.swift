@@ -112,18 +112,18 @@ enum SupplierCommands {
       let lacking = isolation.nodesLackingEntries
       json.setMember("nodes_lacking_entries", to: .array(lacking.map { .string($0) }))
       if !lacking.isEmpty {
-        console.say(
-          "warning: \(lacking.joined(separator: ", ")) may have lost acknowledged writes. The isolation discards every "
+        console.warn(
+          "\(lacking.joined(separator: ", ")) may have lost acknowledged writes. The isolation discards every "
             + "write held only by supplier \(isolation.supplier) or by a node that is down: "
             + "see 'Isolate the supplier' in RECOVERY.md"
         )
       }
-      if let warning = isolation.backupWarning { console.say("warning: afterwards, \(warning)") }
+      if let warning = isolation.backupWarning { console.warn("afterwards, \(warning)") }
       let cutOff = isolation.cutOff
       if !cutOff.isEmpty {
         json.setMember("keyspaces_cut_off", to: .array(cutOff.map { .string($0) }))
-        console.say(
-          "warning: \(WriteProblem.list(cutOff)) is unreachable and has a local quorum. In that nation, "
+        console.warn(
+          "\(WriteProblem.list(cutOff)) is unreachable and has a local quorum. In that nation, "
             + "the supplier keeps its votes and access until the partition ends, unless somebody stops its machines. "
             + "Doing so also stops the nation's writes if they need its votes. "
             + "First ask staff there whether the other suppliers' voters are "
@@ -143,16 +143,16 @@ enum SupplierCommands {
       json.setMember("nodes_unaware", to: .array(outcome.unaware.map { .string($0) }))
       json.setMember("keyspaces_without_writes", to: .array(outcome.stuck.map { .string($0) }))
       for node in outcome.unaware {
-        console.say(
-          "warning: \(node) has not confirmed the isolation. "
+        console.warn(
+          "\(node) has not confirmed the isolation. "
             + "If it is running, the supplier can read from it until the isolation reaches it"
         )
       }
       for keyspace in outcome.stuck {
-        console.say("warning: \(keyspace) takes no writes: see 'quartet cluster status'")
+        console.warn("\(keyspace) takes no writes: see 'quartet cluster status'")
       }
       json.setMember("changes_waiting", to: .array(outcome.waiting.map { .string($0) }))
-      for line in outcome.waiting { console.say("warning: a membership change has not finished: \(line)") }
+      for line in outcome.waiting { console.warn("a membership change has not finished: \(line)") }
       let next = stepsAfterIsolating(name)
       json.setMember("next_steps", to: .array(next.map { .string($0) }))
       defer {

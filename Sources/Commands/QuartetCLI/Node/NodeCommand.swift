@@ -12,8 +12,8 @@ enum NodeCommand {
       Reads its settings from a file; --print-config prints one with every setting explained. A node serves once it \
       belongs to a cluster ('quartet cluster init', which 'quartet dev' does by itself). SIGTERM or Ctrl-C stops it \
       gracefully: leadership is transferred and accepted writes are made durable; a second signal ends it at once, \
-      which is safe too. SIGHUP does not stop it. Renewed TLS files are reloaded without a signal, and changed \
-      settings need a restart.
+      which is safe too. SIGHUP makes it read diagnostics.log-level again. Renewed TLS files are reloaded without \
+      a signal, and other changed settings need a restart.
 
       'quartet-drill node' supports two fault injection options: --power-loss-vfs and --fault-file. A fault file says \
       how the disk fails. It is reread while the node runs, and each line is one fault:
@@ -46,6 +46,8 @@ enum NodeCommand {
     ],
     action: .blocking { try run($0) })
 
+  private static let settingsBytesMax = 1 << 20
+
   private static func run(_ invocation: Invocation) throws -> ExitCode {
     if invocation.has("--print-config") {
       invocation.console.write(NodeConfiguration.schema.example())
@@ -77,7 +79,9 @@ enum NodeCommand {
         while true {
           let signal = signals.wait()
           guard signal == SIGHUP else { return signal }
-          node.noteHangUp()
+          node.reloadLogLevel {
+            try NodeConfiguration(parsing: LocalFiles.contents(of: path, limit: Self.settingsBytesMax))
+          }
         }
       }
       _ = nextStop()
@@ -96,7 +100,7 @@ enum NodeCommand {
   ) throws(CommandFailure) -> NodeConfiguration {
     let bytes: [UInt8]
     do {
-      bytes = try LocalFiles.contents(of: path, limit: 1 << 20)
+      bytes = try LocalFiles.contents(of: path, limit: settingsBytesMax)
     } catch {
       throw .badData("\(error). Check the path, or create a settings file with 'quartet node --print-config > FILE'")
     }

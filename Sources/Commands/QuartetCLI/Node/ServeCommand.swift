@@ -76,8 +76,8 @@ enum ServeCommand {
       .union([own?.name.supplier].compactMap(\.self))
     // An unknown supplier is only a warning, because a supplier may run a FHIR server without running a node.
     for label in Set(settings.otherServers.compactMap(\.supplier)).subtracting(suppliers).sorted() {
-      invocation.console.say(
-        "warning: --other-server names the supplier '\(label)', but no node has that supplier. Check the spelling: "
+      invocation.console.warn(
+        "--other-server names the supplier '\(label)', but no node has that supplier. Check the spelling: "
           + "boards use it to avoid sending tokens to an isolated supplier's server")
     }
     let parent = try invocation.integer("--with-parent", in: 1...Int32.max)
@@ -86,6 +86,7 @@ enum ServeCommand {
     signals.block()
     Signals.ignore(SIGPIPE)
     Signals.ignore(SIGHUP)
+    OpenFiles.raiseLimit()
     if let own, let certificate = invocation.text("--http-certificate"), let key = invocation.text("--http-key") {
       let shown = TLSCredentials(own.context, name: own.name)
       try shown.show(certificate: certificate, key: key, trustingAs: own)
@@ -162,7 +163,7 @@ enum ServeCommand {
     }
     // These do not fail the check, because a provider's outage must not keep a server from being restarted.
     if let warnings = settings.openID?.warnings, !warnings.isEmpty {
-      for warning in warnings { invocation.console.say("warning: \(warning)") }
+      for warning in warnings { invocation.console.warn(warning) }
       return invocation.report(
         ["valid": true, "warnings": .array(warnings.map { .string($0) })],
         ["The server can start, but signing in will fail as the warnings say."])

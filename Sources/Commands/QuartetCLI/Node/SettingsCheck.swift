@@ -23,7 +23,7 @@ enum SettingsCheck {
       warnings.append("[retention] keeps only \(Quantities.text(history)) of history. The unit m means minutes")
     }
     if !invocation.isJSON {
-      for warning in warnings { invocation.console.say("warning: \(warning)") }
+      for warning in warnings { invocation.console.warn(warning) }
     }
     return invocation.report(
       ["node": .string(configuration.node.id.name), "warnings": .array(warnings.map { .string($0) })],

@@ -119,8 +119,8 @@ enum SessionRevocationCommands {
     } catch {
       doubt = "the access log cannot be read (\(CommandFailure(error).message))"
     }
-    invocation.console.say(
-      "warning: the revocation is stored, but may end nothing, because \(doubt). "
+    invocation.console.warn(
+      "the revocation is stored, but may end nothing, because \(doubt). "
         + "Check the name with 'quartet patient accesses --since 13h --group user'")
     return nil
   }

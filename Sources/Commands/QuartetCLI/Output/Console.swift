@@ -1,5 +1,6 @@
 import Glibc
 import QuartetBase
+import QuartetLogging
 import QuartetSystem
 import Synchronization
 public import QuartetJSON
@@ -16,14 +17,18 @@ public struct Console: Sendable {
   public let isInteractive: Bool
   /// Whether results go to a terminal, and not to a file or a program.
   public let outputIsTerminal: Bool
+  /// Whether messages go to systemd's journal, which takes a line without a priority for `info`.
+  private let isJournal: Bool
 
   public init(
-    isInteractive: Bool = false, outputIsTerminal: Bool = false, output: @escaping @Sendable ([UInt8]) -> Void,
+    isInteractive: Bool = false, outputIsTerminal: Bool = false, isJournal: Bool = false,
+    output: @escaping @Sendable ([UInt8]) -> Void,
     errors: @escaping @Sendable ([UInt8]) -> Void, lostOutput: @escaping @Sendable () -> Int32 = { 0 },
     setInterruptNotice: @escaping @Sendable ([UInt8]) -> Void = { _ in }
   ) {
     self.setInterruptNotice = setInterruptNotice
     self.lostOutput = lostOutput
+    self.isJournal = isJournal
     self.output = output
     self.errors = errors
     self.isInteractive = isInteractive
@@ -35,7 +40,7 @@ public struct Console: Sendable {
   /// A command that prints without an end stops when its output is closed or full.
   var isOutputGone: Bool { Self.hasWriteFailed.load(ordering: .relaxed) }
   public static let standard = Console(
-    isInteractive: isatty(2) == 1, outputIsTerminal: isatty(1) == 1,
+    isInteractive: isatty(2) == 1, outputIsTerminal: isatty(1) == 1, isJournal: LogWriter.leadsToJournal(2),
     output: { bytes in
       let code = LocalFiles.writeAll(bytes, to: 1)
       if code != 0 { hasWriteFailed.store(true, ordering: .relaxed) }
@@ -54,12 +59,22 @@ public struct Console: Sendable {
   public func json(_ value: JSONValue) { output(Self.json(value, .pretty)) }
   /// One JSON document in one line, of many.
   public func jsonLine(_ value: JSONValue) { output(Self.json(value, .compact)) }
-  /// Messages: progress, warnings, errors. Each is exactly one line.
+  /// A message that is neither a warning nor an error. It is exactly one line.
   public func say(_ text: String) { errors(Self.line(text) + [0x0A]) }
   /// A message that brings its own line ends.
   public func say(raw text: String) { errors(Self.lines(text)) }
   /// A message for programs, on one line.
   public func say(json value: JSONValue) { errors(Self.json(value, .compact)) }
+  func warn(_ text: String) { say(Self.line("warning: \(text)") + [0x0A], at: .warning) }
+  func warn(json value: JSONValue) { say(Self.json(value, .compact), at: .warning) }
+  /// An error's message, which brings its own line ends.
+  public func fail(_ text: String) { say(Self.lines(text), at: .error) }
+  func fail(json value: JSONValue) { say(Self.json(value, .compact), at: .error) }
+
+  private func say(_ lines: [UInt8], at level: LogLine.Level) {
+    guard isJournal else { return errors(lines) }
+    errors(lines.split(separator: 0x0A).flatMap { Array(level.journalPrefix.utf8) + $0 + [0x0A] })
+  }
 
   private static func line(_ text: String) -> [UInt8] { Array(TerminalText.escaped(text, keeping: ["\t"]).utf8) }
   private static func lines(_ text: String) -> [UInt8] { Array(TerminalText.escaped(text, keeping: ["\t", "\n"]).utf8) }

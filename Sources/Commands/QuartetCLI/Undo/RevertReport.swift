@@ -23,7 +23,7 @@ struct RevertReport {
 
   func showPlan(_ reverts: [TransactionReverter]) {
     for revert in reverts {
-      for warning in revert.warnings { invocation.console.say("warning: \(warning)") }
+      for warning in revert.warnings { invocation.console.warn(warning) }
       if invocation.isJSON { continue }
       for line in planLines(revert) { invocation.console.line(line) }
     }

@@ -43,8 +43,8 @@ extension Reactor {
     if let listener = connection.tls?.listener { listeners[listener]?.handshakeCount -= 1 }
   }
 
-  func makeRoomForHandshake(on listener: ListenerID) -> Bool {
-    guard listeners[listener]?.handshakeCount ?? 0 >= handshakesMax else { return true }
+  /// Returns false if the listener has no such connection.
+  func closeSilentHandshake(on listener: ListenerID) -> Bool {
     let before = Clock.now() - Self.silenceMax
     for connection in handshaking {
       guard let link = connection.tls, link.handshakeBegun <= before else { break }

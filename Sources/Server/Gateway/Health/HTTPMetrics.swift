@@ -24,11 +24,12 @@ final class HTTPMetrics: Sendable {
     let (codes, durations) = state.withLock { ($0.codes, $0.durations) }
     text.begin("http_requests_total", .counter, "HTTP requests answered, by route and status.")
     for route in Route.allCases {
-      for (code, count) in (codes[route] ?? [:]).sorted(by: { $0.key < $1.key }) {
+      // Prometheus has no rate for a series' first sample, so the statuses that every route can give start at zero.
+      for (code, count) in (codes[route] ?? [:]).merging([200: 0, 503: 0], uniquingKeysWith: +).sorted(by: <) {
         text.sample(["route": route.rawValue, "code": "\(code)"], count)
       }
     }
     text.begin("http_request_duration_seconds", .histogram, "HTTP request latency, by route.")
-    for route in Route.allCases { durations[route]?.write(["route": route.rawValue], to: &text) }
+    for route in Route.allCases { durations[route, default: LatencyHistogram()].write(["route": route.rawValue], to: &text) }
   }
 }

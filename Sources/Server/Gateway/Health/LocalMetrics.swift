@@ -1,6 +1,7 @@
 package import QuartetBase
 import QuartetHTTP
 package import QuartetWire
+import QuartetNetwork
 import Synchronization
 
 /// Metrics that a node's threads hand straight to its gateway. They are not part of the node's status, so adding one
@@ -18,6 +19,10 @@ package final class LocalMetrics: Sendable {
     package var acceptedConnections: UInt64 = 0
     package var leaderChanges: [(keyspace: String, count: Int)] = []
     package var peers: [(name: String, supplier: String, isResponding: Bool)] = []
+    package var watches: [(keyspace: String, count: Int)] = []
+    package var openFiles: Int?
+    package var freeInodes: UInt64?
+    package var missingFiles: Int = 0
 
     package init() {}
   }
@@ -31,6 +36,7 @@ package final class LocalMetrics: Sendable {
     var gauges: Gauges = Gauges()
     var requests: [RequestStatistics] = RequestKind.allCases.map { _ in RequestStatistics() }
     var commits: [String: LatencyHistogram] = [:]
+    var slowRequests: [String: [RequestKind: Int]] = [:]
     var fsyncs: LatencyHistogram = LatencyHistogram()
   }
 
@@ -51,6 +57,10 @@ package final class LocalMetrics: Sendable {
     state.withLock { $0.commits[keyspace, default: LatencyHistogram()].record(duration) }
   }
 
+  package func recordSlowRequest(in keyspace: String, kind: RequestKind) {
+    state.withLock { $0.slowRequests[keyspace, default: [:]][kind, default: 0] += 1 }
+  }
+
   package func recordFsync(took duration: Interval) { state.withLock { $0.fsyncs.record(duration) } }
 
   func write(to text: inout PrometheusText) {
@@ -66,8 +76,15 @@ package final class LocalMetrics: Sendable {
         text.sample(["kind": "\(kind)", "code": "\(code)"], state.requests[kind.rawValue].failures[code] ?? 0)
       }
     }
+    let keyspaces: [String] = Set(state.gauges.leaderChanges.map(\.keyspace)).union(state.commits.keys).sorted()
+    text.begin("slow_requests_total", .counter, "Requests that were slow because of the keys that they visited.")
+    for keyspace in keyspaces {
+      for kind in RequestKind.allCases {
+        text.sample(["keyspace": keyspace, "kind": "\(kind)"], state.slowRequests[keyspace]?[kind] ?? 0)
+      }
+    }
     text.begin("commit_duration_seconds", .histogram, "Time from a leader's append until a quorum has stored it.")
-    for keyspace in state.commits.keys.sorted() { state.commits[keyspace]?.write(["keyspace": keyspace], to: &text) }
+    for keyspace in keyspaces { state.commits[keyspace, default: LatencyHistogram()].write(["keyspace": keyspace], to: &text) }
     text.begin("fsync_duration_seconds", .histogram, "Time to write and fsync a batch of the Raft log.")
     state.fsyncs.write(to: &text)
   }
@@ -78,6 +95,12 @@ package final class LocalMetrics: Sendable {
       gauges.hasNetworkFault ? 1 : 0)
     text.single("client_connections", .gauge, "Open connections to the client port.", gauges.connections)
     text.single("client_connections_total", .counter, "Connections that clients have made.", gauges.acceptedConnections)
+    text.begin("watches_open", .gauge, "Watches that wait for changes at this node.")
+    for (keyspace, count) in gauges.watches { text.sample(["keyspace": keyspace], count) }
+    text.single("data_files_missing", .gauge, "Open data files that are deleted, moved or replaced.", gauges.missingFiles)
+    if let count = gauges.openFiles { text.single("open_files", .gauge, "Open files and sockets of the process.", count) }
+    text.single("open_files_limit", .gauge, "The process's limit on open files and sockets.", OpenFiles.limit)
+    if let count = gauges.freeInodes { text.single("disk_free_inodes", .gauge, "Free inodes on the volume.", count) }
     text.begin("leader_changes_total", .counter, "Changes of leader that this node has seen.")
     for (keyspace, count) in gauges.leaderChanges { text.sample(["keyspace": keyspace], count) }
     text.begin("peer_responding", .gauge, "Whether the peer is connected and has sent a message recently.")

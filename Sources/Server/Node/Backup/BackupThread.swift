@@ -21,19 +21,21 @@ struct BackupThread {
   let mailbox: Mailbox<ReactorMessage>
   let readers: ReaderPool
   let log: NodeLog
+  let warnings: LastingWarnings
 
   func run() {
     let files = PosixFiles()
-    var saved = SavedBackupProgress(readFrom: dataDirectory, files)
+    var saved = SavedBackupProgress(readFrom: dataDirectory, files, warn: warnings.report)
     var writer: BackupWriter?
     while let job = queue.takeFirst() {
       let present = writer ?? BackupWriter(setting(job.cluster), files: files, memory: saved)
       writer = present
       let (progress, problem) = present.step(job.tasks) { readers.spare(of: $0) as? any RowExporter }
-      // Ignore a failure to save the writer's state, so that a full disk does not stop backups. The next step retries.
-      if present.memory != saved, (try? present.memory.write(to: dataDirectory, files)) != nil {
+      // A full disk must not stop backups. The next step retries.
+      do throws(StorageError) {
+        if present.memory != saved { try present.memory.write(to: dataDirectory, files) }
         saved = present.memory
-      }
+      } catch { warnings.report("cannot save the progress of its backups: \(error)") }
       mailbox.put(.backedUp(progress, problem: problem, lossNoticed: present.memory.lossNoticed))
     }
   }
@@ -43,6 +45,7 @@ struct BackupThread {
       repository: settings.directory, cluster: cluster, writer: name, certificates: settings.certificates)
     setting.baseInterval = settings.baseInterval
     setting.note = { log.info($0) }
+    setting.warn = warnings.report
     return setting
   }
 }

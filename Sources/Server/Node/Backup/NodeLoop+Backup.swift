@@ -19,7 +19,7 @@ struct BackupWork {
 
 extension NodeLoop {
   /// Identifies the node's own compaction requests. No real client connection has this number.
-  private static let retentionToken = ClientToken(connection: .max, number: 1)
+  static let retentionToken = ClientToken(connection: .max, number: 1)
 
   func tendBackups(at now: Moment) {
     guard let cluster = record.genesis?.cluster, backups != nil else { return }
@@ -73,7 +73,13 @@ extension NodeLoop {
     return backups?.pace.isSettled == true
   }
 
-  /// Proposes a compaction for the retention policy. A refusal is ignored, because the policy runs periodically.
+  /// - Parameter problem: empty if the retention policy works.
+  func noteRetention(_ problem: String) {
+    retentionProblem = problem
+    if !problem.isEmpty { context.log.warning(NodeWarnings.retention(problem)) }
+  }
+
+  /// Proposes a compaction for the retention policy. After a refusal, the policy's next run tries again.
   func compactByRule(_ keyspace: String, through revision: Revision) {
     context.log.info("compacting '\(keyspace)' through revision \(revision), to apply the setting [retention] history")
     let command = Command(envelope: Envelope(), body: .compact(revision))

@@ -16,13 +16,14 @@ struct Retention: Sendable {
   func run() async {
     let pause = min(history / 4, .seconds(3_600))
     while (try? await Task.sleep(nanoseconds: UInt64(pause.nanoseconds))) != nil {
-      var problem = ""
-      do { try await apply(&problem) } catch { problem = error.message }
-      mailbox.put(.retention(problem: problem))
+      var (problem, compactions) = ("", [ReactorMessage]())
+      do { try await apply(&problem, &compactions) } catch { problem = error.message }
+      // The problem goes first, so that it cannot replace a compaction's refusal.
+      mailbox.put(contentsOf: [.retention(problem: problem)] + compactions)
     }
   }
 
-  private func apply(_ problem: inout String) async throws(QuartetError) {
+  private func apply(_ problem: inout String, _ compactions: inout [ReactorMessage]) async throws(QuartetError) {
     let map = try await client.cluster()
     let led = map.keyspaces.filter { $0.leader == node && Nation($0.name) != nil }.map(\.name)
     guard !led.isEmpty else { return }
@@ -42,7 +43,7 @@ struct Retention: Sendable {
         problem =
           silent.isEmpty ? "no complete backup is known" : "\(silent[0]) does not answer, and its backup may be behind"
       } else if let revision = try await lastOldRevision(of: keyspace, through: safe) {
-        mailbox.put(.compact(keyspace, through: revision))
+        compactions.append(.compact(keyspace, through: revision))
       }
     }
   }

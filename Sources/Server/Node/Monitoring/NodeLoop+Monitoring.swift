@@ -60,6 +60,9 @@ extension NodeLoop {
     gauges.acceptedConnections = clients.totalOfClients
     gauges.leaderChanges = status.groups.map { ($0.keyspace, monitoring.leaders[$0.group]?.changes ?? 0) }
     gauges.peers = peers.map { ($0.name, $0.supplier, $0.problem == nil) }
+    gauges.watches = replicas.openWatches
+    let usage: UsageGauge.Usage = context.usage.latest()
+    (gauges.openFiles, gauges.freeInodes, gauges.missingFiles) = (usage.openFiles, usage.freeInodes, usage.missingFiles.count)
     context.metrics.set(gauges)
 
     guard record.genesis != nil, stopBy == nil else { return }
@@ -90,6 +93,8 @@ extension NodeLoop {
       noteLeader(replicas.nodeName(of: leader, in: group), of: group)
     case .peerRefused(_, let refusal), .refusedBy(_, let refusal):
       if isExpectedDuringBootstrap(refusal, at: now) { return }
+    case .slowRequest(let request): report(request, at: now)
+    case .upkeepFailed(let task, let cause): context.warnings.report("cannot \(task): \(cause)")
     default: break
     }
     context.log.note(note, of: replicas)

@@ -9,12 +9,17 @@ final class RequestMetrics: Sendable {
     var errors: Int = 0
   }
 
+  /// Series start at zero, because Prometheus has no rate for their first sample.
   private struct State {
-    var byStatus: [Int: Int] = [:]
-    var byOperation: [String: OperationMetrics] = [:]
+    var byStatus: [Int: Int] = [200: 0, 500: 0, 503: 0]
+    var byOperation: [String: OperationMetrics] = Dictionary(uniqueKeysWithValues: labels.map { ($0, OperationMetrics()) })
   }
 
   private static let operations: Set<String> = Set(FHIROperation.all.map { "$" + $0.name })
+  private static let labels: Set<String> = operations.union([
+    "poll", "board", "bundle", "read", "search", "write", "$match", "$everything", "$" + SafetySummaryEndpoint.name,
+    "unknown",
+  ])
 
   private let state: Mutex<State> = Mutex(State())
 

@@ -36,6 +36,7 @@ struct Availability: Sendable {
     case majorityQuarantined
     case installingSnapshot
     case diskFull
+    case missingFiles
     case refusedByPeer
     case supersededCluster
     case suspectedRollback
@@ -52,6 +53,7 @@ struct Availability: Sendable {
       case .majorityQuarantined: [.serve]
       case .installingSnapshot: [.lead, .vote, .apply, .read, .export]
       case .diskFull: [.lead, .vote]
+      case .missingFiles: [.lead, .vote, .acknowledge]
       case .refusedByPeer: [.lead, .vote]
       case .supersededCluster: [.lead, .vote]
       case .suspectedRollback: [.acknowledge]

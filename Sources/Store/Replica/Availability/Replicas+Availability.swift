@@ -9,6 +9,7 @@ extension Replicas {
     var availability = Availability()
     causes.restrict(&availability)
     availability.add(.diskFull, if: disk.isFull)
+    availability.add(.missingFiles, if: !disk.missingFiles.isEmpty)
     availability.add(.suspectedRollback, if: peerClocks.isInDoubt)
     return availability
   }
@@ -34,6 +35,14 @@ extension Replicas {
     step(slot, .suspend(!availability.allows(.lead), votes: availability.allows(.vote)), at: now, into: &effects)
   }
 
+  /// Describes the files that are missing from the data directory, or is nil if there are none.
+  package var missingFilesText: String? {
+    guard let first = disk.missingFiles.first else { return nil }
+    let files = disk.missingFiles.count == 1 ? "\(first) is" : "\(first) and \(disk.missingFiles.count - 1) more files are"
+    return "\(files) missing from its data directory or replaced, so it neither votes nor acknowledges writes. Do not "
+      + "stop it, because its open files may be the last copy: see 'Data files are missing' in RECOVERY.md"
+  }
+
   /// Returns the error message for clients if the replica is not serving, or nil if it is.
   func whyNotServing(_ slot: Int) -> String? {
     guard let cause = availability(slot).firstCause(denying: .serve) else { return nil }
@@ -55,7 +64,7 @@ extension Replicas {
     case .majorityQuarantined:
       return "a majority of the replicas is out of service: the group has stopped; see 'A keyspace cannot repair "
         + "itself' in RECOVERY.md"
-    case .installingSnapshot, .diskFull, .refusedByPeer, .supersededCluster, .suspectedRollback:
+    case .installingSnapshot, .diskFull, .missingFiles, .refusedByPeer, .supersededCluster, .suspectedRollback:
       return outOfService
     }
   }

@@ -49,6 +49,7 @@ extension Replicas {
     for slot in groups.indices {
       let isInService = availability(slot).allows(.read)
       groups[slot].measureStalls(after: elapsed, isInService: isInService)
+      measureFollowerStalls(slot, after: elapsed, at: now)
     }
     health.probes.expire(busy: health.verdicts.busyNodes, at: health.runningTime)
     if health.runningTime >= health.probes.nextRound {

@@ -29,7 +29,9 @@ extension Replicas {
     }
     noteSuccessor(in: offered, copy)
     guard offered == genesis, control.isOutdated(by: copy) else { return }
-    try? adoptControl(copy, at: now, into: &effects)
+    do { try adoptControl(copy, at: now, into: &effects) } catch {
+      effects.append(.note(.upkeepFailed(task: "use a peer's newer cluster metadata", cause: "\(error)")))
+    }
   }
 
   /// Whether a peer refuses this node only because it has missed a membership change. If so, the next handshakes will

@@ -24,6 +24,8 @@ struct ReadTable {
     var byLease = false
     /// What was applied when a reader got it: an answer from an older state is none.
     var atLeast = Revision.zero
+    /// Its client is gone, so it gets no further slice.
+    var isAbandoned = false
     var mayBeStale: Bool { if case .stale = request.consistency { true } else { false } }
     /// Whether it asks for the state at an earlier revision, which the answer then carries.
     var isPinned: Bool { request.query.revision > .zero }
@@ -128,6 +130,7 @@ struct ReadTable {
   /// Forgets the reads of a client that is gone, but for those that a reader thread has or will get: they count until it
   /// has done them, or clients that come and go would fill its queue without end.
   mutating func drop(connection: UInt64) {
+    for job in running.filter({ $0.value.client.connection == connection }).keys { running[job]?.isAbandoned = true }
     queued.removeAll { $0.client.connection == connection }
     waiting.removeAll { $0.read.client.connection == connection }
     retrying.removeAll { $0.client.connection == connection }

@@ -20,16 +20,16 @@ extension Replicas {
     }
     var pending = ReadTable.Pending(client: token, request: request, arrived: now)
     (pending.caller, pending.changes) = (caller, changes)
-    if isSettled(slot, pending, at: now) { return run(slot, pending, into: &effects) }
+    if isSettled(slot, pending, at: now) { return run(slot, pending, at: now, into: &effects) }
     if case .stale(let maxAge, let notBefore) = request.consistency, knowsAges(slot), let basis = basis(slot, at: now),
       now - basis <= maxAge, groups[slot].revision >= notBefore
     {
       (pending.basis, pending.witness) = (basis, .runningClock)
-      run(slot, pending, into: &effects)
+      run(slot, pending, at: now, into: &effects)
       return
     }
     if !expectsLeader(slot, at: now), let dated = unconfirmed(slot, pending, at: now) {
-      return run(slot, dated, into: &effects)
+      return run(slot, dated, at: now, into: &effects)
     }
     groups[slot].reads.queued.append(pending)
   }
@@ -128,7 +128,7 @@ extension Replicas {
         (read.basis, read.witness) = (asked, .leader)
         read.byLease = byLease
         if groups[slot].applied >= index {
-          run(slot, read, into: &effects)
+          run(slot, read, at: now, into: &effects)
         } else {
           groups[slot].reads.waiting.append((index, read))
         }
@@ -136,21 +136,28 @@ extension Replicas {
     }
   }
 
-  mutating func runReady(_ slot: Int, into effects: inout [ReplicaEffect]) {
-    for read in groups[slot].reads.takeReady(groups[slot].applied) { run(slot, read, into: &effects) }
+  mutating func runReady(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
+    for read in groups[slot].reads.takeReady(groups[slot].applied) { run(slot, read, at: now, into: &effects) }
   }
 
-  private mutating func run(_ slot: Int, _ read: ReadTable.Pending, into effects: inout [ReplicaEffect]) {
+  private mutating func run(_ slot: Int, _ read: ReadTable.Pending, at now: Moment, into effects: inout [ReplicaEffect]) {
     let job = nextJob
     nextJob += 1
     var read = read
     read.atLeast = read.isPinned ? .zero : groups[slot].revision
     groups[slot].reads.running[job] = read
     let work: ReadJob.Work = read.changes.map { .changes($0) } ?? .query(read.request.query)
-    effects.append(.read(ReadJob(id: job, group: groups[slot].group, work: work)))
+    let whole = ReadJob(id: job, group: groups[slot].group, work: work)
+    guard read.changes != nil || read.request.query.isWide else { return effects.append(.read(whole)) }
+    let requester = Requester(read.caller, forwardedFor: read.request.forwardedFor, read.client)
+    schedule(slot, whole, for: requester, at: now, into: &effects)
   }
 
-  mutating func readDone(_ done: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]) {
+  mutating func readDone(_ slice: ReadDone, at now: Moment, into effects: inout [ReplicaEffect]) {
+    guard let done = endSlice(slice, at: now, into: &effects) else { return }
+    if case .failed(.storage(let error)) = done.result, error.isUnexplained {
+      effects.append(.note(.upkeepFailed(task: "read a state file", cause: "\(error)")))
+    }
     if done.id == control.reading?.job { return controlRead(done, at: now, into: &effects) }
     if let position = jobs.firstIndex(where: { $0.id == done.id }) {
       let job = jobs.remove(at: position)
@@ -170,6 +177,9 @@ extension Replicas {
     }
     if let slot = slot(done.group), let check = groups[slot].repeats.take(done.id) {
       return repeatChecked(slot, check, done, at: now, into: &effects)
+    }
+    if let slot = slot(done.group), let completion = groups[slot].completions.take(done.id) {
+      return completed(slot, completion, done, at: now, into: &effects)
     }
     guard let slot = slot(done.group), let read = groups[slot].reads.takeRunning(done.id) else { return }
     // Begun on a state file that was replaced meanwhile, perhaps because it was wrong. What it says counts for nothing, of
@@ -193,7 +203,7 @@ extension Replicas {
       finish(slot, read, revision, at: now, into: &effects) { .read(ReadResult(value: value, staleness: $0)) }
     case .changes(let page, let revision):
       finish(slot, read, revision, at: now, into: &effects) { .changes(page, $0) }
-    case .digest, .remembered:
+    case .digest, .remembered, .completed, .unfinished:
       preconditionFailure("job \(done.id) was a query")
     }
   }
@@ -266,7 +276,7 @@ extension Replicas {
     for read in groups[slot].reads.takeOverdue(at: now, limit: configuration.readWaitMax) {
       // The leader may be gone, whether or not this replica still believes in it.
       if let own = unconfirmed(slot, read, at: now) {
-        run(slot, own, into: &effects)
+        run(slot, own, at: now, into: &effects)
         continue
       }
       reply(slot, read.client, overdue(slot, read, at: now), into: &effects)
@@ -283,5 +293,15 @@ extension Replicas {
         message: "no quorum: no leader confirmed the read within \(configuration.readWaitMax)")
     }
     return Failure(code: .tooStale, outcome: .notApplied, message: whyTooStale(slot, read, at: now))
+  }
+}
+
+extension StorageError {
+  /// Whether nothing else reports a read's error. Corruption takes a replica out of service, and a lock passes.
+  fileprivate var isUnexplained: Bool {
+    switch self {
+    case .corrupt, .locked: false
+    case .io, .full, .compacted, .unknownFormat: true
+    }
   }
 }

@@ -41,7 +41,7 @@ extension Replicas {
     case .failed(.compacted): groups[slot].scrub.overtaken(by: groups[slot].header)
     case .failed(.storage(.corrupt(let what))): foundDamage(slot, "\(what)", at: now, into: &effects)
     case .failed: groups[slot].scrub.postponed(pause, at: now)
-    case .value, .changes, .remembered: preconditionFailure("a scrub gave a value")
+    case .value, .changes, .remembered, .completed, .unfinished: preconditionFailure("a scrub gave a value")
     }
   }
 

@@ -49,14 +49,14 @@ public final class UnreadableState: StateStore {
 extension NodeStore {
   /// Opens the states in force, ascending by group. One that is damaged, or was removed, is stood in for, so that the node starts
   /// and its other groups serve; ``Replicas`` must be told by ``damage(of:)``.
-  public func openStates(
-    of groups: [GroupRecord]
+  package func openStates(
+    of groups: [GroupRecord], countedKeysMax: Int = Limits.countedKeysMax
   ) throws(StorageError) -> [(group: GroupID, file: String, store: any StateStore)] {
     var states: [(group: GroupID, file: String, store: any StateStore)] = []
     for record in groups {
       do throws(StorageError) {
         let state = try openState(record.group, file: record.stateFile)
-        state.recoverHeldBatches(of: record, from: self)
+        state.recoverHeldBatches(of: record, from: self, countedKeysMax: countedKeysMax)
         states.append((record.group, record.stateFile, state))
       } catch {
         switch error {

@@ -12,6 +12,8 @@ struct RepeatChecks: Sendable {
     /// The resource whose quota was exceeded, or nil if the keyspace as a whole is full.
     let resource: SharedResource?
     let bodyChecksum: UInt64
+    /// The write, if it is a transaction whose answer may have to be completed from the history.
+    let wideTransaction: Transaction?
     /// The error to return if the write is not a retry.
     let refusal: Failure
   }

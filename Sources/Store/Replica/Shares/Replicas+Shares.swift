@@ -41,7 +41,7 @@ extension Replicas {
 
     let check = RepeatChecks.PendingRetryCheck(
       client: token, name: share.name, resource: shortage.exceededResource, bodyChecksum: command.bodyChecksum,
-      refusal: shortage.failure(of: share.name, in: groups[slot].keyspace))
+      wideTransaction: command.wideTransaction, refusal: shortage.failure(of: share.name, in: groups[slot].keyspace))
     if let names = idsOfEarlierAttempt(slot, command.envelope, by: caller), groups[slot].repeats.add(check, as: nextJob)
     {
       effects.append(.read(ReadJob(id: nextJob, group: groups[slot].group, work: .remembered(names))))
@@ -131,6 +131,17 @@ extension Replicas {
       case .remembered(let earlier?) = done.result,
       earlier.body == check.bodyChecksum, let result = try? earlier.answer()
     else { return refuse(slot, check, at: now, into: &effects) }
+    if case .appliedBefore(let revision, let succeeded) = result,
+      let plan = check.wideTransaction.flatMap({ AnswerCompletion(of: $0, succeeded: succeeded, at: revision) })
+    {
+      let requester = Requester.name(check.name)
+      guard groups[slot].completions.hasRoom(for: WriteWindows.Owner(requester: requester, isWide: true)) else {
+        return refuse(slot, check, at: now, into: &effects)
+      }
+      return complete(
+        slot, plan, for: check.client, of: requester, logTime: earlier.logTime, knownBy: groups[slot].header, at: now,
+        into: &effects)
+    }
     tell(slot, check.client, result, revision: earlier.revision, logTime: earlier.logTime, into: &effects)
   }
 
@@ -187,6 +198,10 @@ extension CommandBody {
 }
 
 extension Command {
+  fileprivate var wideTransaction: Transaction? {
+    if case .transaction(let transaction) = body, transaction.isWide { transaction.withoutValues } else { nil }
+  }
+
   fileprivate var upkeep: Spending.RenewalOrClose? {
     if case .closeSession = body { return Spending.RenewalOrClose(id: envelope.session, ends: true) }
     guard case .transaction(let transaction) = body else { return nil }

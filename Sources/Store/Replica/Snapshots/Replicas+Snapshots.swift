@@ -46,6 +46,7 @@ extension Replicas {
       effects.append(.state(.remove(name: snapshot.name)))
       return
     }
+    groups[slot].snapshotFailure = nil
     let header = snapshot.header
     guard let configuration = try? Configuration(bytes: header.configuration) else {
       leaveService(slot, "the configuration in its state file cannot be read", at: now, into: &effects)
@@ -67,6 +68,9 @@ extension Replicas {
     _ group: GroupID, _ error: StorageError, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
     guard let slot = slot(group) else { return }
+    if let peers = groups[slot].sending?.peers, !peers.isEmpty {
+      noteSnapshotFailure(slot, error, receivers: peers.map(\.replica), into: &effects)
+    }
     abandonSending(slot, at: now, into: &effects)
   }
 
@@ -380,10 +384,11 @@ extension Replicas {
   }
 
   mutating func verified(
-    _ group: GroupID, _ transfer: UInt64, _ isGood: Bool, at now: Moment, into effects: inout [ReplicaEffect]
+    _ group: GroupID, _ transfer: UInt64, failure: StorageError?, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
     guard let slot = slot(group), let receiving = groups[slot].receiving, receiving.transfer == transfer else { return }
-    guard isGood else {
+    if let failure {
+      noteSnapshotFailure(slot, failure, receivers: [], into: &effects)
       groups[slot].rebuilds.spoilt(at: now)
       giveUpReceiving(slot, into: &effects)
       return
@@ -435,6 +440,7 @@ extension Replicas {
     guard let slot = slot(group), let receiving = groups[slot].receiving, receiving.phase == .adopting else { return }
     groups[slot].receiving = nil
     groups[slot].contradiction = nil
+    groups[slot].snapshotFailure = nil
     if receiving.aside != nil { ledger.forgetAcknowledgements(in: group) }
     groups[slot].firstJob = nextJob
     groups[slot].stateFile = receiving.name
@@ -450,7 +456,7 @@ extension Replicas {
     for (client, fate) in groups[slot].proposals.settle(through: groups[slot].applied, results: []) {
       settle(slot, client, fate, into: &effects)
     }
-    runReady(slot, into: &effects)
+    runReady(slot, at: now, into: &effects)
     tell(receiving.listener, slot, .installed(groups[slot].applied), into: &effects)
   }
 }

@@ -20,7 +20,9 @@ extension StateStore {
   /// After a restart, Raft treats only the entries in the state file as committed. Without this replay, a leader with a
   /// divergent history could overwrite the later committed entries unnoticed. Errors are ignored here: the state stays
   /// behind, and the error recurs when the replica applies the same entries.
-  package func recoverHeldBatches(of record: GroupRecord, from store: some NodeStore) {
+  package func recoverHeldBatches(
+    of record: GroupRecord, from store: some NodeStore, countedKeysMax: Int = Limits.countedKeysMax
+  ) {
     let last = record.last.index
     guard let mark = lastHeld, mark.index.rawValue > header.applied, mark.index <= last,
       header.applied >= record.snapshot.mark.index.rawValue,
@@ -36,8 +38,10 @@ extension StateStore {
       guard let entries = try? reader.entries(record.group, from: next, through: mark.index, bytesMax: 4 << 20),
         !entries.isEmpty
       else { return }
+      var batch = ApplyBatch(group: record.group, entries: entries, resultsFrom: nil)
+      batch.countedKeysMax = countedKeysMax
       do {
-        _ = try Applier.apply(ApplyBatch(group: record.group, entries: entries, resultsFrom: nil), to: self)
+        _ = try Applier.apply(batch, to: self)
       } catch {
         guard case .storage(.full) = error, hasReserve, (try? store.setReserve(false)) != nil else { return }
         hasReserve = false

@@ -54,6 +54,7 @@ public final class LogWorker {
     do throws(StorageError) { try stores.setReserve(false) } catch .full {
       // Even deleting found no room; the write is tried again all the same.
     } catch {
+      guard !error.isMissing else { return nil }
       return StorageFailure(error, of: "reserve")
     }
     return nil
@@ -87,6 +88,8 @@ public final class LogWorker {
       // Without a reserve the node goes on.
       reserve = .missing
     } catch {
+      // A node whose directory is gone must not exit, because its open files may be the last copy.
+      guard !error.isMissing else { return nil }
       return StorageFailure(error, of: "reserve")
     }
     return nil

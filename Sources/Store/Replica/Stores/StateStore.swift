@@ -103,11 +103,9 @@ public protocol StateReader: AnyObject {
   func header() throws(ReadError) -> StateHeader
   /// Answers from one consistent state, whose revision comes with it. A range stops at `Limits.rangeBytesMax` with
   /// `more` set; `count` is exact.
-  /// - Parameter between: called between the parts of a long read, while the reader holds nothing: it may be asked
-  ///   something else then.
-  func answer(
-    _ query: ReadRequest.Query, between: () -> Void
-  ) throws(ReadError) -> (value: ReadResult.Value, revision: Revision)
+  func answer(_ query: ReadRequest.Query) throws(ReadError) -> (value: ReadResult.Value, revision: Revision)
+  /// Reads one slice of a range.
+  func advance(_ read: inout RangeRead) throws(ReadError)
   /// Recomputes digests from rows; checks each row's bytes against its own digest.
   func digest(_ query: DigestQuery) throws(ReadError) -> DigestResult
   /// The kept changes after `revision`, in order: whole revisions, until `limit` changes are passed or there are no more.
@@ -120,8 +118,12 @@ public protocol StateReader: AnyObject {
 }
 
 extension StateReader {
-  public func answer(_ query: ReadRequest.Query) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
-    try answer(query, between: {})
+  /// For readers that answer a range in one piece.
+  public func advance(_ read: inout RangeRead) throws(ReadError) {
+    guard case (.range(let result), let revision) = try answer(.range(read.query)) else {
+      preconditionFailure("a range was answered with something else")
+    }
+    read.complete(with: result, at: revision)
   }
 
   public func together(_ body: () -> Void) { body() }
@@ -133,13 +135,20 @@ extension StateReader {
   }
   public func remembered(under names: Envelope) throws(ReadError) -> Remembered? { throw .storage(.missing) }
 
-  /// Does the work of a ``ReadJob``.
-  public func result(of work: ReadJob.Work, between: () -> Void) -> ReadDone.Result {
+  /// Does the work of a ``ReadJob``, or one slice of it.
+  public func result(of work: ReadJob.Work) -> ReadDone.Result {
     do throws(ReadError) {
       switch work {
+      case .query(.range(let query)) where !query.range.isOneKey: return result(of: .range(RangeRead(query)))
       case .query(let query):
-        let (value, revision) = try answer(query, between: between)
+        let (value, revision) = try answer(query)
         return .value(value, revision)
+      case .range(var read):
+        try advance(&read)
+        return read.rest == nil ? .value(.range(read.result), read.revision) : .unfinished(.range(read))
+      case .completion(var completion):
+        guard let result = try completion.advance(with: self) else { return .unfinished(.completion(completion)) }
+        return .completed(result)
       case .digest(let query): return .digest(try digest(query))
       case .changes(let query):
         let (page, revision) = try changes(query)
@@ -156,6 +165,8 @@ extension NodeStore {
   public func stopVerifying() {}
   public var snapshotProgress: [String: Double] { [:] }
   public func freeRemovedSpace() -> Bool { false }
+  /// For stores without files.
+  public func checkFiles() -> (missing: [String], failure: StorageError?) { ([], nil) }
   /// For stores that keep nothing.
   public func releaseLogSpace() throws(StorageError) -> Bool { false }
   public func record(_ dispute: Dispute?, of file: String) throws(StorageError) {}
@@ -215,6 +226,9 @@ public protocol NodeStore: AnyObject {
 
   /// Bytes free on the volume and used by the node, and the size of each file. A database's size includes its WAL.
   func diskUsage() throws(StorageError) -> (free: UInt64, used: UInt64, files: [String: UInt64])
+  /// Returns the files in force whose paths no longer lead to them, on any thread. A file that could not be checked keeps
+  /// its last verdict, and `failure` says why.
+  func checkFiles() -> (missing: [String], failure: StorageError?)
   /// Ends the use of the stores; states are closed by their owner before.
   func close()
 

@@ -16,6 +16,8 @@ public final class StateWorker {
   public var digestInterval = Limits.digestInterval
   /// For each group that is being backed up, the revision after which no compacted row may be deleted yet.
   public var backedUp: [GroupID: Revision] = [:]
+  /// The same for the history from which answers are being completed.
+  private var historyKeptAfter: [GroupID: Revision] = [:]
   /// A conversion waits until this much of the disk is free.
   public var bytesFreeToConvert: UInt64 = 0
 
@@ -60,7 +62,7 @@ public final class StateWorker {
       case .adopt(let group, _), .commit(let group), .checkpoint(let group), .condemn(let group, _, _):
         broken[slot(group)] = true
       case .aside(.keep(let aside)): broken[slot(aside.group)] = true
-      case .export, .readChunk, .writeChunk, .verify, .remove, .dispute, .confirm, .aside: break
+      case .export, .readChunk, .writeChunk, .verify, .remove, .dispute, .confirm, .keepHistory, .aside: break
       }
       return failure(of: operation, error)
     }
@@ -73,12 +75,15 @@ public final class StateWorker {
     case .condemn(let group, _, _), .dispute(let group, _, _): .failed(group, .storage(error))
     case .export(let group, _), .readChunk(let group, _, _, _, _): .exportFailed(group, error)
     case .writeChunk(let group, let transfer, _, _, _), .verify(let group, let transfer, _, _):
-      .verified(group, transfer: transfer, false)
+      .verified(group, transfer: transfer, failure: error)
     case .commit(let group), .checkpoint(let group): .failed(group, .storage(error))
     // The snapshot may be read in vain again and again; another one is asked for, less and less often.
-    case .aside(.compare(let group, let transfer, _, _, _)): .verified(group, transfer: transfer, false)
+    case .aside(.compare(let group, let transfer, _, _, _)): .verified(group, transfer: transfer, failure: error)
     case .aside(.keep(let aside)): .failed(aside.group, .storage(error))
-    case .remove, .confirm, .aside(.list): nil
+    case .remove: .upkeepFailed(task: "remove a snapshot's file", error)
+    case .confirm: .upkeepFailed(task: "record the age of a state for stale reads", error)
+    case .aside(.list): .upkeepFailed(task: "list the histories that it has set aside", error)
+    case .keepHistory: nil
     }
   }
 
@@ -132,6 +137,9 @@ public final class StateWorker {
     case .dispute(let group, let file, let dispute):
       if states[slot(group)].file == file { try stores.record(dispute, of: file) }
       return nil
+    case .keepHistory(let group, let revision):
+      historyKeptAfter[group] = revision
+      return nil
     case .aside(let operation): return try attempt(operation)
     }
   }
@@ -178,9 +186,9 @@ public final class StateWorker {
   ) -> StateDone {
     do throws(StorageError) {
       try stores.verifySnapshot(name, description)
-      return .verified(group, transfer: transfer, true)
+      return .verified(group, transfer: transfer, failure: nil)
     } catch {
-      return .verified(group, transfer: transfer, false)
+      return .verified(group, transfer: transfer, failure: error)
     }
   }
 
@@ -212,7 +220,10 @@ public final class StateWorker {
       do throws(StorageError) {
         more = try housekeep(slot, into: &done) || more
       } catch {
-        if case .full = error { continue }
+        if case .full = error {
+          done.append(.upkeepFailed(task: "checkpoint or compact a state file", error))
+          continue
+        }
         if error.isFatal { throw error }
         broken[slot] = true
         done.append(.failed(states[slot].group, .storage(error)))
@@ -228,14 +239,19 @@ public final class StateWorker {
       reportedDurable[slot] = store.durableApplied
       done.append(.durable(group, store.durableApplied))
     }
-    var more = try store.deleteCompacted(through: backedUp[group] ?? Revision(.max))
-    if store.wantsConversion, let disk = try? stores.diskUsage(), disk.free >= bytesFreeToConvert {
+    let limit = min(backedUp[group] ?? Revision(.max), historyKeptAfter[group] ?? Revision(.max))
+    var more = try store.deleteCompacted(through: limit)
+    if store.wantsConversion {
       // A snapshot must go on although the conversion finds no space.
       do throws(StorageError) {
+        guard let disk = try? stores.diskUsage(), disk.free >= bytesFreeToConvert else {
+          throw .full(what: "the margin above storage.low-space")
+        }
         try store.convert()
         more = more || store.wantsConversion
       } catch {
         guard case .full = error else { throw error }
+        done.append(.upkeepFailed(task: "convert the index of a state file", error))
       }
     }
     if let position = exports.firstIndex(where: { $0.group == group }) {
@@ -295,11 +311,11 @@ public final class StateWorker {
 }
 
 extension StateOperation {
-  /// Whether it works on a state in force, rather than on a snapshot's file, which is nobody's until it is.
+  /// Whether it works on a state in force, rather than on a file whose loss costs no data.
   fileprivate var touchesState: Bool {
     switch self {
-    case .apply, .commit, .adopt, .checkpoint, .condemn, .dispute, .confirm, .aside(.keep): true
-    case .export, .readChunk, .writeChunk, .verify, .remove, .aside: false
+    case .apply, .commit, .adopt, .checkpoint, .condemn, .dispute, .aside(.keep): true
+    case .export, .readChunk, .writeChunk, .verify, .remove, .confirm, .keepHistory, .aside: false
     }
   }
 
@@ -308,7 +324,7 @@ extension StateOperation {
   fileprivate var waitsForSpace: Bool {
     switch self {
     case .apply, .commit, .adopt, .checkpoint, .condemn, .dispute, .remove, .aside(.keep): true
-    case .export, .readChunk, .writeChunk, .verify, .confirm, .aside: false
+    case .export, .readChunk, .writeChunk, .verify, .confirm, .keepHistory, .aside: false
     }
   }
 }

@@ -81,7 +81,7 @@ extension Replicas {
           let isComplete = page.skip == 0 && page.through >= reading.revision
           answer(slot, poll, page, basis: isComplete ? reading.basis : nil, at: now, into: &effects)
         }
-      case .value, .digest, .remembered:
+      case .value, .digest, .remembered, .completed, .unfinished:
         preconditionFailure("watch read job \(done.id) returned an unexpected kind of result")
       }
     }

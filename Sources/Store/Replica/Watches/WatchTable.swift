@@ -62,7 +62,7 @@ struct WatchTable: Sendable {
   private var seen = Revision.zero
   private var ready: [PendingChangeRead] = []
   private var readings: [(job: UInt64, reading: PendingChangeRead)] = []
-  private var count = 0
+  private(set) var count = 0
   /// The number of pending polls per authenticated caller.
   private(set) var counts: [String: Int] = [:]
   /// Limits the rate of replies. Each reply moves this time further into the future, and no new read starts while it is

@@ -13,6 +13,10 @@ public struct ApplyBatch: Hashable, Sendable {
   var wantsKeys = false
   /// Whether it shares a later commit. See ``CommitPace``.
   package var isHeld = false
+  /// Whether applying may stop before the last entry, so that costly transactions take turns with other keyspaces.
+  package var mayEndEarly = false
+  /// See ``QuartetModel/EvaluationContext/countedKeysMax``. It is also the cost at which a batch ends early.
+  package var countedKeysMax = Limits.countedKeysMax
   public init(group: GroupID, entries: [Entry], resultsFrom: LogIndex?) {
     self.group = group
     self.entries = entries
@@ -32,6 +36,9 @@ public struct ApplyReport: Hashable, Sendable {
   /// When the first lease ends, or that there is none. The outer nil says that the batch did not look.
   var firstLeaseEnd: LogTime??
   var holdingChanges: [HoldingChange] = []
+  var open: [EntryID: OpenAnswer] = [:]
+  var costly: [CostlyEntry] = []
+  var hasEndedEarly = false
   public init(group: GroupID, header: StateHeader, results: [Applied], digests: [DigestAt]) {
     self.group = group
     self.header = header
@@ -50,6 +57,18 @@ public struct ApplyReport: Hashable, Sendable {
       self.logTime = logTime
       self.result = result
     }
+  }
+  /// A wanted result that must be completed from the history.
+  struct OpenAnswer: Hashable, Sendable {
+    var plan: AnswerCompletion
+    var writer: String
+  }
+  struct CostlyEntry: Hashable, Sendable {
+    var id: EntryID
+    /// It is empty without TLS, and below feature level 2.
+    var writer: String
+    var isWide: Bool
+    var keysVisited: Int
   }
   public struct DigestAt: Hashable, Sendable {
     public var index: LogIndex

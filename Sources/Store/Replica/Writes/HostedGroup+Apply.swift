@@ -3,7 +3,7 @@ import QuartetRaft
 
 extension HostedGroup {
   /// Bytes of entries in one batch: large enough to share a commit, small enough to answer soon.
-  private static let batchBytes = 4 << 20
+  static let batchBytes = 4 << 20
 
   /// A leader's followers get its entries together. If they also applied them together, whoever shares a processor or a
   /// disk with them would wait for all of them at once: each has its own eighth of the time.

@@ -18,9 +18,12 @@ extension Replicas {
 
   private mutating func apply(_ slot: Int, _ entries: [Entry], at now: Moment, into effects: inout [ReplicaEffect]) {
     groups[slot].isApplying = true
+    groups[slot].applyBegan = now
     var batch = ApplyBatch(group: groups[slot].group, entries: entries, resultsFrom: groups[slot].proposals.first)
     batch.wantsKeys = groups[slot].watches.isInUse
     batch.isHeld = groups[slot].commits.holds(entries, at: now)
+    batch.mayEndEarly = true
+    batch.countedKeysMax = configuration.countedKeysMax
     effects.append(.state(.apply(batch)))
   }
 
@@ -80,10 +83,13 @@ extension Replicas {
       chunkRead(group, transfer, offset, bytes, into: &effects)
     case .chunkWritten(let group, let transfer, let end):
       chunkWritten(group, transfer, end, at: now, into: &effects)
-    case .verified(let group, let transfer, let isGood):
-      verified(group, transfer, isGood, at: now, into: &effects)
+    case .verified(let group, let transfer, let failure):
+      verified(group, transfer, failure: failure, at: now, into: &effects)
     case .adopted(let group, let header): adopted(group, header, at: now, into: &effects)
     case .aside(let done): asideDone(done, at: now, into: &effects)
+    case .upkeepFailed(let task, let error):
+      // Missing files have their own report, which says what to do.
+      if !error.isMissing { effects.append(.note(.upkeepFailed(task: task, cause: "\(error)"))) }
     }
   }
 
@@ -112,17 +118,31 @@ extension Replicas {
   private mutating func applied(_ report: ApplyReport, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard let slot = slot(report.group) else { return }
     groups[slot].isApplying = false
-    let before = groups[slot].revision
+    let before = groups[slot].header
     groups[slot].header = report.header
-    groups[slot].watches.applied(from: before, through: groups[slot].revision, changing: report.changedKeys)
+    // The entries that were left do not wait for more to gather.
+    if report.hasEndedEarly { groups[slot].gatheredBytes = HostedGroup.batchBytes }
+    // A replica that applies entries needs no snapshot.
+    if groups[slot].snapshotFailure?.receivers.isEmpty == true { groups[slot].snapshotFailure = nil }
+    noteCostlyEntries(slot, report, at: now, into: &effects)
+    groups[slot].watches.applied(from: before.revision, through: groups[slot].revision, changing: report.changedKeys)
     groups[slot].leaseTimer.applied(report, at: now)
     groups[slot].holdings.applied(report, at: now)
     if report.firstLeaseEnd != nil { expireLeases(slot, at: now) }
     groups[slot].raft.markApplied(min(groups[slot].applied, groups[slot].applicable))
     let settled = groups[slot].proposals.settle(through: groups[slot].applied, results: report.results)
     groups[slot].pace.settled(settled.count, leaving: waitingProposals(slot), at: now)
-    for (client, fate) in settled { settle(slot, client, fate, into: &effects) }
-    runReady(slot, into: &effects)
+    for (client, fate) in settled {
+      if !report.open.isEmpty, case .applied(let applied) = fate, let open = report.open[applied.id] {
+        complete(
+          slot, open.plan, for: client, of: Requester(name: open.writer, client), logTime: applied.logTime, knownBy: before,
+          at: now, into: &effects)
+      } else {
+        settle(slot, client, fate, into: &effects)
+      }
+    }
+    releaseWrites(slot, at: now, into: &effects)
+    runReady(slot, at: now, into: &effects)
     guard !report.digests.isEmpty, nodeAvailability.allows(.communicate), groups[slot].raft.hasCommittedInEra else { return }
     for digest in report.digests {
       groups[slot].digests.record(

@@ -6,9 +6,10 @@ import QuartetRights
 import QuartetWire
 
 extension Replicas {
+  /// - Parameter hasWaited: whether its window has just released the write.
   mutating func propose(
-    _ token: ClientToken, _ keyspace: String, _ bytes: [UInt8], _ caller: Caller?, at now: Moment,
-    into effects: inout [ReplicaEffect]
+    _ token: ClientToken, _ keyspace: String, _ bytes: [UInt8], _ caller: Caller?, hasWaited: Bool = false,
+    at now: Moment, into effects: inout [ReplicaEffect]
   ) {
     guard let slot = serving(token, keyspace, into: &effects) else { return }
     // First of all: what a deposed leader still waits for is no reason to keep a client that must go elsewhere. One that
@@ -42,11 +43,18 @@ extension Replicas {
     }
     // The keyspace may have reached a level before this node has heard of the control row.
     groups[slot].raft.featureLevel = max(groups[slot].raft.featureLevel, groups[slot].header.featureLevel)
+    let sender = caller
     var caller = caller
     var command: Command?
     if let refusal = inadmissible(bytes, slot, &command, &caller, at: now, into: &effects) {
       reply(slot, token, refusal, into: &effects)
       return
+    }
+    let owner = command.flatMap { windowOwner(slot, of: $0, from: token, by: caller) }
+    if let owner {
+      let write = WriteWindows.Write(client: token, command: bytes, caller: sender, arrived: now)
+      if !hasWaited, hold(slot, write, of: owner, into: &effects) { return }
+      if owner.isWide { keepHistory(slot, into: &effects) }
     }
     var bytes = bytes
     if let caller, let command, groups[slot].raft.featureLevel >= 2 {
@@ -54,6 +62,7 @@ extension Replicas {
       let uncounted = command.body.openedResource == nil ? 0 : groups[slot].uncountedLeases
       bytes = LoggedCommand.payload(of: bytes, by: caller.writer, uncountedLeases: UInt32(uncounted))
     }
+    if let owner { groups[slot].windows.noteProposal(of: owner, as: nextIndex(slot), at: now) }
     groups[slot].queuedProposals.append(
       Proposal(payload: bytes, wallTime: clusterTime(slot), token: UInt64(groups[slot].queuedTokens.count)))
     groups[slot].queuedTokens.append(token)

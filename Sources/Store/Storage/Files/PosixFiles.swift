@@ -74,6 +74,12 @@ public final class PosixFiles: Files {
     return Int64(status.st_size)
   }
 
+  public func identity(of path: String) throws(StorageError) -> FileIdentity? {
+    var status = stat()
+    guard stat(path, &status) == 0 else { throw Posix.failure("look up a file") }
+    return FileIdentity(device: UInt64(status.st_dev), inode: UInt64(status.st_ino))
+  }
+
   public func list(_ directory: String) throws(StorageError) -> [String] {
     guard let stream = opendir(directory) else { throw Posix.failure("list a directory") }
     defer { closedir(stream) }

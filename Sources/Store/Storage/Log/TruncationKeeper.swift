@@ -34,9 +34,9 @@ struct TruncationKeeper {
       do throws(StorageError) { try files.keep(commands, of: keyspace) } catch {
         lose(through: shape.last.index, "\(error)")
       }
-      for name in files.trim(to: bytesMax) {
-        warn("deleted the saved copy of truncated log entries \(name.id) to limit disk usage")
-      }
+      do throws(StorageError) {
+        try files.trim(to: bytesMax) { warn("deleted the saved copy of truncated log entries \($0.id) to limit disk usage") }
+      } catch { warn("cannot delete the oldest saved copies of truncated log entries: \(error)") }
     }
     return losses
   }

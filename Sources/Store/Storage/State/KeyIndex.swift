@@ -1,6 +1,7 @@
 import QuartetBase
 import QuartetModel
 import QuartetSQLite
+import QuartetWire
 
 /// Finds the rows of a key, and the keys of a range, through one connection.
 ///
@@ -56,6 +57,7 @@ final class KeyIndex {
     let keyAtOffset: Statement
     let countPast: Statement
     let countRecent: Statement
+    let netDeletions: Statement
     let wholeRow: Statement
     let wholeRows: OrderedScan
     let current: OrderedScan
@@ -71,6 +73,8 @@ final class KeyIndex {
         "SELECT key FROM live WHERE key >= ?1 ORDER BY key LIMIT 1 OFFSET \(keysPerLeap)")
       countPast = try connection.prepare("SELECT count(*) FROM (SELECT 1 FROM past WHERE \(inRange) LIMIT ?3)")
       countRecent = try connection.prepare("SELECT count(*) FROM (SELECT 1 FROM rows WHERE id > ?1 LIMIT ?2)")
+      netDeletions = try connection.prepare(
+        "SELECT coalesce(sum((id & 1) - (version = 1)), 0) FROM rows NOT INDEXED WHERE id > ?3 AND \(inRange)")
       // Use a left join, so that a missing row is detected as corruption. An inner join would silently skip it.
       let whole = "SELECT \(RowTable.columns(keyedBy: "live")) FROM live LEFT JOIN rows ON rows.id = live.id"
       wholeRow = try connection.prepare("\(whole) WHERE live.key = ?1")
@@ -196,12 +200,23 @@ final class KeyIndex {
   func entries(_ range: KeyRange, upTo last: RowID, reverse: Bool) throws(SQLiteError) -> Statement {
     guard let reads else { return try allEntries(range, reverse: reverse) }
     guard last != .last else { return try bound(reverse ? reads.current.backward : reads.current.forward, to: range) }
-    try reads.countRecent.bind(1, last.rawValue)
-    try reads.countRecent.bind(2, Self.recentRowsMax)
-    guard try number(bound(reads.countPast, to: range, Self.fewEntries)) == Self.fewEntries,
-      try number(reads.countRecent) != Self.recentRowsMax
+    guard !range.isOneKey, try number(bound(reads.countPast, to: range, Self.fewEntries)) == Self.fewEntries,
+      try hasFewer(than: Self.recentRowsMax, rowsAfter: last, reads)
     else { return try allEntries(range, reverse: reverse) }
     return try bound(reverse ? reads.recent.backward : reads.recent.forward, to: range, last.rawValue)
+  }
+
+  private func hasFewer(than limit: Int64, rowsAfter last: RowID, _ reads: LiveIndexStatements) throws(SQLiteError) -> Bool {
+    try reads.countRecent.bind(1, last.rawValue)
+    try reads.countRecent.bind(2, limit)
+    return try number(reads.countRecent) != limit
+  }
+
+  /// Returns how many more keys a range had as of row `last` than it has now: the later deletions less the later
+  /// creations. Returns nil if there are `limit` later rows or more, or the table `live` is not built yet.
+  func netDeletions(in range: KeyRange, after last: RowID, limit: Int) throws(SQLiteError) -> Int? {
+    guard let reads, try hasFewer(than: Int64(limit), rowsAfter: last, reads) else { return nil }
+    return try number(bound(reads.netDeletions, to: range, last.rawValue)).map(Int.init)
   }
 
   /// Prepares a scan of the current rows of a range. Returns nil until ``IndexConversion`` has built the table `live`.

@@ -14,7 +14,7 @@ struct LiveScan {
   private let bound: RowID
   private let reverse: Bool
   /// Index entries that may still be looked at.
-  private var budget: Int
+  private(set) var budget: Int
   private let range: KeyRange
   private var lastKey: Key?
   /// Whether the walk ended for want of budget; ``rest`` is where to go on.

@@ -66,13 +66,18 @@ final class SQLiteStateReader: StateReader {
 
   /// Runs `body` in one read transaction on a state that still knows `revision` (zero: now). It may run several times;
   /// only what it returns counts.
+  /// - Parameter readsCompacted: whether a compacted revision counts as known while none of its rows has been deleted.
   func slice<Answer>(
-    _ what: StaticText, _ reach: StateWriter.Reach, asOf revision: Revision = .zero,
+    _ what: StaticText, _ reach: StateWriter.Reach, asOf revision: Revision = .zero, readsCompacted: Bool = false,
     _ body: (StateHeader) throws(SQLiteError) -> Answer
   ) throws(ReadError) -> Answer {
     func checked(_ header: StateHeader) throws(SQLiteError) -> Result<Answer, ReadError> {
       guard revision <= header.revision else { return .failure(.futureRevision(header.revision)) }
-      if revision > .zero, let known = header.replacement(for: revision) { return .failure(.compacted(known)) }
+      if revision > .zero, let known = header.replacement(for: revision) {
+        guard readsCompacted, revision < header.compacted, try meta.swept() <= RowID(lastOf: revision) else {
+          return .failure(.compacted(known))
+        }
+      }
       return .success(try body(header))
     }
     let held: Result<Answer, ReadError>?
@@ -134,12 +139,10 @@ final class SQLiteStateReader: StateReader {
     try slice("a state's header", .brief) { header in header }
   }
 
-  func answer(
-    _ query: ReadRequest.Query, between: () -> Void
-  ) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
+  func answer(_ query: ReadRequest.Query) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
     switch query {
     case .range(let query) where query.range.isOneKey && !query.countOnly: try row(query)
-    case .range(let query): try range(query, between: between)
+    case .range(let query): try range(query)
     case .history(let key, let before, let limit): try history(key, before: before, limit: limit)
     case .outcome(let request):
       try slice("reading an idempotency key", .brief) { (header) throws(SQLiteError) in
@@ -185,62 +188,31 @@ final class SQLiteStateReader: StateReader {
 
   // MARK: ranges
 
-  /// A range that is being read.
-  private struct RangeWork {
-    let query: RangeQuery
-    /// Zero until the first slice has pinned it.
-    var revision: Revision
-    /// What was not covered yet; nil when all was.
-    var rest: KeyRange?
-    var result = RangeResult(items: [], more: false, count: 0)
-    /// Whether the answer takes no more rows; counting goes on.
-    var isFull: Bool
-    var page = AnswerPage()
-
-    init(_ query: RangeQuery) {
-      self.query = query
-      revision = query.revision
-      rest = query.range
-      isFull = query.countOnly
-    }
-
-    var limit: Int { query.limit > 0 ? min(query.limit, Limits.rangeKeysMax) : Limits.rangeKeysMax }
-
-    /// Counts a row, and shows it if it fits.
-    mutating func take(_ item: KeyValue) {
-      result.count += 1
-      let fits = page.takes(item)
-      if fits { result.items.append(item) }
-      isFull = !fits || result.items.count >= limit
-    }
+  private func range(_ query: RangeQuery) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
+    var read = RangeRead(query)
+    while read.rest != nil { try advance(&read) }
+    return (.range(read.result), read.revision)
   }
 
-  private func range(
-    _ query: RangeQuery, between: () -> Void
-  ) throws(ReadError) -> (value: ReadResult.Value, revision: Revision) {
-    var work = RangeWork(query)
-    var reach = StateWriter.Reach.brief
-    while work.rest != nil {
-      let before = work
-      work = try slice("a range", reach, asOf: before.revision) { (header) throws(SQLiteError) in
-        try advance(before, header)
-      }
-      reach = .long
-      if work.rest != nil { between() }
+  func advance(_ read: inout RangeRead) throws(ReadError) {
+    let before = read
+    let isFirst = before.rest == before.query.range
+    let reach: StateWriter.Reach = before.hints.isCommitted ? .historical : isFirst ? .brief : .long
+    read = try slice("a range", reach, asOf: before.revision, readsCompacted: before.readsCompacted) {
+      (header) throws(SQLiteError) in try advance(before, header)
     }
-    work.result.more = !query.countOnly && work.result.count > work.result.items.count
-    return (.range(work.result), work.revision)
   }
 
   private var divisor: Int { connection === own.connection ? 1 : Slice.briefDivisor }
 
   /// One slice of `work`.
-  private func advance(_ work: RangeWork, _ header: StateHeader) throws(SQLiteError) -> RangeWork {
+  private func advance(_ work: RangeRead, _ header: StateHeader) throws(SQLiteError) -> RangeRead {
     var work = work
     guard let range = work.rest else { return work }
+    work.hints.isCommitted = connection === own.connection
     if work.revision == .zero { work.revision = header.revision }
     if work.isFull, range == .all, work.revision == header.revision {
-      work.result.count = Int(header.liveKeys)
+      work.count = Int(header.liveKeys)
       work.rest = nil
       return work
     }
@@ -253,47 +225,69 @@ final class SQLiteStateReader: StateReader {
       if work.isFull, let rest = work.rest { _ = try countRest(rest, upTo: bound, into: &work) }
       return work
     }
-    var scan = try LiveScan(
-      rows.index, range, upTo: bound, reverse: work.query.reverse, budget: Slice.entriesMax / divisor)
-    defer { scan.finish() }
+    try walk(range, upTo: bound, into: &work)
+    return work
+  }
+
+  private func walk(_ range: KeyRange, upTo bound: RowID, into work: inout RangeRead) throws(SQLiteError) {
+    let budget = Slice.entriesMax / divisor
+    var scan = try LiveScan(rows.index, range, upTo: bound, reverse: work.query.reverse, budget: budget)
+    defer {
+      scan.finish()
+      work.keysVisited += budget - scan.budget
+    }
     var rowsLeft = Slice.rowsMax / divisor
     var bytesLeft = Slice.bytesMax / divisor
     while let (key, id) = try scan.next() {
       guard !work.isFull else {
-        work.result.count += 1
+        work.count += 1
         continue
       }
       let item = try rows.item(key, id, keysOnly: work.query.keysOnly)
       work.take(item)
-      if work.isFull, scan.hasEntry, try countRest(scan.rest, upTo: bound, into: &work) { return work }
+      if work.isFull, scan.hasEntry, try countRest(scan.rest, upTo: bound, into: &work) { return }
       rowsLeft -= 1
       bytesLeft -= item.value?.bytes.count ?? 0
       if rowsLeft <= 0 || bytesLeft <= 0 {
         work.rest = scan.rest
-        return work
+        return
       }
     }
     work.rest = scan.isPaused ? scan.rest : nil
-    return work
   }
 
   /// Takes rows until the answer or the slice is full. Returns the last key then, or nil at the end of the range.
-  private func takeRows(of walk: Statement, into work: inout RangeWork) throws(SQLiteError) -> Key? {
+  private func takeRows(of walk: Statement, into work: inout RangeRead) throws(SQLiteError) -> Key? {
     defer { walk.reset() }
-    let countEnd = work.result.count + Slice.rowsMax / divisor
+    let countEnd = work.count + Slice.rowsMax / divisor
     let bytesEnd = work.page.bytes + Slice.bytesMax / divisor
     while try walk.step() {
       let item = try rows.item(at: walk)
+      work.keysVisited += 1
       work.take(item)
-      if work.isFull || work.result.count >= countEnd || work.page.bytes >= bytesEnd { return item.key }
+      if work.isFull || work.count >= countEnd || work.page.bytes >= bytesEnd { return item.key }
     }
     return nil
   }
 
-  /// Lets SQLite count, which is far quicker than a walk. Returns false if the index cannot do that.
-  private func countRest(_ rest: KeyRange, upTo bound: RowID, into work: inout RangeWork) throws(SQLiteError) -> Bool {
-    guard bound == .last, let counted = try rows.index.countLive(rest, limit: 5 * Slice.entriesMax / divisor) else { return false }
-    work.result.count += counted.count
+  /// Lets SQLite count the live keys, which is far quicker than a walk. For an earlier revision it then corrects that
+  /// count by the rows written since. Returns false if a walk is needed, or cheaper.
+  private func countRest(_ rest: KeyRange, upTo bound: RowID, into work: inout RangeRead) throws(SQLiteError) -> Bool {
+    guard !work.hints.mustWalk, let counted = try rows.index.countLive(rest, limit: 5 * Slice.entriesMax / divisor)
+    else { return false }
+    var correction: Int? = 0
+    if bound != .last {
+      let covered = KeyRange(start: rest.start, end: counted.rest?.start ?? rest.end)
+      // A later row costs about as much as a key of a walk, so there must be fewer of them.
+      let limit = min(counted.count, Slice.entriesMax)
+      correction = try rows.index.netDeletions(in: covered, after: bound, limit: limit)
+    }
+    guard let correction else {
+      work.hints.mustWalk = true
+      return false
+    }
+    work.count += counted.count + correction
+    work.keysVisited += counted.count
     work.rest = counted.rest
     return true
   }

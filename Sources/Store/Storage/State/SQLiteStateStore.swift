@@ -55,6 +55,8 @@ public final class SQLiteStateStore: StateStore {
   private var lastHeader: StateHeader
   private var heldMark: HeldMarkFile
   var snapshotGauge: SnapshotGauge?
+  /// Called once, before the files are closed. It returns false if their paths may lead to other files now.
+  var ownsPathsAtClose: () -> Bool = { true }
 
   public var header: StateHeader { open?.header ?? lastHeader }
 
@@ -114,6 +116,7 @@ public final class SQLiteStateStore: StateStore {
     guard let writer = open else { return }
     heldMark.close()
     writer.close()
+    if !ownsPathsAtClose() { writer.connection.leaveWALOnClose() }
     lastHeader = writer.header
     open = nil
     writer.connection.close()
@@ -139,7 +142,11 @@ public final class SQLiteStateStore: StateStore {
   public func commit(_ header: StateHeader) throws(StorageError) { try tables.commit(header) }
 
   public func hold(_ header: StateHeader) throws(StorageError) {
-    try heldMark.write(HeldMark(index: LogIndex(header.applied), hash: header.entryHash))
+    do throws(StorageError) { try heldMark.write(HeldMark(index: LogIndex(header.applied), hash: header.entryHash)) } catch {
+      guard !error.isFatal else { throw error }
+      // The mark needs a directory and an inode. A committed batch needs no mark.
+      return try tables.commit(header)
+    }
     tables.hold(header)
   }
 
@@ -338,12 +345,21 @@ public final class SQLiteStateStore: StateStore {
   }
 
   public func count(_ range: KeyRange, asOf revision: Revision?) throws(StorageError) -> Int {
+    try count(range, upTo: RowID(asOf: revision), atMost: .max)
+  }
+
+  public func count(_ range: KeyRange, atMost limit: Int) throws(StorageError) -> Int {
+    try count(range, upTo: .last, atMost: limit)
+  }
+
+  private func count(_ range: KeyRange, upTo bound: RowID, atMost limit: Int) throws(StorageError) -> Int {
     try guarded("keys of a range") { (tables) throws(SQLiteError) in
-      var scan = try LiveScan(tables.rows.index, range, upTo: RowID(asOf: revision), reverse: false)
+      if bound == .last, let counted = try tables.rows.index.countLive(range, limit: limit) { return min(counted.count, limit) }
+      var scan = try LiveScan(tables.rows.index, range, upTo: bound, reverse: false)
       // Also after an error: SQLite keeps one of a full disk until the last statement has ended.
       defer { scan.finish() }
       var count = 0
-      while try scan.next() != nil { count += 1 }
+      while count < limit, try scan.next() != nil { count += 1 }
       return count
     }
   }

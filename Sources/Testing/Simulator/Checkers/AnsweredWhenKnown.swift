@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetModel
 import QuartetRaft
 import QuartetReplica
 import QuartetWire
@@ -27,6 +28,8 @@ struct AnsweredWhenKnown: Rule {
       if let lost = open[node, group].first(where: { $0.index == nil && $0.asked < facts.now }) {
         return "node \(node + 1) neither refused nor wrote what it was asked at \(lost.asked)"
       }
+      // A transaction over ranges may wait for its turn, and for its answer to be completed. The check of liveness covers it.
+      if case .transaction(let transaction)? = try? Command.reading(command).0.body, transaction.isWide { return nil }
       open[node, group].append(Proposal(token: token, command: command, asked: facts.now))
     case .submitted(let node, let group, let persist): bind(node, group, persist)
     case .replied(let node, let token, let reply, _):

@@ -49,8 +49,8 @@ struct Checks {
   /// - Parameters:
   ///   - fastestClock: parts per million by which the fastest clock runs fast.
   ///   - uncommittedBytes: what leaders accept without having committed it.
-  init(_ genesis: Genesis, nodes: [NodeID], fastestClock: Int64, uncommittedBytes: Int) {
-    facts = Facts(genesis, nodes: nodes)
+  init(_ genesis: Genesis, nodes: [NodeID], fastestClock: Int64, uncommittedBytes: Int, countedKeysMax: Int) {
+    facts = Facts(genesis, nodes: nodes, countedKeysMax: countedKeysMax)
     tails = BoundedTail(bytesMax: uncommittedBytes)
     logTime = LogTimeNeverAhead(fastestClock: fastestClock)
     for group in genesis.groups { replicaIDs.found(group.group, group.configuration) }

@@ -51,8 +51,9 @@ final class CommittedLog {
   private var landmarks: [MemoryState.Contents]
   private let state: MemoryState
 
-  init(founding header: StateHeader) {
+  init(founding header: StateHeader, countedKeysMax: Int = Limits.countedKeysMax) {
     state = MemoryState(header: header)
+    state.countedKeysMax = countedKeysMax
     headers = [header]
     landmarks = [state.contents]
   }
@@ -102,6 +103,7 @@ final class CommittedLog {
     let count = Int(index - .genesis)
     let landmark = count / Self.landmarkInterval
     let replay = MemoryState(landmarks[landmark])
+    replay.countedKeysMax = state.countedKeysMax
     for entry in entries[(landmark * Self.landmarkInterval)..<count] { _ = Self.run(entry, on: replay) }
     return replay
   }

@@ -45,7 +45,7 @@ final class Facts {
     var result: CommandResult
   }
 
-  init(_ genesis: Genesis, nodes: [NodeID]) {
+  init(_ genesis: Genesis, nodes: [NodeID], countedKeysMax: Int = Limits.countedKeysMax) {
     self.nodes = nodes
     groups = genesis.groups.map(\.group)
     keyspaces = Dictionary(uniqueKeysWithValues: genesis.groups.map { ($0.keyspace, $0.group) })
@@ -53,7 +53,9 @@ final class Facts {
     for group in genesis.groups { founded.found(group.group, group.configuration.with(era: genesis.era)) }
     logs = founded
     appended = founded
-    for group in genesis.groups { committed[group.group] = CommittedLog(founding: StateHeader(founding: group, of: genesis)) }
+    for group in genesis.groups {
+      committed[group.group] = CommittedLog(founding: StateHeader(founding: group, of: genesis), countedKeysMax: countedKeysMax)
+    }
   }
 
   func committed(_ group: GroupID) -> CommittedLog {

@@ -27,6 +27,11 @@ final class MemoryNodeDisk: NodeDisk {
     set { store.memoryLog.faults.isFull = newValue }
   }
 
+  var lacksFiles: Bool {
+    get { store.lacksFiles }
+    set { store.lacksFiles = newValue }
+  }
+
   /// Commits that make a checkpoint worth its while, and what a defect asks of the stores.
   func plant(_ defect: PlantedDefect?, checkpointCommits: Int) {
     store.checkpointCommits = checkpointCommits

@@ -24,4 +24,6 @@ protocol NodeDisk: AnyObject {
   func blank() -> any NodeDisk
   /// The next writes find no space.
   var isFull: Bool { get set }
+  /// The data directory is gone, and only the files that are open can be used.
+  var lacksFiles: Bool { get set }
 }

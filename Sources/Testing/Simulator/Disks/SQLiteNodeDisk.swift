@@ -74,6 +74,11 @@ final class SQLiteNodeDisk: NodeDisk {
     return WALLayout(bytes, frames: whole).settledBytes
   }
 
+  var lacksFiles: Bool {
+    get { files.hidesPaths }
+    set { files.hidesPaths = newValue }
+  }
+
   var isFull = false {
     didSet {
       guard isFull != oldValue else { return }

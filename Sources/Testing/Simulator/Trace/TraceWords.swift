@@ -155,7 +155,7 @@ struct TraceWords {
     case .dispute(let group, _, let dispute): "\(dispute == nil ? "ends" : "records") a dispute about \(name(group))"
     case .condemn(let group, _, _): "condemns the state of \(name(group))"
     case .aside(.keep(let aside)): "keeps \(aside)"
-    case .readChunk, .writeChunk, .remove, .aside: nil
+    case .readChunk, .writeChunk, .remove, .keepHistory, .aside: nil
     }
   }
 
@@ -173,6 +173,10 @@ struct TraceWords {
     case .snapshotSent(let group, let to, let index): "\(name(group)) snapshot at \(index) is with \(to)"
     case .snapshotInstalled(let group, let index): "\(name(group)) snapshot at \(index) installed"
     case .snapshotNotNeeded(let group): "\(name(group)) snapshot dropped, for the log came"
+    case .snapshotFailed(let failure): "a snapshot of \(failure.keyspace) failed: \(failure.error)"
+    case .upkeepFailed(let task, let cause): "cannot \(task): \(cause)"
+    case .slowRequest(let request): "\(name(request.group)) has a slow \(request.kind.rawValue)"
+    case .missingFiles(let names): names.isEmpty ? "has all its files again" : "misses \(names.count) files"
     case .leaseRanOut(let group): "\(name(group)) lease ran out before the answer"
     case .fateTold(let group, let wasApplied): "\(name(group)) tells of a write of earlier: \(wasApplied ? "" : "not ")applied"
     case .allReplicasHandedOver: "handed over everything"

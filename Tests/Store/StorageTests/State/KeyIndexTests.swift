@@ -166,9 +166,9 @@ struct KeyIndexTests {
     try apply([put("a"), put("b"), put("c")], &work, store)
     try rows(setup, isWritable: true).connection.execute(damage)
     let reader = try store.makeReader()
-    _ = try reader.answer(.range(RangeQuery(range: KeyRange(only: Key("a"))))) {}
+    _ = try reader.answer(.range(RangeQuery(range: KeyRange(only: Key("a")))))
     for range in [KeyRange(only: Key("b")), .all] {
-      #expect(throws: ReadError.self) { try reader.answer(.range(RangeQuery(range: range))) {} }
+      #expect(throws: ReadError.self) { try reader.answer(.range(RangeQuery(range: range))) }
     }
   }
 

@@ -146,11 +146,12 @@ struct StateConformanceTests {
     let reader = try store.makeReader()
     let one = ReadRequest.Query.range(RangeQuery(range: KeyRange(only: Key("k7"))))
     var found: [Int] = []
-    let (value, _) = try reader.answer(.range(RangeQuery(range: KeyRange(prefix: Key("k")), limit: 3))) {
-      guard case .range(let row)? = try? reader.answer(one).value else { return }
-      found.append(row.items.count)
+    var result = reader.result(of: .query(.range(RangeQuery(range: KeyRange(prefix: Key("k")), limit: 3))))
+    while case .unfinished(let rest) = result {
+      if case .range(let row) = try reader.answer(one).value { found.append(row.items.count) }
+      result = reader.result(of: rest)
     }
-    guard case .range(let page) = value else { return #expect(Bool(false), "\(value)") }
+    guard case .value(.range(let page), _) = result else { return #expect(Bool(false), "\(result)") }
     #expect(page.count == keys && page.items.map(\.key) == [Key("k0"), Key("k1"), Key("k10")])
     #expect(found == [1])
     store.close()

@@ -132,7 +132,7 @@ extension EncounterDesk {
       } catch {
         guard error.code == .invalidTransition else { throw error }
         let left = await store.withdrawParts(of: marking.encounter, as: request)
-        for warning in left where !invocation.isJSON { console.say("warning: \(warning)") }
+        for warning in left where !invocation.isJSON { console.warn("\(warning)") }
         var refusal = error
         refusal.message =
           "the encounter is already marked as entered in error, and "

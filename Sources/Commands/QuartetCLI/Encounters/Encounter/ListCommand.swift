@@ -53,8 +53,8 @@ extension EncounterDesk {
       let silent = (await absent ?? Nation.allCases).filter { $0 != service.nation }
       listEncounters(try limited(open), silent: silent)
       for nation in silent {
-        console.say(
-          "warning: '\(nation)' did not answer or you lack permission to read it, "
+        console.warn(
+          "'\(nation)' did not answer or you lack permission to read it, "
             + "so calls transferred from there may be missing or out of date")
       }
     case "--changed": try await listChanged()

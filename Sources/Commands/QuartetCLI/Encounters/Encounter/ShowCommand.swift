@@ -53,8 +53,8 @@ extension EncounterDesk {
       if invocation.isJSON { printJSON(found, parts, alerts, withheld) } else { printPage(found, parts.value, alerts) }
       if !invocation.isJSON { show(found.resource.archiveWarnings) }
       if !withheld.isEmpty {
-        console.say(
-          "warning: the encounter also has resources that you lack permission to read: "
+        console.warn(
+          "the encounter also has resources that you lack permission to read: "
             + withheld.joined(separator: ", "))
       }
       return report(silent: parts.silent)

@@ -3,7 +3,7 @@ package import QuartetModel
 
 /// Collects the rows of one reply, up to a size limit. The first row is always accepted, because a single row fits in
 /// any frame.
-package struct AnswerPage {
+package struct AnswerPage: Hashable, Sendable {
   package private(set) var bytes = 0
   package private(set) var isEmpty = true
   /// The rows collected by ``add(_:)``.

@@ -1,0 +1,45 @@
+import QuartetBase
+
+/// The applied transactions whose answers are being completed from the history.
+struct CompletionTable: Sendable {
+  struct Pending: Sendable {
+    let job: UInt64
+    let requester: Requester
+    /// The completion as it began, without any rows.
+    let plan: AnswerCompletion
+    let logTime: LogTime
+    /// The sender of the transaction, and those of its retries.
+    var clients: [ClientToken]
+  }
+
+  /// With this many completions under way, a caller's further transactions over ranges wait.
+  static let perCallerMax: Int = 16
+
+  private(set) var pending: [Pending] = []
+  /// The last limit that the state thread was given for deleting compacted rows. It is nil until this replica has
+  /// proposed a transaction over ranges.
+  var historyKeptAfter: Revision?
+
+  var oldestRevision: Revision? { pending.map(\.plan.oldestRevision).min() }
+
+  func hasRoom(for owner: WriteWindows.Owner) -> Bool {
+    !owner.isWide || pending.count { $0.requester == owner.requester } < Self.perCallerMax
+  }
+
+  func isAwaited(_ job: UInt64) -> Bool { pending.contains { $0.job == job && !$0.clients.isEmpty } }
+
+  mutating func add(_ completion: Pending) { pending.append(completion) }
+
+  /// Lets a retry wait for the answer that is already being completed. Returns false if there is none.
+  mutating func join(_ client: ClientToken, at revision: Revision) -> Bool {
+    guard let place = pending.firstIndex(where: { $0.plan.revision == revision }) else { return false }
+    pending[place].clients.append(client)
+    return true
+  }
+
+  mutating func take(_ job: UInt64) -> Pending? { pending.firstIndex { $0.job == job }.map { pending.remove(at: $0) } }
+
+  mutating func drop(connection: UInt64) {
+    for place in pending.indices { pending[place].clients.removeAll { $0.connection == connection } }
+  }
+}

@@ -1,0 +1,104 @@
+import QuartetBase
+import QuartetRights
+
+/// Limits how many costly transactions of one caller are in a keyspace's log at once. The others wait at the leader.
+///
+/// Entries are applied in order, so every write waits for all costly ones before it. A caller's window for transactions
+/// over ranges begins at one, and grows while they turn out cheap. A costly one closes it to one again. Transactions of
+/// single keys have a window only after one of them was costly, by returning megabytes.
+struct WriteWindows: Sendable {
+  struct Owner: Hashable, Sendable {
+    let requester: Requester
+    let isWide: Bool
+  }
+
+  struct Write: Sendable {
+    let client: ClientToken
+    let command: [UInt8]
+    let caller: Caller?
+    let arrived: Moment
+  }
+
+  private struct Window: Sendable {
+    let owner: Owner
+    var size: Int = 1
+    var inLog: [LogIndex] = []
+    var waiting: [Write] = []
+    /// The window does not grow before this moment.
+    var closedUntil: Moment = .zero
+    var lastUse: Moment
+  }
+
+  static let sizeMax: Int = 8
+  /// How long a costly transaction keeps the window at one, and how long an unused window is kept.
+  static let memory: Interval = .seconds(5)
+  /// A write that has waited this long is refused, because its caller has probably given up.
+  static let patience: Interval = .seconds(10)
+  private static let waitingBytesMax: Int = Limits.uncommittedBytesMax
+
+  /// An array, so that writes are released in the same order in every run.
+  private var windows: [Window] = []
+
+  var isEmpty: Bool { windows.isEmpty }
+
+  private func place(of owner: Owner) -> Int? { windows.firstIndex { $0.owner == owner } }
+
+  private mutating func place(making owner: Owner, at now: Moment) -> Int {
+    if let place = place(of: owner) { return place }
+    windows.append(Window(owner: owner, lastUse: now))
+    return windows.count - 1
+  }
+
+  func limits(_ owner: Owner) -> Bool { owner.isWide || place(of: owner) != nil }
+
+  func hasRoom(for owner: Owner) -> Bool {
+    place(of: owner).map { windows[$0].waiting.isEmpty && windows[$0].inLog.count < windows[$0].size } ?? true
+  }
+
+  /// Returns false if too many of the owner's writes wait already.
+  mutating func hold(_ write: Write, of owner: Owner) -> Bool {
+    let place: Int = place(making: owner, at: write.arrived)
+    guard windows[place].waiting.count < Limits.sessionWindowMax,
+      windows[place].waiting.reduce(0, { $0 + $1.command.count }) < Self.waitingBytesMax
+    else { return false }
+    windows[place].waiting.append(write)
+    return true
+  }
+
+  mutating func noteProposal(of owner: Owner, as index: LogIndex, at now: Moment) {
+    let place: Int = place(making: owner, at: now)
+    windows[place].inLog.append(index)
+    windows[place].lastUse = now
+  }
+
+  mutating func noteCostly(_ owner: Owner, at now: Moment) {
+    let place: Int = place(making: owner, at: now)
+    windows[place].size = 1
+    windows[place].closedUntil = now + Self.memory
+  }
+
+  /// Forgets the entries that are applied, and those from `next` on, which were refused or truncated.
+  mutating func settle(applied: LogIndex, next: LogIndex, at now: Moment) {
+    for place in windows.indices {
+      let done: Int = windows[place].inLog.count { $0 <= applied }
+      if now >= windows[place].closedUntil { windows[place].size = min(windows[place].size + done, Self.sizeMax) }
+      windows[place].inLog.removeAll { $0 <= applied || $0 >= next }
+    }
+    windows.removeAll { window in
+      let isUnused: Bool = window.inLog.isEmpty && now - window.lastUse >= Self.memory
+      return window.waiting.isEmpty && now >= window.closedUntil && (isUnused || !window.owner.isWide)
+    }
+  }
+
+  /// Takes out a write for which its window has room.
+  mutating func takeNext(where mayPropose: (Owner) -> Bool) -> Write? {
+    let place: Int? = windows.firstIndex { !$0.waiting.isEmpty && $0.inLog.count < $0.size && mayPropose($0.owner) }
+    return place.map { windows[$0].waiting.removeFirst() }
+  }
+
+  mutating func takeWaiting(where isTaken: (Write) -> Bool) -> [Write] {
+    let taken: [Write] = windows.flatMap { $0.waiting.filter(isTaken) }
+    if !taken.isEmpty { for place in windows.indices { windows[place].waiting.removeAll(where: isTaken) } }
+    return taken
+  }
+}

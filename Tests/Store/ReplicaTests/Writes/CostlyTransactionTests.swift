@@ -1,0 +1,199 @@
+import QuartetBase
+import QuartetModel
+import QuartetRaft
+import QuartetTestSupport
+import QuartetWire
+import Testing
+
+@testable import QuartetReplica
+
+@Suite("Costly transactions at a leader")
+struct CostlyTransactionTests {
+  /// A leader that counts two keys at most, and whose reads wait until the test lets them run.
+  private final class Leader {
+    let bench: Bench
+    private var term: UInt64 = 2
+    private var lastNumber: UInt64 = 0
+
+    init(level: UInt16 = Versions.featureLevel) throws {
+      bench = try Bench(level: level)
+      bench.replicas.configuration.countedKeysMax = 2
+      bench.elect()
+      commit()
+    }
+
+    var group: HostedGroup { bench.replicas.groups[0] }
+
+    func commit() {
+      let reply = AppendReply(round: group.raft.newestRound, result: .matched(group.raft.lastIndex), fsyncAge: .zero)
+      for number in UInt64(2)...3 { bench.receive(from: number, term: term, .appendReply(reply)) }
+    }
+
+    /// Another replica leads for a term, and then this one again.
+    func loseAndRegainLeadership() {
+      bench.receive(from: 2, term: term + 1, .heartbeat(Heartbeat(commit: .genesis, round: Round(1), quorumAge: .zero)))
+      term += 2
+      bench.elect(in: term)
+    }
+
+    @discardableResult
+    func send(_ body: CommandBody, request: Identifier = .zero, on connection: UInt64 = 1) -> UInt64 {
+      lastNumber += 1
+      let command = Command(
+        envelope: Envelope(request: request, keepFor: request.isZero ? .zero : .seconds(3_600)), body: body)
+      bench.feed(
+        .client(
+          ClientToken(connection: connection, number: lastNumber), .propose(keyspace: "england", command: command.bytes)
+        ))
+      return lastNumber
+    }
+
+    func result(of number: UInt64) throws -> CommandResult? {
+      guard case .applied(let bytes, _)? = bench.replies.first(where: { $0.number == number })?.body else { return nil }
+      return try CommandResult(bytes: bytes)
+    }
+
+    /// What feature level 4 makes of the log, by request id, with the state at its end.
+    func wholeEvaluation() throws -> (results: [Identifier: CommandResult], state: MemoryState) {
+      var header = StateHeader(founding: bench.genesis.groups[0], of: bench.genesis)
+      header.featureLevel = 4
+      let state = MemoryState(header: header)
+      var results: [Identifier: CommandResult] = [:]
+      for case .write(let writes) in bench.logged {
+        for entry in writes.flatMap(\.persist.entries) where entry.kind == .command {
+          let (command, _, _) = try Command.reading(entry.payload)
+          let evaluation = try state.execute(
+            command, index: entry.index.rawValue, term: entry.term.rawValue, logTime: entry.header.logTime,
+            entryHash: entry.hash)
+          results[command.envelope.request] = results[command.envelope.request] ?? evaluation.result
+        }
+      }
+      return (results, state)
+    }
+  }
+
+  private static let all = Operation.range(RangeQuery(range: .all))
+  private static func put(_ number: Int) -> Operation { .put(key: Key("k\(number)"), value: "v", wantsPrevious: true) }
+
+  @Test("Every answer is exact through repeats and changes of leader, or says that compaction has taken it")
+  func seeded() throws {
+    var (exact, repeated, notKept) = (0, 0, 0)
+    for seed in 0..<UInt64(LongRun.isOn ? 1_000 : 30) {
+      var random = SplitMix64(seed: seed)
+      let leader = try Leader()
+      var sent: [(number: UInt64, request: Identifier, body: CommandBody, isRepeat: Bool)] = []
+      var compactions: [(answersBefore: Int, revision: Revision)] = []
+      for _ in 0..<120 {
+        let connection = UInt64(1 + random.below(3))
+        switch random.below(12) {
+        case 0...3:
+          let (key, past) = (
+            random.below(8), Revision(max(2, leader.group.revision.rawValue - UInt64(random.below(2))))
+          )
+          var steps = [Self.all, Self.put(key), .range(RangeQuery(range: .all, limit: 2, reverse: true))]
+          if random.oneIn(4) {
+            steps.insert(.delete(KeyRange(start: Key("k\(key + 1)"), end: nil), wantsPrevious: true), at: 2)
+          }
+          if random.oneIn(4) { steps.append(.range(RangeQuery(range: .all, revision: past))) }
+          let (request, body) = (random.identifier(), CommandBody.transaction(Transaction(success: steps)))
+          sent.append((leader.send(body, request: request, on: connection), request, body, false))
+        case 4, 5:
+          guard let earlier = sent.suffix(12).randomElement(using: &random) else { continue }
+          sent.append(
+            (leader.send(earlier.body, request: earlier.request, on: connection), earlier.request, earlier.body, true))
+        case 6 where random.oneIn(3):
+          compactions.append((leader.bench.replies.count, leader.group.revision))
+          leader.send(.compact(leader.group.revision))
+        case 7 where random.oneIn(4): leader.loseAndRegainLeadership()
+        case 8, 9: leader.bench.finishRead()
+        default: leader.commit()
+        }
+      }
+      for _ in sent { (_, _) = (leader.commit(), leader.bench.finishRead()) }
+
+      let expected = try leader.wholeEvaluation().results
+      for (number, request, _, isRepeat) in sent {
+        let place = try #require(leader.bench.replies.firstIndex { $0.number == number }, "seed \(seed): no answer")
+        guard let result = try leader.result(of: number) else { continue }
+        if case .appliedBefore(let revision, _) = result {
+          // A transaction reads the revision before its own, or an earlier one that it names.
+          let named =
+            sent.first { $0.request == request }.flatMap { $0.body.namedRevision } ?? Revision(revision.rawValue - 1)
+          #expect(compactions.contains { $0.answersBefore <= place && $0.revision > named }, "seed \(seed)")
+          notKept += 1
+        } else {
+          try #require(result == expected[request], "seed \(seed), request \(number)")
+          (exact, repeated) = (exact + 1, repeated + (isRepeat ? 1 : 0))
+        }
+      }
+      #expect(leader.group.completions.pending.isEmpty && leader.group.scheduler.isIdle)
+    }
+    #expect(exact > 300 && repeated > 50 && notKept > 10, "\(exact), \(repeated), \(notKept)")
+  }
+
+  @Test("Only from feature level 5 on is an answer left open", arguments: [UInt16(4), 5])
+  func level(_ level: UInt16) throws {
+    let leader = try Leader(level: level)
+    leader.send(.transaction(Transaction(success: (0..<3).map(Self.put))))
+    let number = leader.send(.transaction(Transaction(success: [Self.all])))
+    leader.commit()
+    #expect(try (leader.result(of: number) == nil) == (level == 5))
+    leader.bench.finishRead()
+    guard case .transaction(let result)? = try leader.result(of: number), case .range(let page) = result.responses[0]
+    else { throw StorageError.missing }
+    #expect(page.count == 3)
+  }
+
+  @Test("The history of an open answer is kept through a compaction, and no longer")
+  func keptHistory() throws {
+    let leader = try Leader()
+    leader.send(.transaction(Transaction(success: (0..<3).map(Self.put))))
+    leader.send(.transaction(Transaction(success: [Self.all])))
+    leader.commit()
+    let open = leader.group.revision
+    leader.send(.compact(open))
+    leader.commit()
+    leader.bench.wait(.milliseconds(100))
+    #expect(leader.group.completions.historyKeptAfter == Revision(open.rawValue - 1))
+    leader.bench.finishRead()
+    leader.bench.wait(.milliseconds(100))
+    #expect(leader.group.completions.historyKeptAfter == open)
+  }
+
+  @Test("Another caller's write waits behind one of a caller's transactions over ranges, not behind all")
+  func window() throws {
+    let leader = try Leader()
+    let before = leader.group.raft.lastIndex
+    let costly = (0..<20).map { _ in leader.send(.transaction(Transaction(success: [Self.all]))) }
+    let plain = leader.send(.transaction(Transaction(success: [Self.put(1)])), on: 2)
+    #expect(leader.group.raft.lastIndex == before + 2)
+    leader.commit()
+    #expect(try leader.result(of: plain) != nil)
+    for _ in costly { leader.commit() }
+    #expect(leader.bench.replies.map(\.number).filter { $0 != plain } == costly)
+  }
+
+  @Test("A slow entry names its caller")
+  func slowEntry() throws {
+    let leader = try Leader(level: 4)
+    for start in stride(from: 0, to: 640, by: 128) {
+      leader.send(.transaction(Transaction(success: (start..<start + 128).map(Self.put))))
+    }
+    leader.commit()
+    let count = Operation.range(RangeQuery(range: .all, countOnly: true))
+    leader.send(.transaction(Transaction(success: Array(repeating: count, count: 10))), on: 9)
+    leader.bench.applyTime = .seconds(1)
+    leader.commit()
+    let slow = leader.bench.notes.compactMap { if case .slowRequest(let request) = $0 { request } else { nil } }
+    #expect(slow.map(\.requester) == [.connection(9)] && slow.map(\.keysVisited) == [6_400])
+  }
+}
+
+extension CommandBody {
+  fileprivate var namedRevision: Revision? {
+    guard case .transaction(let transaction) = self, case .range(let query)? = transaction.success.last else {
+      return nil
+    }
+    return query.revision > .zero ? query.revision : nil
+  }
+}
