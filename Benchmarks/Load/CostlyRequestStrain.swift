@@ -66,7 +66,7 @@ struct CostlyRequestStrain {
     report.limits += [
       .init("changes of leader", "terms", measured: Double(elections), limit: 0),
       .init("failed", "requests of the other caller", measured: Double(others.failed), limit: 0),
-      .init("failed", "costly requests", measured: Double(costly.failed), limit: 0),
+      .init("failed other than for overload", "costly requests", measured: Double(costly.failed), limit: 0),
     ]
     return report
   }
@@ -107,16 +107,15 @@ struct CostlyRequestStrain {
     defer { caller.close() }
     let (store, counter) = (caller.keyspace("england"), Counter())
     let senders: [Task<Tally, Never>] = (0..<Self.costlyInFlight).map { _ in
-      Self.repeating(pause: .zero) { () throws(QuartetError) in
+      Self.repeating(isCostly: true) { () throws(QuartetError) in
         try await request.send(counter.next(), to: store, past: past)
       }
     }
     let key = Key("bench/other")
     let others: [Task<Tally, Never>] = ["england", "wales"].map(other.keyspace).flatMap { store in
       [
-        Self.repeating(pause: .milliseconds(20)) { () throws(QuartetError) in _ = try await store.put(key, Value([1]))
-        },
-        Self.repeating(pause: .milliseconds(20)) { () throws(QuartetError) in _ = try await store.get(key) },
+        Self.repeating { () throws(QuartetError) in _ = try await store.put(key, Value([1])) },
+        Self.repeating { () throws(QuartetError) in _ = try await store.get(key) },
       ]
     }
     try await Run.sleep(until: Clock.now() + .seconds(Int64(options.seconds)))
@@ -124,9 +123,10 @@ struct CostlyRequestStrain {
   }
 
   private static func repeating(
-    pause: Interval, _ request: @escaping @Sendable () async throws(QuartetError) -> Void
+    isCostly: Bool = false, _ request: @escaping @Sendable () async throws(QuartetError) -> Void
   ) -> Task<Tally, Never> {
-    Task {
+    // Another priority means other threads, so that decoding megabytes does not delay the other caller in this process.
+    Task(priority: isCostly ? .background : .medium) {
       var tally = Tally()
       while !Task.isCancelled {
         let begun: Moment = Clock.now()
@@ -134,10 +134,14 @@ struct CostlyRequestStrain {
           try await request()
           tally.answered += 1
         } catch {
-          if error.code != .cancelled { tally.failed += 1 }
+          // A node may refuse a caller for its own overload, but nobody else.
+          if !Task.isCancelled, !(isCostly && error.code == .overloaded) {
+            tally.failed += 1
+            System.say("a request failed: \(error.message)")
+          }
         }
         tally.longest = max(tally.longest, Clock.now() - begun)
-        try? await Run.sleep(until: begun + pause)
+        try? await Run.sleep(until: begun + .milliseconds(isCostly ? 0 : 20))
       }
       return tally
     }

@@ -141,6 +141,8 @@ public protocol StateView: AnyObject {
   func count(_ range: KeyRange, asOf revision: Revision?) throws(StorageError) -> Int
   /// How many live keys `range` has now, or `limit` if it has more.
   func count(_ range: KeyRange, atMost limit: Int) throws(StorageError) -> Int
+  /// The first `limit` live keys of `range`, with their heads.
+  func heads(_ range: KeyRange, limit: Int) throws(StorageError) -> [(key: Key, head: RowHead)]
   func session(_ id: UInt64) throws(StorageError) -> SessionHead?
   func sessionResult(_ id: UInt64, sequence: UInt64) throws(StorageError) -> Remembered?
   func remembered(_ request: Identifier) throws(StorageError) -> Remembered?
@@ -157,6 +159,12 @@ public protocol StateView: AnyObject {
 extension StateView {
   public func count(_ range: KeyRange, atMost limit: Int) throws(StorageError) -> Int {
     min(try count(range, asOf: nil), limit)
+  }
+  public func heads(_ range: KeyRange, limit: Int) throws(StorageError) -> [(key: Key, head: RowHead)] {
+    try rows(range, asOf: nil, limit: limit, keysOnly: true, reverse: false).map { (row) throws(StorageError) in
+      guard let head = try head(row.key) else { throw .corrupt(what: "index of live rows") }
+      return (row.key, head)
+    }
   }
   public func leases() -> [(id: LeaseID, head: SessionHead)] { [] }
   public func sessionHeads() -> [UInt64: SessionHead] { [:] }

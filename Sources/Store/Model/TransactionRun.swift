@@ -71,6 +71,19 @@ struct TransactionRun<View: StateView> {
     return try view.row(key)
   }
 
+  /// The first `limit` live keys of `range`, with their heads.
+  private func heads(in range: KeyRange, limit: Int) throws(StorageError) -> [(key: Key, head: RowHead)] {
+    if let key = range.onlyKey { return try head(key).map { [(key, $0)] } ?? [] }
+    var heads: [(key: Key, head: RowHead)] = []
+    for segment in overlay.segments(of: range, reverse: false) where heads.count < limit {
+      switch segment {
+      case .put(let key, let row): heads.append((key, row.head))
+      case .untouched(let part): heads += try view.heads(part, limit: limit - heads.count)
+      }
+    }
+    return heads
+  }
+
   /// Hands at most `limit` live rows of the query's range to `body` in order, until it returns false.
   private func scan(_ query: RangeQuery, limit: Int, _ body: (KeyValue) -> Bool) throws(StorageError) {
     let past: Revision? = query.revision > .zero ? query.revision : nil
@@ -136,26 +149,17 @@ struct TransactionRun<View: StateView> {
 
   private mutating func delete(_ range: KeyRange, _ wantsPrevious: Bool) throws(StorageError) -> CommandRefusal? {
     let allowed = Limits.rangeDeleteKeysMax - keysDeleted
-    var keys: [Key] = []
-    if let key = range.onlyKey {
-      if try head(key) != nil { keys.append(key) }
-    } else {
-      try scan(RangeQuery(range: range, keysOnly: true), limit: allowed + 1) { row in
-        keys.append(row.key)
-        return true
-      }
-    }
+    let keys = try heads(in: range, limit: allowed + 1)
     cost.keys += keys.count
     guard keys.count <= allowed else { return .tooManyKeys }
     keysDeleted += keys.count
 
     var previous: [KeyValue] = []
-    for key in keys {
+    for (key, replaced) in keys {
       if wantsPrevious, let row = try row(key) {
         guard count(row) else { return .resultTooLarge }
         previous.append(row)
       }
-      guard let replaced = try head(key) else { throw .corrupt(what: "index of live rows") }
       effects.append(.delete(ordinal: ordinal, key: key, replaced: replaced))
       ordinal += 1
     }

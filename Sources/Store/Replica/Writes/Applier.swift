@@ -120,7 +120,7 @@ public enum Applier {
       if evaluation.cost.total >= SlowRequest.costOfEntry {
         report.costly.append(
           ApplyReport.CostlyEntry(
-            id: entry.id, writer: logged.writer.name, isWide: logged.transaction?.isWide == true,
+            id: entry.id, writer: logged.writer.name, isWide: logged.transaction.map(WriteWindows.isWide) == true,
             keysVisited: evaluation.cost.keys))
       }
       guard wantsResult, case .appliedBefore(let revision, let succeeded) = evaluation.result,

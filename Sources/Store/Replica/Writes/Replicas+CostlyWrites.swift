@@ -11,7 +11,7 @@ extension Replicas {
     .Owner?
   {
     guard case .transaction(let transaction) = command.body else { return nil }
-    let isWide: Bool = transaction.isWide
+    let isWide: Bool = WriteWindows.isWide(transaction)
     guard isWide || !groups[slot].windows.isEmpty && transaction.returnsRows else { return nil }
     // Entries name their writer only from feature level 2 on.
     let name: String? = groups[slot].raft.featureLevel >= 2 ? caller?.writer.name : nil
@@ -55,9 +55,12 @@ extension Replicas {
       guard
         let requester = entry.writer.isEmpty ? client.map({ Requester.connection($0.connection) }) : .name(entry.writer)
       else { continue }
-      groups[slot].windows.noteCostly(WriteWindows.Owner(requester: requester, isWide: entry.isWide), at: now)
       let duration: Interval = now - groups[slot].applyBegan
-      guard duration >= SlowRequest.durationOfEntry else { continue }
+      let isSlow: Bool = duration >= SlowRequest.durationOfEntry
+      // The rest leaves half of the state thread's time to other callers, and lets slower followers keep up.
+      let owner = WriteWindows.Owner(requester: requester, isWide: entry.isWide)
+      groups[slot].windows.noteCostly(owner, rest: isSlow ? duration : nil, at: now)
+      guard isSlow else { continue }
       let request = SlowRequest(
         requester: requester, group: report.group, kind: .transaction, keysVisited: entry.keysVisited,
         duration: duration,

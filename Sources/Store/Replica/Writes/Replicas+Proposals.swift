@@ -62,7 +62,7 @@ extension Replicas {
       let uncounted = command.body.openedResource == nil ? 0 : groups[slot].uncountedLeases
       bytes = LoggedCommand.payload(of: bytes, by: caller.writer, uncountedLeases: UInt32(uncounted))
     }
-    if let owner { groups[slot].windows.noteProposal(of: owner, as: nextIndex(slot), at: now) }
+    if let owner { groups[slot].windows.noteProposal(of: owner, as: nextIndex(slot), bytes: bytes.count, at: now) }
     groups[slot].queuedProposals.append(
       Proposal(payload: bytes, wallTime: clusterTime(slot), token: UInt64(groups[slot].queuedTokens.count)))
     groups[slot].queuedTokens.append(token)

@@ -1,14 +1,16 @@
 import QuartetBase
+import QuartetModel
 import QuartetRights
 
 /// Limits how many costly transactions of one caller are in a keyspace's log at once. The others wait at the leader.
 ///
-/// Entries are applied in order, so every write waits for all costly ones before it. A caller's window for transactions
-/// over ranges begins at one, and grows while they turn out cheap. A costly one closes it to one again. Transactions of
-/// single keys have a window only after one of them was costly, by returning megabytes.
+/// Entries are applied in order, so every write waits for all costly ones before it. A caller's window for large
+/// transactions and those over ranges begins at one, and grows while they turn out cheap. A costly one closes it to one
+/// again. Other transactions have a window only after one of them was costly, by returning megabytes.
 struct WriteWindows: Sendable {
   struct Owner: Hashable, Sendable {
     let requester: Requester
+    /// Whether the window is for large transactions and those over ranges.
     let isWide: Bool
   }
 
@@ -22,14 +24,23 @@ struct WriteWindows: Sendable {
   private struct Window: Sendable {
     let owner: Owner
     var size: Int = 1
-    var inLog: [LogIndex] = []
+    var inLog: [(index: LogIndex, bytes: Int)] = []
     var waiting: [Write] = []
     /// The window does not grow before this moment.
     var closedUntil: Moment = .zero
+    /// It is set while the window lets nothing through.
+    var restsUntil: Moment?
     var lastUse: Moment
+
+    var hasRoom: Bool {
+      restsUntil == nil && inLog.count < size && inLog.reduce(0) { $0 + $1.bytes } < WriteWindows.bytesMax
+    }
   }
 
   static let sizeMax: Int = 8
+  /// The bytes from which a transaction counts as large, and those that fill a window.
+  private static let largeBytes: Int = 256 << 10
+  private static let bytesMax: Int = 2 << 20
   /// How long a costly transaction keeps the window at one, and how long an unused window is kept.
   static let memory: Interval = .seconds(5)
   /// A write that has waited this long is refused, because its caller has probably given up.
@@ -40,6 +51,8 @@ struct WriteWindows: Sendable {
   private var windows: [Window] = []
 
   var isEmpty: Bool { windows.isEmpty }
+
+  static func isWide(_ transaction: Transaction) -> Bool { transaction.isWide || transaction.encodedBytes >= largeBytes }
 
   private func place(of owner: Owner) -> Int? { windows.firstIndex { $0.owner == owner } }
 
@@ -52,7 +65,7 @@ struct WriteWindows: Sendable {
   func limits(_ owner: Owner) -> Bool { owner.isWide || place(of: owner) != nil }
 
   func hasRoom(for owner: Owner) -> Bool {
-    place(of: owner).map { windows[$0].waiting.isEmpty && windows[$0].inLog.count < windows[$0].size } ?? true
+    place(of: owner).map { windows[$0].waiting.isEmpty && windows[$0].hasRoom } ?? true
   }
 
   /// Returns false if too many of the owner's writes wait already.
@@ -65,24 +78,27 @@ struct WriteWindows: Sendable {
     return true
   }
 
-  mutating func noteProposal(of owner: Owner, as index: LogIndex, at now: Moment) {
+  mutating func noteProposal(of owner: Owner, as index: LogIndex, bytes: Int, at now: Moment) {
     let place: Int = place(making: owner, at: now)
-    windows[place].inLog.append(index)
+    windows[place].inLog.append((index, bytes))
     windows[place].lastUse = now
   }
 
-  mutating func noteCostly(_ owner: Owner, at now: Moment) {
+  /// - Parameter rest: how long the caller's next transaction must wait.
+  mutating func noteCostly(_ owner: Owner, rest: Interval?, at now: Moment) {
     let place: Int = place(making: owner, at: now)
     windows[place].size = 1
     windows[place].closedUntil = now + Self.memory
+    windows[place].restsUntil = rest.map { now + min($0, Self.memory) }
   }
 
   /// Forgets the entries that are applied, and those from `next` on, which were refused or truncated.
   mutating func settle(applied: LogIndex, next: LogIndex, at now: Moment) {
     for place in windows.indices {
-      let done: Int = windows[place].inLog.count { $0 <= applied }
+      let done: Int = windows[place].inLog.count { $0.index <= applied }
       if now >= windows[place].closedUntil { windows[place].size = min(windows[place].size + done, Self.sizeMax) }
-      windows[place].inLog.removeAll { $0 <= applied || $0 >= next }
+      windows[place].inLog.removeAll { $0.index <= applied || $0.index >= next }
+      if let end = windows[place].restsUntil, now >= end { windows[place].restsUntil = nil }
     }
     windows.removeAll { window in
       let isUnused: Bool = window.inLog.isEmpty && now - window.lastUse >= Self.memory
@@ -92,7 +108,7 @@ struct WriteWindows: Sendable {
 
   /// Takes out a write for which its window has room.
   mutating func takeNext(where mayPropose: (Owner) -> Bool) -> Write? {
-    let place: Int? = windows.firstIndex { !$0.waiting.isEmpty && $0.inLog.count < $0.size && mayPropose($0.owner) }
+    let place: Int? = windows.firstIndex { !$0.waiting.isEmpty && $0.hasRoom && mayPropose($0.owner) }
     return place.map { windows[$0].waiting.removeFirst() }
   }
 

@@ -9,12 +9,15 @@ internal import QuartetSQLite
 struct LiveScan {
   /// Entries of one key that are stepped over before a seek is cheaper.
   private static let stepsPerKeyMax = 8
+  /// Finding a key's earlier row takes several queries, and about as long as stepping over this many entries.
+  private static let lookupCost = 12
 
   private let index: KeyIndex
   private let bound: RowID
   private let reverse: Bool
   /// Index entries that may still be looked at.
-  private(set) var budget: Int
+  private var budget: Int
+  private(set) var keysVisited = 0
   private let range: KeyRange
   private var lastKey: Key?
   /// Whether the walk ended for want of budget; ``rest`` is where to go on.
@@ -49,6 +52,7 @@ struct LiveScan {
       let key = Key(entries.bytes(0))
       let id = try newest(of: key)
       lastKey = key
+      keysVisited += 1
       if let id, !id.isDeletion { return (key, id) }
     }
     return nil
@@ -80,11 +84,16 @@ struct LiveScan {
       budget -= 1
       if steps > Self.stepsPerKeyMax {
         try seek(past: key)
-        return try index.newest(key, upTo: bound)
+        return try lookUp(key)
       }
       hasEntry = try entries.step()
     } while hasEntry && isAt(key)
-    return hasChanged && index.form == .live ? try index.newest(key, upTo: bound) : found
+    return hasChanged && index.form == .live ? try lookUp(key) : found
+  }
+
+  private mutating func lookUp(_ key: Key) throws(SQLiteError) -> RowID? {
+    budget -= Self.lookupCost
+    return try index.newest(key, upTo: bound)
   }
 
   private func isAt(_ key: Key) -> Bool {

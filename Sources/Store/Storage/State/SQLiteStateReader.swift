@@ -230,11 +230,11 @@ final class SQLiteStateReader: StateReader {
   }
 
   private func walk(_ range: KeyRange, upTo bound: RowID, into work: inout RangeRead) throws(SQLiteError) {
-    let budget = Slice.entriesMax / divisor
-    var scan = try LiveScan(rows.index, range, upTo: bound, reverse: work.query.reverse, budget: budget)
+    var scan = try LiveScan(
+      rows.index, range, upTo: bound, reverse: work.query.reverse, budget: Slice.entriesMax / divisor)
     defer {
       scan.finish()
-      work.keysVisited += budget - scan.budget
+      work.keysVisited += scan.keysVisited
     }
     var rowsLeft = Slice.rowsMax / divisor
     var bytesLeft = Slice.bytesMax / divisor

@@ -344,6 +344,16 @@ public final class SQLiteStateStore: StateStore {
     }
   }
 
+  public func heads(_ range: KeyRange, limit: Int) throws(StorageError) -> [(key: Key, head: RowHead)] {
+    try guarded("heads of a range") { (tables) throws(SQLiteError) in
+      var scan = try LiveScan(tables.rows.index, range, upTo: .last, reverse: false)
+      defer { scan.finish() }
+      var heads: [(key: Key, head: RowHead)] = []
+      while heads.count < limit, let (key, id) = try scan.next() { heads.append((key, try tables.rows.head(id))) }
+      return heads
+    }
+  }
+
   public func count(_ range: KeyRange, asOf revision: Revision?) throws(StorageError) -> Int {
     try count(range, upTo: RowID(asOf: revision), atMost: .max)
   }

@@ -173,7 +173,20 @@ struct CostlyTransactionTests {
     #expect(leader.bench.replies.map(\.number).filter { $0 != plain } == costly)
   }
 
-  @Test("A slow entry names its caller")
+  @Test("A caller has about 2 MiB of large transactions in the log")
+  func largeTransactions() throws {
+    let leader = try Leader()
+    let large = Operation.put(key: "k", value: Value([UInt8](repeating: 7, count: 900_000)), wantsPrevious: false)
+    for _ in 0..<12 { leader.send(.transaction(Transaction(success: [large]))) }
+    var inLog: [UInt64] = []
+    while leader.bench.replies.count < 12, inLog.count < 12 {
+      inLog.append(leader.group.raft.lastIndex - leader.group.applied)
+      leader.commit()
+    }
+    #expect(inLog == [1, 2, 3, 3, 3])
+  }
+
+  @Test("A slow entry names its caller, whose next one waits for as long as it took")
   func slowEntry() throws {
     let leader = try Leader(level: 4)
     for start in stride(from: 0, to: 640, by: 128) {
@@ -182,10 +195,18 @@ struct CostlyTransactionTests {
     leader.commit()
     let count = Operation.range(RangeQuery(range: .all, countOnly: true))
     leader.send(.transaction(Transaction(success: Array(repeating: count, count: 10))), on: 9)
-    leader.bench.applyTime = .seconds(1)
+    leader.bench.applyTime = .milliseconds(300)
     leader.commit()
     let slow = leader.bench.notes.compactMap { if case .slowRequest(let request) = $0 { request } else { nil } }
     #expect(slow.map(\.requester) == [.connection(9)] && slow.map(\.keysVisited) == [6_400])
+
+    leader.bench.applyTime = .zero
+    let next = leader.send(.transaction(Transaction(success: [count])), on: 9)
+    for tenth in 1...3 {
+      leader.bench.wait(.milliseconds(100))
+      leader.commit()
+      #expect(try (leader.result(of: next) != nil) == (tenth == 3))
+    }
   }
 }
 
