@@ -101,7 +101,9 @@ extension ClusterScenarios {
           #expect(counts[0] >= 12_000 && counts == [counts[0], counts[0] + 1, counts[0]])
           try await lab.untilCaughtUp()
           var chains: Set<Digest?> = []
-          for node in lab.nodes { chains.insert(try await lab.awaitStatus(node.name).groups.first { $0.keyspace == "wales" }?.chainHead) }
+          for node in lab.nodes {
+            chains.insert(try await lab.awaitStatus(node.name).groups.first { $0.keyspace == "wales" }?.chainHead)
+          }
           #expect(chains.count == 1)
           try await lab.does("cluster", "verify")
         }

@@ -73,7 +73,8 @@ enum NodeWarnings {
       ? "store a snapshot of '\(failure.keyspace)', so it cannot catch up"
       : "make a snapshot of '\(failure.keyspace)', so \(failure.receivers.map(\.name).joined(separator: ", ")) cannot catch up"
     guard case .full = failure.error else { return "the node cannot \(task): \(failure.error). It keeps trying" }
-    return "the node cannot \(task): its disk has no space or no inodes left. See 'No room for a snapshot' in RECOVERY.md"
+    return
+      "the node cannot \(task): its disk has no space or no inodes left. See 'No room for a snapshot' in RECOVERY.md"
   }
 
   static func stalledFollower(_ node: NodeID, keyspace: String) -> String {

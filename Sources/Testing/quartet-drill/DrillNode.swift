@@ -16,7 +16,8 @@ enum DrillNode {
     let server = try NodeServer.start(configuration, storage: storage) {
       WallTime(milliseconds: Clock.wall().milliseconds + ahead * 1_000)
     }
-    return RunningNode(stop: { server.stop() }, wait: { server.wait() }, reloadLogLevel: { server.reloadLogLevel(from: $0) })
+    return RunningNode(
+      stop: { server.stop() }, wait: { server.wait() }, reloadLogLevel: { server.reloadLogLevel(from: $0) })
   }
 
   private static let storage = NodeStorage { configuration, warn in

@@ -157,7 +157,8 @@ extension ClusterView {
       return isHeard(node.name) && silence <= KeyspaceHealth.doubleSilenceMax ? .unreachableFromHere : .down
     }
     if node.lacksRoom { return .lowOnSpace }
-    let lag: NodeProblem = nodes.contains { $0.status?.facts.stalledNodes.contains(node.name) == true } ? .stalled : .behind
+    let lag: NodeProblem =
+      nodes.contains { $0.status?.facts.stalledNodes.contains(node.name) == true } ? .stalled : .behind
     if !status.notServing.isEmpty { return isAwaitingSnapshots(node) ? lag : .notServing }
     if status.fsyncAge > KeyspaceHealth.delayMax { return .slowDisk }
     let voting: [KeyspaceHealth] = keyspaces.filter { $0.problem == nil && $0.voters.contains(node.name) }

@@ -1,7 +1,7 @@
 package import QuartetBase
 import QuartetHTTP
-package import QuartetWire
 import QuartetNetwork
+package import QuartetWire
 import Synchronization
 
 /// Metrics that a node's threads hand straight to its gateway. They are not part of the node's status, so adding one
@@ -84,7 +84,9 @@ package final class LocalMetrics: Sendable {
       }
     }
     text.begin("commit_duration_seconds", .histogram, "Time from a leader's append until a quorum has stored it.")
-    for keyspace in keyspaces { state.commits[keyspace, default: LatencyHistogram()].write(["keyspace": keyspace], to: &text) }
+    for keyspace in keyspaces {
+      state.commits[keyspace, default: LatencyHistogram()].write(["keyspace": keyspace], to: &text)
+    }
     text.begin("fsync_duration_seconds", .histogram, "Time to write and fsync a batch of the Raft log.")
     state.fsyncs.write(to: &text)
   }
@@ -97,8 +99,11 @@ package final class LocalMetrics: Sendable {
     text.single("client_connections_total", .counter, "Connections that clients have made.", gauges.acceptedConnections)
     text.begin("watches_open", .gauge, "Watches that wait for changes at this node.")
     for (keyspace, count) in gauges.watches { text.sample(["keyspace": keyspace], count) }
-    text.single("data_files_missing", .gauge, "Open data files that are deleted, moved or replaced.", gauges.missingFiles)
-    if let count = gauges.openFiles { text.single("open_files", .gauge, "Open files and sockets of the process.", count) }
+    text.single(
+      "data_files_missing", .gauge, "Open data files that are deleted, moved or replaced.", gauges.missingFiles)
+    if let count = gauges.openFiles {
+      text.single("open_files", .gauge, "Open files and sockets of the process.", count)
+    }
     text.single("open_files_limit", .gauge, "The process's limit on open files and sockets.", OpenFiles.limit)
     if let count = gauges.freeInodes { text.single("disk_free_inodes", .gauge, "Free inodes on the volume.", count) }
     text.begin("leader_changes_total", .counter, "Changes of leader that this node has seen.")

@@ -12,7 +12,8 @@ final class RequestMetrics: Sendable {
   /// Series start at zero, because Prometheus has no rate for their first sample.
   private struct State {
     var byStatus: [Int: Int] = [200: 0, 500: 0, 503: 0]
-    var byOperation: [String: OperationMetrics] = Dictionary(uniqueKeysWithValues: labels.map { ($0, OperationMetrics()) })
+    var byOperation: [String: OperationMetrics] = Dictionary(
+      uniqueKeysWithValues: labels.map { ($0, OperationMetrics()) })
   }
 
   private static let operations: Set<String> = Set(FHIROperation.all.map { "$" + $0.name })

@@ -38,7 +38,8 @@ extension Replicas {
   /// Describes the files that are missing from the data directory, or is nil if there are none.
   package var missingFilesText: String? {
     guard let first = disk.missingFiles.first else { return nil }
-    let files = disk.missingFiles.count == 1 ? "\(first) is" : "\(first) and \(disk.missingFiles.count - 1) more files are"
+    let files =
+      disk.missingFiles.count == 1 ? "\(first) is" : "\(first) and \(disk.missingFiles.count - 1) more files are"
     return "\(files) missing from its data directory or replaced, so it neither votes nor acknowledges writes. Do not "
       + "stop it, because its open files may be the last copy: see 'Data files are missing' in RECOVERY.md"
   }

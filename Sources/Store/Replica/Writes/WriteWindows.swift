@@ -52,7 +52,9 @@ struct WriteWindows: Sendable {
 
   var isEmpty: Bool { windows.isEmpty }
 
-  static func isWide(_ transaction: Transaction) -> Bool { transaction.isWide || transaction.encodedBytes >= largeBytes }
+  static func isWide(_ transaction: Transaction) -> Bool {
+    transaction.isWide || transaction.encodedBytes >= largeBytes
+  }
 
   private func place(of owner: Owner) -> Int? { windows.firstIndex { $0.owner == owner } }
 

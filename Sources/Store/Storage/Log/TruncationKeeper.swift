@@ -35,7 +35,9 @@ struct TruncationKeeper {
         lose(through: shape.last.index, "\(error)")
       }
       do throws(StorageError) {
-        try files.trim(to: bytesMax) { warn("deleted the saved copy of truncated log entries \($0.id) to limit disk usage") }
+        try files.trim(to: bytesMax) {
+          warn("deleted the saved copy of truncated log entries \($0.id) to limit disk usage")
+        }
       } catch { warn("cannot delete the oldest saved copies of truncated log entries: \(error)") }
     }
     return losses

@@ -206,7 +206,9 @@ final class KeyIndex {
     return try bound(reverse ? reads.recent.backward : reads.recent.forward, to: range, last.rawValue)
   }
 
-  private func hasFewer(than limit: Int64, rowsAfter last: RowID, _ reads: LiveIndexStatements) throws(SQLiteError) -> Bool {
+  private func hasFewer(than limit: Int64, rowsAfter last: RowID, _ reads: LiveIndexStatements) throws(SQLiteError)
+    -> Bool
+  {
     try reads.countRecent.bind(1, last.rawValue)
     try reads.countRecent.bind(2, limit)
     return try number(reads.countRecent) != limit
