@@ -11,6 +11,7 @@ enum CostlyRequest: String, CaseIterable {
   case history = "a deep history"
   case changes = "the changes to an absent key"
   case countingTransaction = "a transaction of 127 counts"
+  case splitTransaction = "a transaction of 64 puts and 64 counts of them"
   case pastTransaction = "a transaction of 127 earlier ranges"
   case fetchingTransaction = "a transaction that fetches 4 MB of keys"
   case largeWrite = "a write of 4 MB"
@@ -48,6 +49,10 @@ enum CostlyRequest: String, CaseIterable {
       query.wantsPrevious = true
       _ = try await store.changes(query, options: reading)
     case .countingTransaction: try await write(ranges(127, RangeQuery(range: all, limit: 1)))
+    case .splitTransaction:
+      let count: Operation = .range(RangeQuery(range: KeyRange(prefix: "bench/costly/a/"), countOnly: true))
+      let puts: [Operation] = (0..<64).map { .put(key: Key("bench/costly/a/\($0)"), value: "", wantsPrevious: false) }
+      try await write(puts + Array(repeating: count, count: 64))
     case .pastTransaction: try await write(ranges(127, RangeQuery(range: all, revision: past, limit: 1)))
     case .fetchingTransaction: try await write(ranges(6, RangeQuery(range: all, keysOnly: true)))
     case .largeWrite:

@@ -53,7 +53,10 @@ extension ClusterScenarios {
         for name in names {
           let variables =
             "pid=\(lab.pid(name)) data=\(lab.data(name)) saved=\(lab.directory)/saved-\(name) user=\(getuid())"
-          try LabFiles.run("sh", "-ec", "\(variables)\n\(runbook)")
+          // The first attempt has room for only a part of a file, and must leave the node its files.
+          #expect(throws: LabFailure.self) { try LabFiles.run("sh", "-c", "ulimit -f 8; \(variables)\n\(runbook)") }
+          #expect(lab.isRunning(name))
+          try LabFiles.run("sh", "-c", "\(variables)\n\(runbook)")
           _ = try await lab.end(of: name)
         }
         try lab.startAll()

@@ -108,7 +108,7 @@ extension KeyValueStore {
       let branch = succeeded ? "compares held" : "compares did not hold"
       throw QuartetError(
         code: .resultNotKept, outcome: .applied,
-        message: "the request was already applied (\(branch)), but its result was too large to be kept for retries", node: reply.origin.node,
+        message: "the request was applied (\(branch)), but its result is too large to be kept, or its history is compacted", node: reply.origin.node,
         revision: revision)
     case .compacted, .session, .sessionClosed, .refused: throw .mismatch(reply)
     }

@@ -3,6 +3,7 @@ import QuartetBase
 import QuartetJSON
 import QuartetModel
 import QuartetClient
+import QuartetNetwork
 import QuartetWire
 
 /// Carries out etcd's requests on one keyspace.
@@ -12,6 +13,8 @@ struct EtcdCalls: Sendable {
   let limits: GatewayLimits
   let deadline: Deadline
   let ticket: Admission.Ticket
+  /// Is told the keys and the time of a range that took several pages, none of which need have been slow.
+  var notePagedRange: @Sendable (_ keys: Int, Interval) -> Void = { _, _ in }
 
   init(store: any KeyValueStore, headers: CallHeaders, limits: GatewayLimits, ticket: Admission.Ticket) {
     self.store = store
@@ -195,7 +198,11 @@ struct EtcdCalls: Sendable {
   }
 
   private func gather(_ gathering: inout RangeGathering, _ request: EtcdRange) async throws(GatewayError) {
+    let begun = Clock.now()
+    var pages = 0
+    defer { if pages > 1 { notePagedRange(gathering.first?.result.count ?? 0, Clock.now() - begun) } }
     while let query = gathering.next {
+      pages += 1
       let page = try await page(query, serializable: request.serializable, notBefore: gathering.notBefore)
       let before = gathering.bytes
       try gathering.add(page)

@@ -37,6 +37,8 @@ public final class Gateway: Sendable {
   private let certificates: CallerCertificates
   private let metrics = HTTPMetrics()
   private let localMetrics: LocalMetrics
+  package typealias PagedRangeReport = @Sendable (_ caller: String, _ keyspace: String, _ keys: Int, Interval) -> Void
+  private let notePagedRange: PagedRangeReport
 
   /// - Parameters:
   ///   - client: reaches the cluster by way of this node or another; requests go through its sessions.
@@ -73,21 +75,23 @@ public final class Gateway: Sendable {
   package convenience init(
     client: QuartetClient, node: String, tls: (@Sendable () -> TLSState)?,
     noteRefusal: @escaping @Sendable (String) -> Void, refusals: GatewayRefusals, etcdKeyspace: String?,
-    certificates: @escaping CallerCertificates, localMetrics: LocalMetrics,
+    certificates: @escaping CallerCertificates, localMetrics: LocalMetrics, notePagedRange: @escaping PagedRangeReport,
     status: @escaping @Sendable (@escaping @Sendable (NodeStatus, Bool) -> Void) -> Void
   ) {
     self.init(
       stores: ClientStores(client: client), node: node, limits: GatewayLimits(), status: status, tls: tls,
       noteRefusal: noteRefusal, refusals: refusals, etcdKeyspace: etcdKeyspace, certificates: certificates,
-      localMetrics: localMetrics)
+      localMetrics: localMetrics, notePagedRange: notePagedRange)
   }
 
   init(
     stores: any Stores, node: String, limits: GatewayLimits, status: @escaping StatusProbe.Source,
     tls: (@Sendable () -> TLSState)? = nil, noteRefusal: @escaping @Sendable (String) -> Void = { _ in },
     refusals: GatewayRefusals = GatewayRefusals(), etcdKeyspace: String? = nil,
-    certificates: @escaping CallerCertificates = { [] }, localMetrics: LocalMetrics = LocalMetrics()
+    certificates: @escaping CallerCertificates = { [] }, localMetrics: LocalMetrics = LocalMetrics(),
+    notePagedRange: @escaping PagedRangeReport = { _, _, _, _ in }
   ) {
+    self.notePagedRange = notePagedRange
     self.localMetrics = localMetrics
     self.certificates = certificates
     self.etcdKeyspace = etcdKeyspace
@@ -196,7 +200,12 @@ public final class Gateway: Sendable {
     if let caller, let state {
       store = CallersKeyspace(store: store, caller: caller, rules: state.rules, noteRefusal: noteRefusal)
     }
-    let calls = EtcdCalls(store: store, headers: headers, limits: limits, ticket: ticket)
+    var calls = EtcdCalls(store: store, headers: headers, limits: limits, ticket: ticket)
+    if match.route == .range || match.route == .transaction {
+      calls.notePagedRange = { [notePagedRange, keyspace = match.keyspace, peer = request.peer] keys, duration in
+        notePagedRange(caller?.principal.description ?? "the HTTP client at \(peer?.description ?? "an unknown address")", keyspace, keys, duration)
+      }
+    }
     if match.route == .outcome {
       return try await calls.outcome(of: try CallHeaders.identifier("the request's id", match.argument)).serialized()
     }

@@ -255,7 +255,7 @@ public final class NodeServer: Sendable {
         client: client, node: configuration.node.id.name, tls: state, noteRefusal: refused,
         refusals: context.tls?.gatewayRefusals ?? GatewayRefusals(),
         etcdKeyspace: configuration.service.etcdKeyspace?.description, certificates: certificates,
-        localMetrics: context.metrics
+        localMetrics: context.metrics, notePagedRange: SlowRequestReporter(context).notePagedRange
       ) { answer in
         mailbox.put(.status(StatusQuestion(answer: answer)))
       }

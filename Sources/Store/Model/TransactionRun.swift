@@ -109,14 +109,17 @@ struct TransactionRun<View: StateView> {
   private mutating func countKeys(_ range: KeyRange) throws(StorageError) -> Int? {
     if let key = range.onlyKey { return try head(key) == nil ? 0 : 1 }
     var total = 0
+    // Earlier steps split the range into parts. Each further part is a query of its own, even if it has no key.
+    var leastCost = 0
     for segment in overlay.segments(of: range, reverse: false) where !isOpen {
       guard case .untouched(let part) = segment else {
         total += 1
         continue
       }
       let found = try view.count(part, atMost: keysCountable + 1)
-      cost.keys += found
-      keysCountable -= found
+      cost.keys += max(found, leastCost)
+      keysCountable -= max(found, leastCost)
+      leastCost = context.countedKeysMax / 100
       total += found
       isOpen = keysCountable < 0
     }

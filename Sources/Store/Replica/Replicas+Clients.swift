@@ -176,7 +176,7 @@ extension Replicas {
     }
     // The open files would verify, but no restart would find them.
     guard disk.missingFiles.isEmpty else {
-      let result = DigestResult(corruption: "files are missing from its data directory or replaced")
+      let result = DigestResult(corruption: "files are missing from its data directory or replaced: do not stop it")
       return answer(slot, token, revision: groups[slot].revision, .digest(result), into: &effects)
     }
     guard jobs.count < Self.digestJobsMax else {

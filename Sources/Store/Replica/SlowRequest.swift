@@ -30,8 +30,10 @@ public struct SlowRequest: Hashable, Sendable {
   /// writes of all keyspaces.
   static let costOfEntry: Int = 5_000
   static let durationOfEntry: Interval = .milliseconds(100)
-  static let keysOfRead: Int = 50_000
-  static let durationOfRead: Interval = .milliseconds(500)
+
+  package static func isSlowRead(keysVisited: Int, duration: Interval) -> Bool {
+    keysVisited >= 50_000 && duration >= .milliseconds(500)
+  }
 
   public let requester: Requester
   public let group: GroupID

@@ -35,6 +35,7 @@ public struct SQLiteError: Error, Hashable, Sendable, CustomStringConvertible {
     case SQLITE_CONSTRAINT: .corrupt(what: what)
     case SQLITE_IOERR where extended == Code.ioData || extended == Code.ioCorruptFileSystem: .corrupt(what: what)
     case SQLITE_BUSY, SQLITE_LOCKED: .locked(holder: nil)
+    case _ where extended >> Code.errnoShift == Code.noSuchFile: .missing
     default: .io(code: extended >> Code.errnoShift > 0 ? extended >> Code.errnoShift : -extended, what: what)
     }
   }
@@ -65,6 +66,8 @@ enum Code {
   static let ioNoSpace = SQLITE_IOERR | (200 << 8)
   /// SQLite passes a VFS's result code on unchanged, so ours puts errno into the bits from here on.
   static let errnoShift: Int32 = 16
+  /// ENOENT.
+  static let noSuchFile: Int32 = 2
   /// SQLITE_FCNTL_CKPT_START and SQLITE_FCNTL_CKPT_DONE.
   static let checkpointBegins: Int32 = 39
   static let checkpointEnds: Int32 = 37

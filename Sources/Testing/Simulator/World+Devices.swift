@@ -57,7 +57,7 @@ extension World {
       stateReplaced(node, group)
     }
     if case .leftService(let group, let reason) = what, !isRotten(node, group), !isDamaged(node, group),
-      !nodes[node].isRival, !nodes[node].hasLackedFiles
+      !nodes[node].isRival, !(nodes[node].hasLackedFiles && nodes[node].receivesSnapshot)
     {
       violation = violation ?? "service: a replica left: \(nodes[node].id) \(group): \(reason)"
     }

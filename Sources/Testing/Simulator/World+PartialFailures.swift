@@ -28,6 +28,11 @@ extension World {
   }
 
   private func beginPartialFailure() {
+    // Deaf nodes of two suppliers report all others as unreachable. Verdicts against a majority then move no leader.
+    let heard = everyone.filter {
+      !core.contains($0) && nodes[$0].isUp && nodes[$0].pausedUntil == nil && !network.isCut(from: $0, to: core[0])
+    }
+    guard Set(heard.map { nodes[$0].supplier }).count < 2 else { return }
     guard mayFailPartially, let victims = drawSupplierToFail() else { return }
     let kind = PartialFailure.Kind(&random)
     partialFailure = PartialFailure(kind: kind, nodes: victims)

@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetHTTP
 import QuartetJSON
 import QuartetModel
+import Synchronization
 import Testing
 
 @testable import QuartetGateway
@@ -19,6 +20,20 @@ private func keys(_ json: JSONValue) -> [String] {
 private func body(_ more: String) -> String { #"{"key":"\#(base64("k"))","range_end":"\#(base64("l"))"\#(more)}"# }
 
 @Suite struct RangeTests {
+  @Test("A range of several pages is reported as one request, with all its keys")
+  func pagedRange() async {
+    final class Reports: Sendable { let list = Mutex<[String]>([]) }
+    let (cluster, reports) = (FakeCluster(), Reports())
+    filled(cluster)
+    var limits = GatewayLimits()
+    limits.pageKeysMax = 2
+    let gateway = Gateway(
+      stores: cluster, node: FakeCluster.nodeName, limits: limits, status: { $0(.well, true) },
+      notePagedRange: { _, _, keys, _ in reports.list.withLock { $0.append("\(keys) keys") } })
+    for more in [#","limit":2"#, ""] { #expect(await gateway.post("kv/range", body(more)).code == 200) }
+    #expect(reports.list.withLock { $0 } == ["6 keys"])
+  }
+
   @Test("The page after the longest key can be asked for", arguments: [("l", ["k5"]), ("k4", [])])
   func afterLongestKey(end: String, expected: [String]) async {
     let cluster = FakeCluster()

@@ -136,6 +136,7 @@ struct World {
     #expect(mapped(19 | 6 << 8) == .corrupt(what: "test"))
     #expect(mapped(10 | 4 << 8) == .io(code: -(10 | 4 << 8), what: "test"))
     #expect("\(mapped(10 | 3 << 8 | 30 << 16))".contains("the file system is read-only"))
+    #expect(mapped(14 | 2 << 16).isMissing)
     #expect(mapped(5) == .locked(holder: nil))
     #expect(mapped(1) == .io(code: -1, what: "test"))
   }

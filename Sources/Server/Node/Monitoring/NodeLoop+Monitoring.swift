@@ -95,7 +95,7 @@ extension NodeLoop {
       noteLeader(replicas.nodeName(of: leader, in: group), of: group)
     case .peerRefused(_, let refusal), .refusedBy(_, let refusal):
       if isExpectedDuringBootstrap(refusal, at: now) { return }
-    case .slowRequest(let request): report(request, at: now)
+    case .slowRequest(let request): report(request)
     case .upkeepFailed(let task, let cause): context.warnings.report("cannot \(task): \(cause)")
     default: break
     }

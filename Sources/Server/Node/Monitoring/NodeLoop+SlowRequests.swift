@@ -1,29 +1,54 @@
 import QuartetBase
 import QuartetGateway
+import QuartetNetwork
 import QuartetReplica
 
+/// Names the callers of slow requests in the log and in status, on any thread. Neither shows a key or a value.
+struct SlowRequestReporter: Sendable {
+  private let log: NodeLog
+  private let warnings: LastingWarnings
+  private let metrics: LocalMetrics
+  private let hasNames: Bool
+
+  init(_ context: NodeContext) {
+    (log, warnings, metrics, hasNames) = (context.log, context.warnings, context.metrics, context.tls != nil)
+  }
+
+  func warn(of caller: String, _ kind: SlowRequest.Kind, in keyspace: String) {
+    warnings.keep(
+      "\(caller) sends slow \(kind.rawValue)s to '\(keyspace)': see 'A caller sends slow requests' in RECOVERY.md",
+      at: Clock.now())
+  }
+
+  func record(of caller: String, _ kind: SlowRequest.Kind, in keyspace: String, keys: Int, took duration: Interval) {
+    metrics.recordSlowRequest(in: keyspace, kind: kind == .transaction ? .write : .read)
+    // Without TLS each connection is another caller, so all of them share one rate limit.
+    log.warning(
+      "slow request: a \(kind.rawValue) of \(caller) in '\(keyspace)' has visited \(keys) keys in "
+        + "\(duration.milliseconds) ms",
+      fact: "slow \(kind) \(keyspace) \(hasNames ? caller : "")")
+  }
+
+  /// Takes an HTTP request that the gateway has read in pages.
+  func notePagedRange(of caller: String, in keyspace: String, keys: Int, took duration: Interval) {
+    guard SlowRequest.isSlowRead(keysVisited: keys, duration: duration) else { return }
+    warn(of: caller, .range, in: keyspace)
+    record(of: caller, .range, in: keyspace, keys: keys, took: duration)
+  }
+}
+
 extension NodeLoop {
-  /// Names the caller of a slow request in the log and in status. Neither shows a key or a value.
-  func report(_ request: SlowRequest, at now: Moment) {
-    let keyspace: String = replicas.keyspace(of: request.group)
+  func report(_ request: SlowRequest) {
+    let (reporter, keyspace) = (SlowRequestReporter(context), replicas.keyspace(of: request.group))
     let caller: String? =
       switch request.requester {
       case .name(let name): name
       case .connection(let number): clients.description(of: number)
       }
-    let name: String = caller ?? "a client that has disconnected"
-    if caller != nil {
-      context.warnings.keep(
-        "\(name) sends slow \(request.kind.rawValue)s to '\(keyspace)': see 'A caller sends slow requests' in RECOVERY.md",
-        at: now)
-    }
+    if let caller { reporter.warn(of: caller, request.kind, in: keyspace) }
     guard request.isFirstReport else { return }
-    context.metrics.recordSlowRequest(in: keyspace, kind: request.kind == .transaction ? .write : .read)
-    // Without TLS each connection is another caller, so all of them share one rate limit.
-    let rateLimited: String = if case .name = request.requester { name } else { "" }
-    context.log.warning(
-      "slow request: a \(request.kind.rawValue) of \(name) in '\(keyspace)' has visited \(request.keysVisited) keys in "
-        + "\(request.duration.milliseconds) ms",
-      fact: "slow \(request.kind) \(keyspace) \(rateLimited)")
+    reporter.record(
+      of: caller ?? "a client that has disconnected", request.kind, in: keyspace, keys: request.keysVisited,
+      took: request.duration)
   }
 }

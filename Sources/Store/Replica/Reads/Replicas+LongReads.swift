@@ -45,7 +45,7 @@ extension Replicas {
     let request = SlowRequest(
       requester: read.requester, group: read.job.group, kind: kind, keysVisited: read.job.work.keysVisited,
       duration: now - read.begun, isFirstReport: !read.isReportedSlow)
-    guard request.keysVisited >= SlowRequest.keysOfRead, request.duration >= SlowRequest.durationOfRead else { return }
+    guard SlowRequest.isSlowRead(keysVisited: request.keysVisited, duration: request.duration) else { return }
     read.isReportedSlow = true
     effects.append(.note(.slowRequest(request)))
   }

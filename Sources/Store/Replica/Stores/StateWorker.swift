@@ -261,8 +261,10 @@ public final class StateWorker {
       } catch {
         exports.remove(at: position)
         done.append(.exportFailed(group, error))
-        // Pages of the state itself could not be read as they were written, or the disk fails.
+        // The state is open and sound, although its copy has no room or no directory.
         if case .full = error { return more }
+        if error.isMissing { return more }
+        // Pages of the state itself could not be read as they were written, or the disk fails.
         throw error
       }
       if let snapshot {

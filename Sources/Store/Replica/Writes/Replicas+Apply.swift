@@ -101,8 +101,9 @@ extension Replicas {
     switch error {
     case .storage(.corrupt(let what)): foundDamage(slot, "\(what)", at: now, into: &effects)
     case .storage(let error):
+      let advice = error.isMissing ? "see 'Data files are missing' in RECOVERY.md before you restart" : "start the node again"
       leaveService(
-        slot, "its state file failed: \(error); start the node again", .none, condemning: false, isLogWhole: true, at: now,
+        slot, "its state file failed: \(error); \(advice)", .none, condemning: false, isLogWhole: true, at: now,
         into: &effects)
     case .unknownCommand(let index):
       leaveService(

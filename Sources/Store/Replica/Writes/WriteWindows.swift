@@ -91,7 +91,7 @@ struct WriteWindows: Sendable {
     let place: Int = place(making: owner, at: now)
     windows[place].size = 1
     windows[place].closedUntil = now + Self.memory
-    windows[place].restsUntil = rest.map { now + min($0, Self.memory) }
+    windows[place].restsUntil = rest.map { now + min($0, .seconds(1)) }
   }
 
   /// Forgets the entries that are applied, and those from `next` on, which were refused or truncated.

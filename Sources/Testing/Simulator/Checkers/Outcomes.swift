@@ -40,6 +40,8 @@ struct Outcomes: Rule {
     let execution = facts.executions(.request(request), group).last { $0.revision <= revision }
     switch outcome {
     case .applied(let at, let succeeded, let logTime, let bytes):
+      // A refusal is remembered too, and clients read it as "not applied".
+      if case .refused? = try? CommandResult(bytes: bytes), execution?.revision != at { return nil }
       guard let execution, execution.revision == at else {
         return "a request is said to have run at \(at) of \(group), and ran \(execution.map { "at \($0.revision)" } ?? "never")"
       }

@@ -144,6 +144,20 @@ struct CostlyTransactionTests {
     #expect(page.count == 3)
   }
 
+  @Test("Ranges that earlier steps split into thousands of empty parts are left open too")
+  func splitRanges() throws {
+    let leader = try Leader()
+    leader.bench.replicas.configuration.countedKeysMax = Limits.countedKeysMax
+    let count = Operation.range(RangeQuery(range: .all, countOnly: true))
+    let request = Identifier(high: 1, low: 1)
+    let steps = (100..<164).map(Self.put) + Array(repeating: count, count: 64)
+    let number = leader.send(.transaction(Transaction(success: steps)), request: request)
+    leader.commit()
+    #expect(try leader.result(of: number) == nil)
+    while !leader.bench.reads.isEmpty { leader.bench.finishRead() }
+    #expect(try leader.result(of: number) == leader.wholeEvaluation().results[request])
+  }
+
   @Test("The history of an open answer is kept through a compaction, and no longer")
   func keptHistory() throws {
     let leader = try Leader()

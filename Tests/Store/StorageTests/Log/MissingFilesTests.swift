@@ -57,6 +57,18 @@ struct MissingFilesTests {
     #expect(store.checkFiles().missing == [])
   }
 
+  @Test(
+    "A snapshot that loses its directory fails, at whichever step, and leaves the state in service", arguments: 0..<2)
+  func snapshot(stepsBefore: Int) throws {
+    let worker = StateWorker(store, states: [(LogScript.group1, stateFile, state)])
+    _ = try worker.run(.export(LogScript.group1, name: "snapshot-1.db"))
+    for _ in 0..<stepsBefore { _ = try worker.housekeep() }
+    files.hidesPaths = true
+    var done: [StateDone] = []
+    while worker.hasHousekeeping { done += try worker.housekeep().done }
+    #expect(done.contains(.exportFailed(LogScript.group1, .missing)) && worker.isSound(LogScript.group1), "\(done)")
+  }
+
   @Test("Closing deletes no saved copy that somebody has put in a WAL's place")
   func savedCopy() throws {
     let paths = ["/node/raft.db-wal", "/node/\(stateFile)-wal"]
