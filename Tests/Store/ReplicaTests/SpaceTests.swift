@@ -133,8 +133,12 @@ struct SpaceTests {
       return last
     }
     let large = Value([UInt8](repeating: 7, count: 600_000))
-    for _ in 0..<2 { #expect(propose(bench, .put(key: Key("k"), value: large, wantsPrevious: false)) == nil) }
-    let compacted = try commit()
+    var compacted = LogIndex.zero
+    // A caller's second large write waits for its first.
+    for _ in 0..<2 {
+      #expect(propose(bench, .put(key: Key("k"), value: large, wantsPrevious: false)) == nil)
+      compacted = try commit()
+    }
     #expect(propose(bench, .compact(bench.replicas.groups[0].revision)) == nil)
     _ = try commit()
     #expect(bench.replicas.groups[0].raft.firstIndex == LogIndex(2))
