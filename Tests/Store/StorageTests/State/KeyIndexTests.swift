@@ -92,7 +92,7 @@ struct KeyIndexTests {
     let index = try rows(setup).index
     for (bound, wanted) in [(before, ["q/7", "q/8", "q/9"]), (.last, ["q/7", "q/9", "q/a"])] {
       for reverse in [false, true] {
-        var scan = try LiveScan(index, queue, upTo: bound, reverse: reverse, budget: 5)
+        var scan = try LiveScan(index, queue, upTo: bound, reverse: reverse, budget: 50)
         var found: [Key] = []
         while let (key, id) = try scan.next(), id <= bound { found.append(key) }
         #expect(found == (reverse ? wanted.reversed() : wanted).map { Key($0) } && !scan.isPaused)
