@@ -100,11 +100,16 @@ extension ClusterScenarios {
           }
           #expect(counts[0] >= 12_000 && counts == [counts[0], counts[0] + 1, counts[0]])
           try await lab.untilCaughtUp()
-          var chains: Set<Digest?> = []
-          for node in lab.nodes {
-            chains.insert(try await lab.awaitStatus(node.name).groups.first { $0.keyspace == "wales" }?.chainHead)
+          // The nodes answer one after the other, so their digests compare only if no entry came between.
+          let groups = try await eventually("all nodes have applied the same entry") { () -> [NodeStatus.Group]? in
+            var groups: [NodeStatus.Group] = []
+            for node in lab.nodes {
+              groups += try await lab.awaitStatus(node.name).groups.filter { $0.keyspace == "wales" }
+            }
+            return Set(groups.map(\.applied)).count == 1 ? groups : nil
           }
-          #expect(chains.count == 1)
+          #expect(groups.count == 3 && Set(groups.map(\.chainHead)).count == 1)
+          #expect(lab.nodes.allSatisfy { !lab.log($0.name).contains("left service") })
           try await lab.does("cluster", "verify")
         }
         for node in lab.nodes {
