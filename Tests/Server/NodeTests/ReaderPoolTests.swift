@@ -90,7 +90,7 @@ struct ReaderPoolTests {
     #expect(results == Array(repeating: .failed(.storage(.locked(holder: nil))), count: 3))
   }
 
-  @Test("Whoever asks for one row, or for entries, waits for one slice of a long range, and passes the others")
+  @Test("A short read or a log read waits for at most one slice of a long range")
   func betweenParts() {
     let pool = ReaderPool(threadCount: 1, mailbox: mailbox)
     pool.replace(group, [Broken(.corrupt(what: "a row"))])

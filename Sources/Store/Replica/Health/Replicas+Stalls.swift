@@ -55,7 +55,7 @@ extension Replicas {
     }
     groups[slot].followerStalls = timers
 
-    // A failure to send no longer matters once nobody needs a snapshot from this node.
+    // Clear a failure to send a snapshot when no follower needs one, because no retry will come to clear it.
     guard groups[slot].snapshotFailure?.receivers.isEmpty == false else { return }
     let first: LogIndex = groups[slot].raft.firstIndex
     if !heard.contains(where: { $0.match + 1 < first || groups[slot].sick.contains($0.replica) }) {

@@ -64,8 +64,8 @@ public struct AnswerCompletion: Hashable, Sendable {
     return .transaction(TransactionResult(succeeded: succeeded, responses: responses))
   }
 
-  /// Only rows of earlier revisions can pass the limit here, because replicas fetch all others. A transaction that has
-  /// written can no longer be refused.
+  /// Only rows of earlier revisions can pass the limit here, because replicas fetch all others. A transaction with
+  /// writes is already applied, so it gets an answer without a result instead of a refusal.
   private var tooLarge: CommandResult {
     operations.allSatisfy { if case .range = $0 { true } else { false } } ? .refused(.resultTooLarge) : withoutResult
   }

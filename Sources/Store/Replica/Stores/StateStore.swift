@@ -226,8 +226,8 @@ public protocol NodeStore: AnyObject {
 
   /// Bytes free on the volume and used by the node, and the size of each file. A database's size includes its WAL.
   func diskUsage() throws(StorageError) -> (free: UInt64, used: UInt64, files: [String: UInt64])
-  /// Returns the files in force whose paths no longer lead to them, on any thread. A file that could not be checked keeps
-  /// its last verdict, and `failure` says why.
+  /// Returns the open data files that are deleted, moved or replaced. Any thread may call it. If a file cannot be
+  /// checked, its previous result stands, and `failure` gives the error.
   func checkFiles() -> (missing: [String], failure: StorageError?)
   /// Ends the use of the stores; states are closed by their owner before.
   func close()
