@@ -104,7 +104,8 @@ extension ClientMachine {
     calls[id]!.lastRefusal = CallFailure(
       code: .connectionLost, outcome: call.outcome, message: "the connection was lost: \(reason)",
       node: nodes[node].name)
-    guard calls[id]!.live == 0, call.place == .out else { return }
+    let isUnattended: Bool = calls[id]!.live == 0 || (call.isWrite && !isWithLeader(id, call))
+    guard isUnattended, call.place == .out else { return }
     guard call.naming != .none else {
       let message = "the connection was lost before the answer: \(reason)"
       return end(id, .connectionLost, message, at: now, into: &effects)

@@ -217,7 +217,7 @@ extension ClientMachine {
 
   /// Whether a copy is out of which the present leader will tell. One at a leader of before may never be answered: that node
   /// may have been removed (profile encounters, seed 3042), or stand still for longer than the caller waits.
-  private func isWithLeader(_ id: CallID, _ call: PendingCall) -> Bool {
+  func isWithLeader(_ id: CallID, _ call: PendingCall) -> Bool {
     guard let slot = call.slot else { return true }
     return nodes.contains { node in
       node.sent.contains { number in

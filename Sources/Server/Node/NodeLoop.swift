@@ -378,7 +378,8 @@ final class NodeLoop: ReactorHandler {
     let usage = context.usage.latest()
     var report = DiskReport(
       fsyncAge: context.gauge.age(at: now), isFull: context.gauge.isFull, free: usage.free, files: usage.files)
-    (report.snapshotProgress, report.missingFiles) = (usage.snapshotProgress, usage.missingFiles)
+    report.snapshotProgress = usage.snapshotProgress
+    report.missingFiles = usage.missingFiles
     replicas.handle(.disk(report), at: now, into: &effects)
   }
 

@@ -47,10 +47,14 @@ struct RangeTurns {
       init(_ question: Question) {
         switch question.body {
         case .read(let name, let request):
-          (keyspace, isStale, forwardedFor) = (name, request.consistency != .linearizable, request.forwardedFor)
+          keyspace = name
+          isStale = request.consistency != .linearizable
+          forwardedFor = request.forwardedFor
           // Anybody else could get more lines by making up names.
           if let caller = question.caller, caller.principal.kind != .node { forwardedFor = "" }
-        case .changes(let name, _, let consistency): (keyspace, isStale) = (name, consistency != .linearizable)
+        case .changes(let name, _, let consistency):
+          keyspace = name
+          isStale = consistency != .linearizable
         default: preconditionFailure("only read requests can be queued")
         }
       }

@@ -75,6 +75,8 @@ package struct Overlay<Row> {
 
 extension KeyRange {
   fileprivate func overlaps(_ other: KeyRange) -> Bool {
-    (end.map { other.start < $0 } ?? true) && (other.end.map { start < $0 } ?? true)
+    if let end, end <= other.start { return false }
+    if let otherEnd = other.end, otherEnd <= start { return false }
+    return true
   }
 }

@@ -143,6 +143,7 @@ extension RaftGroup {
   /// Believes `new` to lead the present term.
   mutating func follow(_ new: ReplicaID?, into effects: inout Effects) {
     guard leader != new else { return }
+    if new == nil, mayShareLeadersFault { electionDeadline = max(electionDeadline, clock) + timing.electionMax }
     retryForwardedReads(into: &effects)
     leaderMoved(from: leader, to: new)
     leader = new

@@ -39,10 +39,18 @@ extension RaftGroup {
   /// Whether this replica has the same supplier as a failing leader, and should let other suppliers campaign first. One
   /// supplier's nodes often share a fault, and each would need seconds as leader to detect it.
   var mayShareLeadersFault: Bool {
-    guard let leader, fitness(of: leader) == .failing else { return false }
-    let supplier = configuration.member(leader)?.supplier
-    return configuration.member(replica)?.supplier == supplier
-      && configuration.members.contains { $0.votes && $0.supplier != supplier }
+    guard let leader, leader != replica, fitness(of: leader) == .failing else { return false }
+    return hasSameSupplier(leader) && configuration.members.contains { $0.votes && !hasSameSupplier($0.replica) }
+  }
+
+  private func hasSameSupplier(_ other: ReplicaID) -> Bool {
+    configuration.member(other)?.supplier == configuration.member(replica)?.supplier
+  }
+
+  /// Whether a healthy voter of another supplier responds. A failing leader waits for such a voter, even if only its own
+  /// supplier has the whole log: a successor there may lose its entries too, and would restart the wait to resign.
+  private var hasHealthyVoterElsewhere: Bool {
+    quorum.incoming.contains { !hasSameSupplier($0) && fitness(of: $0) >= .recovering && couldAcknowledge($0) }
   }
 
   public var hasJustResigned: Bool {
@@ -53,7 +61,9 @@ extension RaftGroup {
   mutating func transferWhenUnfit(into effects: inout Effects) {
     let own = fitness(of: replica)
     guard own <= .drained, transferTarget == nil, clock >= stepDownPace.notBefore ?? clock else { return }
+    let avoidsOwnSupplier: Bool = own == .failing && hasHealthyVoterElsewhere
     func isFitter(_ peer: Progress) -> Bool {
+      if avoidsOwnSupplier, hasSameSupplier(peer.replica) { return false }
       guard fitness(of: peer.replica) > own, diskAnswers(of: peer.replica) else { return false }
       // A failing leader hands over to any healthier peer. A leader that is only drained or at its connection limit
       // still serves clients, so it can wait for a stable successor that will not transfer leadership back.

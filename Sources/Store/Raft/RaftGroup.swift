@@ -206,10 +206,8 @@ public struct RaftGroup: Sendable {
       let standsIn = standsInAt.map { clock >= $0 } ?? false
       guard clock >= electionDeadline, mayCampaign || standsIn || mustForgetLeader else { return }
       guard mayCampaign || standsIn else { return follow(nil, into: &effects) }
-      if mayShareLeadersFault {
-        electionDeadline = clock + timing.electionMax
-        return follow(nil, into: &effects)
-      }
+      // Forgetting such a leader delays the campaign.
+      if mayShareLeadersFault { return follow(nil, into: &effects) }
       // No vote of its own could become durable, so it would only stand in the way of those that can lead.
       if diskHangs { redrawElectionDeadline() } else { startPreVote(into: &effects) }
     }

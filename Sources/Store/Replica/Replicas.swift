@@ -392,7 +392,8 @@ public struct Replicas: Sendable {
   }
 
   private mutating func diskReport(_ report: DiskReport, at now: Moment, into effects: inout [ReplicaEffect]) {
-    let (wasFull, hadAllFiles) = (disk.isFull, disk.missingFiles.isEmpty)
+    let wasFull: Bool = disk.isFull
+    let hadAllFiles: Bool = disk.missingFiles.isEmpty
     if report.missingFiles != disk.missingFiles { effects.append(.note(.missingFiles(report.missingFiles))) }
     disk = report
     sawSpace(report)

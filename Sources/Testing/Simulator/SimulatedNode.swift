@@ -215,7 +215,9 @@ final class SimulatedNode {
       worker = nil
       stores = nil
     }
-    (disk.lacksFiles, hasLackedFiles, knowsOfMissingFilesSince) = (false, false, nil)
+    disk.lacksFiles = false
+    hasLackedFiles = false
+    knowsOfMissingFilesSince = nil
   }
 }
 

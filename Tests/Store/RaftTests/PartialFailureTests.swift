@@ -75,6 +75,34 @@ import Testing
       "expect 1 role=follower term=2")
   }
 
+  @Test("A leader whose entries reach only its own supplier does not transfer there")
+  func avoidsOwnSupplier() {
+    play("cluster 1 2 3b 4b 5b", "elect 1", "propose 1 a", "deliver append to=2", "drop append")
+    world.losesEntries = [World.id(1)]
+    rate([1: .failing, 2: .recovering])
+    for _ in 0..<80 {
+      play("run 100")
+      #expect(world.leader != World.id(2))
+    }
+    play("expect 1 role=follower")
+  }
+
+  @Test("A failing leader transfers to its own supplier if no other can take over", arguments: [false, true])
+  func ownSupplierAsLastResort(isOtherDown: Bool) {
+    play("cluster 1 2 3b", "elect 1")
+    if isOtherDown { play("crash 3", "run 1000") }
+    rate([1: .failing, 2: .recovering, 3: isOtherDown ? .fit : .drained])
+    play("run 200", "expect 2 role=leader term=2")
+  }
+
+  @Test("A failing leader's supplier campaigns last, also once another replica has begun a new term")
+  func campaignsLastInNewTerm() {
+    play("cluster 1 2 3b 4b 5b", "elect 1", "crash 1", "crash 3", "crash 4", "crash 5")
+    rate([1: .failing])
+    play("advance 300", "forge vote from=3 to=2 term=2 last=0/0", "run 550", "expect 2 role=follower term=2")
+    play("run 400", "expect 2 role=preCandidate")
+  }
+
   @Test("A leader that replicates ever later resigns, although its commit index advances")
   func growingBacklog() {
     play("cluster 1 2 3", "elect 1", "trusting", "isolate 1")

@@ -89,7 +89,9 @@ struct Command {
     let roles: [Character: MemberRole] = ["l": .learner, "w": .witness, "d": .departing]
     let members = (halves.first ?? []).map { word in
       let role = word.lazy.compactMap { roles[$0] }.first ?? .voter
-      return World.member(World.id(UInt64(word.filter(\.isNumber))!), role, isHome: word.contains("h"))
+      return World.member(
+        World.id(UInt64(word.filter(\.isNumber))!), role, isHome: word.contains("h"),
+        supplier: word.contains("b") ? "b" : "a")
     }
     let outgoing = halves.count > 1 ? halves[1].map { World.id(UInt64($0)!) } : []
     return Configuration(members: members, outgoing: outgoing)

@@ -3,8 +3,9 @@ import QuartetRaft
 
 /// Carries out the commands of scenario files on a ``World``. Words after the verb are either plain or `name=value`.
 ///
-/// - `cluster 1 2 3h 4l 5w`: replicas with a common genesis (l learner, w witness, d departing, h at home). `boots=1`: they
-///   restarted. `prefer 10000`: leadership belongs home, to a replica that has been well for so long (ms).
+/// - `cluster 1 2 3h 4l 5w`: replicas with a common genesis (l learner, w witness, d departing, h at home, b of a second
+///   supplier). `boots=1`: they restarted.
+///   `prefer 10000`: leadership belongs home, to a replica that has been well for so long (ms).
 /// - `leaving 2 3`: a change of members will remove these voters.
 /// - `node 4`: an empty replica. `crash 1`, `start 1` (`tail=1`: of its log it has one entry in memory; `asks`: its questions are
 ///   delivered like all messages, and not answered at once), `lose 1 7` (while

@@ -77,10 +77,10 @@ final class World {
 
   static func id(_ number: UInt64) -> ReplicaID { ReplicaID(number) }
 
-  static func member(_ replica: ReplicaID, _ role: MemberRole, isHome: Bool = false) -> Member {
+  static func member(_ replica: ReplicaID, _ role: MemberRole, isHome: Bool = false, supplier: String = "a") -> Member {
     Member(
       replica: replica, node: NodeID("n\(replica.rawValue)")!, store: Identifier(high: 1, low: replica.rawValue),
-      role: role, nation: isHome ? home : .wales, supplier: "a")
+      role: role, nation: isHome ? home : .wales, supplier: supplier)
   }
 
   static let home = Nation.scotland

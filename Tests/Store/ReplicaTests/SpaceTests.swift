@@ -233,6 +233,17 @@ struct SpaceTests {
     #expect(bench.replicas.snapshotShortage(0, for: ReplicaID(3)) == nil)
   }
 
+  @Test("A snapshot that cannot be written is reported with its receiver, until nobody needs it")
+  func failedSnapshot() throws {
+    let bench = try leader()
+    bench.call { $0.snapshotNeeded(0, ReplicaID(2), at: $1, into: &$2) }
+    bench.feed(.stateDone(.exportFailed(bench.replicas.groups[0].group, .full(what: "no room"))))
+    #expect(bench.replicas.snapshotFailures.map(\.error) == [.full(what: "no room")])
+    #expect(bench.replicas.stalledNodes == ["scotland-1"])
+    bench.wait(.seconds(1))
+    #expect(bench.replicas.snapshotFailures.isEmpty && bench.replicas.stalledNodes.isEmpty)
+  }
+
   @Test("Any node warns before its disk is too small for a snapshot")
   func snapshotWarning() throws {
     let bench = try Bench()

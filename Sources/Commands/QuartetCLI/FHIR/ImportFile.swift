@@ -52,7 +52,8 @@ final class ImportFile: ImportInput {
   }
 
   private static func copy(of source: Int32, _ name: String) throws(FileProblem) -> Int32 {
-    let (folder, copy) = (LocalFiles.scratchDirectory, try LocalFiles.openScratchFile())
+    let folder: String = LocalFiles.scratchDirectory
+    let copy: Int32 = try LocalFiles.openScratchFile()
     var chunk = [UInt8](repeating: 0, count: 256 << 10)
     while true {
       let count = chunk.withUnsafeMutableBytes { read(source, $0.baseAddress, $0.count) }

@@ -16,7 +16,8 @@ struct Retention: Sendable {
   func run() async {
     let pause = min(history / 4, .seconds(3_600))
     while (try? await Task.sleep(nanoseconds: UInt64(pause.nanoseconds))) != nil {
-      var (problem, compactions) = ("", [ReactorMessage]())
+      var problem: String = ""
+      var compactions: [ReactorMessage] = []
       do { try await apply(&problem, &compactions) } catch { problem = error.message }
       // The problem goes first, so that it cannot replace a compaction's refusal.
       mailbox.put(contentsOf: [.retention(problem: problem)] + compactions)

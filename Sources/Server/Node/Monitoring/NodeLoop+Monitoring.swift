@@ -62,9 +62,9 @@ extension NodeLoop {
     gauges.peers = peers.map { ($0.name, $0.supplier, $0.problem == nil) }
     gauges.watches = replicas.openWatches
     let usage: UsageGauge.Usage = context.usage.latest()
-    (gauges.openFiles, gauges.freeInodes, gauges.missingFiles) = (
-      usage.openFiles, usage.freeInodes, usage.missingFiles.count
-    )
+    gauges.openFiles = usage.openFiles
+    gauges.freeInodes = usage.freeInodes
+    gauges.missingFiles = usage.missingFiles.count
     context.metrics.set(gauges)
 
     guard record.genesis != nil, stopBy == nil else { return }

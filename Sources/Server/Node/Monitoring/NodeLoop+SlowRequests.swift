@@ -11,7 +11,10 @@ struct SlowRequestReporter: Sendable {
   private let hasNames: Bool
 
   init(_ context: NodeContext) {
-    (log, warnings, metrics, hasNames) = (context.log, context.warnings, context.metrics, context.tls != nil)
+    log = context.log
+    warnings = context.warnings
+    metrics = context.metrics
+    hasNames = context.tls != nil
   }
 
   func warn(of caller: String, _ kind: SlowRequest.Kind, in keyspace: String) {
@@ -39,7 +42,8 @@ struct SlowRequestReporter: Sendable {
 
 extension NodeLoop {
   func report(_ request: SlowRequest) {
-    let (reporter, keyspace) = (SlowRequestReporter(context), replicas.keyspace(of: request.group))
+    let reporter = SlowRequestReporter(context)
+    let keyspace = replicas.keyspace(of: request.group)
     let caller: String? =
       switch request.requester {
       case .name(let name): name

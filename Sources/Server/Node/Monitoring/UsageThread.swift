@@ -21,7 +21,9 @@ struct UsageThread {
       if let failure = check.failure { context.warnings.report("cannot check that its data files exist: \(failure)") }
       do throws(StorageError) {
         let disk: (free: UInt64, used: UInt64, files: [String: UInt64]) = try stores.diskUsage()
-        (usage.free, usage.used, usage.files) = (disk.free, disk.used, disk.files)
+        usage.free = disk.free
+        usage.used = disk.used
+        usage.files = disk.files
         usage.fullIn = forecast.timeLeft(free: disk.free, at: Clock.now())
       } catch {
         if check.missing.isEmpty { context.warnings.report("cannot measure its disk's free space: \(error)") }

@@ -44,7 +44,10 @@ extension Replicas {
   mutating func measureFollowerStalls(_ slot: Int, after elapsed: Interval, at now: Moment) {
     let commit: LogIndex = groups[slot].raft.commit
     let silenceMax: Interval = configuration.timing.electionMax
-    let heard: [Progress] = groups[slot].raft.progress.filter { $0.lastContact.map { now - $0 < silenceMax } ?? false }
+    let heard: [Progress] = groups[slot].raft.progress.filter { follower in
+      guard let contact = follower.lastContact else { return false }
+      return now - contact < silenceMax
+    }
     var timers: [ReplicaID: StallTimer] = [:]
     // A suspended follower gives its own reason.
     for follower in heard where follower.match < commit && !follower.isSuspended {

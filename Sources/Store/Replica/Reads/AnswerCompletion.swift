@@ -51,7 +51,8 @@ public struct AnswerCompletion: Hashable, Sendable {
         endStep()
         continue
       }
-      let (visited, bytes) = (read.keysVisited, read.page.bytes)
+      let visited = read.keysVisited
+      let bytes = read.page.bytes
       try reader.advance(&read)
       keysVisited += read.keysVisited - visited
       budget -= read.keysVisited - visited + (read.page.bytes - bytes) / 256 + Self.keysPerRead
@@ -85,8 +86,12 @@ public struct AnswerCompletion: Hashable, Sendable {
     parts = changes.segments(of: query.range, reverse: !query.reverse).map { segment in
       var part: RangeQuery = query
       switch segment {
-      case .untouched(let range): (part.range, part.revision) = (range, before)
-      case .put(let key, _): (part.range, part.revision) = (KeyRange(only: key), revision)
+      case .untouched(let range):
+        part.range = range
+        part.revision = before
+      case .put(let key, _):
+        part.range = KeyRange(only: key)
+        part.revision = revision
       }
       return part
     }

@@ -49,6 +49,9 @@ public struct RangeRead: Hashable, Sendable {
   /// Completes the read with an answer that was read in one piece.
   mutating func complete(with result: RangeResult, at revision: Revision) {
     self.revision = revision
-    (items, count, keysVisited, rest) = (result.items, result.count, result.count, nil)
+    items = result.items
+    count = result.count
+    keysVisited = result.count
+    rest = nil
   }
 }

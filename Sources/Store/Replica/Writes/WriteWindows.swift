@@ -32,6 +32,8 @@ struct WriteWindows: Sendable {
     var restsUntil: Moment?
     var lastUse: Moment
 
+    var waitingBytes: Int { waiting.reduce(0) { $0 + $1.command.count } }
+
     var hasRoom: Bool {
       restsUntil == nil && inLog.count < size && inLog.reduce(0) { $0 + $1.bytes } < WriteWindows.bytesMax
     }
@@ -45,7 +47,8 @@ struct WriteWindows: Sendable {
   static let memory: Interval = .seconds(5)
   /// A write that has waited this long is refused, because its caller has probably given up.
   static let patience: Interval = .seconds(10)
-  private static let waitingBytesMax: Int = Limits.uncommittedBytesMax
+  static let waitingBytesMax: Int = Limits.uncommittedBytesMax
+  static let allWaitingBytesMax: Int = 4 * waitingBytesMax
 
   /// An array, so that writes are released in the same order in every run.
   private var windows: [Window] = []
@@ -67,14 +70,15 @@ struct WriteWindows: Sendable {
   func limits(_ owner: Owner) -> Bool { owner.isWide || place(of: owner) != nil }
 
   func hasRoom(for owner: Owner) -> Bool {
-    place(of: owner).map { windows[$0].waiting.isEmpty && windows[$0].hasRoom } ?? true
+    guard let place = place(of: owner) else { return true }
+    return windows[place].waiting.isEmpty && windows[place].hasRoom
   }
 
-  /// Returns false if too many of the owner's writes wait already.
+  /// Returns false if too many writes wait already, of this owner or of all together.
   mutating func hold(_ write: Write, of owner: Owner) -> Bool {
     let place: Int = place(making: owner, at: write.arrived)
-    guard windows[place].waiting.count < Limits.sessionWindowMax,
-      windows[place].waiting.reduce(0, { $0 + $1.command.count }) < Self.waitingBytesMax
+    guard windows[place].waiting.count < Limits.sessionWindowMax, windows[place].waitingBytes < Self.waitingBytesMax,
+      windows.reduce(0, { $0 + $1.waitingBytes }) < Self.allWaitingBytesMax
     else { return false }
     windows[place].waiting.append(write)
     return true
