@@ -9,6 +9,8 @@ public struct ServerUse: Hashable, Sendable {
   public var cpuMicroseconds: Int64 = 0
   /// Bytes that the kernel was made to write to the disk within the window.
   public var written: Int64 = 0
+  /// The cores that the busiest node or FHIR server used.
+  public var busiestProcessCores = 0.0
   /// Resident at the end.
   public var memory: Int64 = 0
   public var largestNodeMemory: Int64 = 0

@@ -254,6 +254,8 @@ struct Meter {
     report.server.largestNodeMemory = servers.map { alive[$0]?.memory ?? 0 }.max() ?? 0
     report.clientCPUMicroseconds = own + sum(drivers, \.cpuMicroseconds)
     let length = Double((Clock.now() - begun).nanoseconds) / 1e3
+    let busiestProcess = (servers + fhirServers).map { sum([$0], \.cpuMicroseconds) }.max() ?? 0
+    report.server.busiestProcessCores = Double(busiestProcess) / length
     let fhirCPU = sum(fhirServers, \.cpuMicroseconds)
     report.server.fhir = fhirServers.map(ProcessTree.peakMemory).filter { $0 > 0 }.max().map { FHIRServerUse(cpuMicroseconds: fhirCPU, peakMemory: $0) }
     let others = Double(all - report.server.cpuMicroseconds - fhirCPU - report.clientCPUMicroseconds)

@@ -82,7 +82,21 @@ public struct CapacityReport: Sendable {
     } else {
       notes.append("no step failed, so the limit was not found")
     }
-    return notes + leftovers.lines
+    return notes + processorNotes + leftovers.lines
+  }
+
+  /// The step whose use of processors is reported: the first that failed, or else the last. It is nil unless the
+  /// cluster's processes run on this machine.
+  private var measuredStep: RunReport? { (firstBad ?? steps.last).flatMap { $0.server.isMeasured ? $0 : nil } }
+
+  private var processorNotes: [String] {
+    guard let step = measuredStep else { return [] }
+    let cores: String = counted(step.machine.cores, "core")
+    return [
+      "at \(step.loadSummary), the busiest node or FHIR server used \(fixed(step.server.busiestProcessCores, 2)) of a core",
+      "the cluster's processes and the load generator had to share this machine's \(cores), which were "
+        + "\(fixed(step.machine.totalLoad * 100, 0)) % busy. In production, each node has a machine of its own",
+    ]
   }
 
   /// The warnings of the first failed step, or else of the last step. The other steps would only repeat them with
@@ -113,6 +127,8 @@ public struct CapacityReport: Sendable {
       JSONMember("peak_multiple", lastGood?.peakMultiple.map { .decimal($0) } ?? .null),
       JSONMember("first_bad_rate", firstBad?.options.offeredRate.map { .decimal($0) } ?? .null),
       JSONMember("generator_limit", firstBad?.generatorLimit.map { .string($0.rawValue) } ?? .null),
+      JSONMember("busiest_process_cores", measuredStep.map { .decimal($0.server.busiestProcessCores) } ?? .null),
+      JSONMember("shared_machine", .bool(measuredStep != nil)),
       JSONMember("conditions", .strings(conditions)), JSONMember("notes", .strings(notes)),
       JSONMember("warnings", .strings(warnings)),
     ]

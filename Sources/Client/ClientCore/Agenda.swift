@@ -83,7 +83,7 @@ struct Agenda<Item: Sendable>: Sendable {
   }
 
   private mutating func findEarliestFar() {
-    earliestFar = slots.first.flatMap { far[$0]?.map(\.at).min() } ?? .never
+    earliestFar = slots.first.flatMap { far[$0]?.lazy.map { $0.at }.min() } ?? .never
   }
 
   private mutating func push(_ entry: Entry) {
@@ -103,7 +103,7 @@ struct Agenda<Item: Sendable>: Sendable {
     var parent = 0
     while true {
       var least = parent
-      for child in [2 * parent + 1, 2 * parent + 2] where child < near.count && near[child].precedes(near[least]) {
+      for child in 2 * parent + 1...2 * parent + 2 where child < near.count && near[child].precedes(near[least]) {
         least = child
       }
       guard least != parent else { return }

@@ -82,10 +82,12 @@ public struct Write: Sendable {
   var weight: Int {
     guard case .transaction(let transaction) = body else { return 256 }
     var sum = 256 + 64 * transaction.compares.count
-    for operation in transaction.success + transaction.failure {
-      sum += 64
-      if case .put(let key, let value, _) = operation { sum += key.bytes.count + value.bytes.count }
+    func add(_ operations: [Operation]) {
+      sum += 64 * operations.count
+      for case .put(let key, let value, _) in operations { sum += key.bytes.count + value.bytes.count }
     }
+    add(transaction.success)
+    add(transaction.failure)
     return sum
   }
 

@@ -98,8 +98,7 @@ extension ClientMachine {
     _ id: CallID, _ node: Int, _ reason: String, at now: Moment, into effects: inout [ClientEffect]
   ) {
     guard let call = calls[id] else { return }
-    calls[id]!.live -= 1
-    calls[id]!.holders &= ~(1 << node)
+    calls[id]!.noteEnded(at: node)
     calls[id]!.noteTried(node)
     calls[id]!.lastRefusal = CallFailure(
       code: .connectionLost, outcome: call.outcome, message: "the connection was lost: \(reason)",

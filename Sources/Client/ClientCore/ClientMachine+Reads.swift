@@ -81,12 +81,14 @@ extension ClientMachine {
   mutating func answered(
     _ id: CallID, _ request: Outstanding, _ reply: ClientReply, at now: Moment, into effects: inout [ClientEffect]
   ) {
-    if request.epoch > 0 || calls[id]?.isWrite == true { noteWriteAnswered(id, request, reply, at: now) }
-    guard calls[id] != nil else { return }
-    calls[id]!.live -= 1
-    calls[id]!.holders &= ~(1 << request.node)
-    let reply = fencing(reply, to: id, request, at: now)
-    switch calls[id]!.body {
+    calls[id]?.noteEnded(at: request.node)
+    let call = calls[id]
+    if request.epoch > 0 || call?.isWrite == true, let slot = call?.slot ?? slots[reply.header.keyspace] {
+      noteWriteAnswered(in: slot, request, reply, at: now)
+    }
+    guard let call else { return }
+    let reply = fencing(reply, to: call, request, at: now)
+    switch call.body {
     case .write: writeAnswered(id, request, reply, at: now, into: &effects)
     case .read(_, let read, let node):
       guard case .failed(let failure) = reply.body else {
@@ -100,8 +102,8 @@ extension ClientMachine {
   }
 
   /// Turns a success of an earlier era into a refusal, so that the call goes to another node.
-  private mutating func fencing(_ reply: ClientReply, to id: CallID, _ request: Outstanding, at now: Moment) -> ClientReply {
-    guard let slot = calls[id]!.slot, reply.header.cluster == cluster else { return reply }
+  private mutating func fencing(_ reply: ClientReply, to call: PendingCall, _ request: Outstanding, at now: Moment) -> ClientReply {
+    guard let slot = call.slot, reply.header.cluster == cluster else { return reply }
     routes[slot].learnEra(of: reply.header.term, at: now)
     guard routes[slot].isFenced(reply.header.term) else { return reply }
     switch reply.body {
@@ -114,16 +116,15 @@ extension ClientMachine {
     var refusal = reply
     refusal.body = .failed(
       Failure(
-        code: .notServing, outcome: calls[id]!.isWrite ? .unknown : .notApplied,
+        code: .notServing, outcome: call.isWrite ? .unknown : .notApplied,
         message: "\(reply.header.node) lacks the last membership change: see 'Split brain' in RECOVERY.md"))
     return refusal
   }
 
   /// The leader is alive: it answers writes.
   private mutating func noteWriteAnswered(
-    _ id: CallID, _ request: Outstanding, _ reply: ClientReply, at now: Moment
+    in slot: Int, _ request: Outstanding, _ reply: ClientReply, at now: Moment
   ) {
-    guard let slot = calls[id]?.slot ?? slots[reply.header.keyspace] else { return }
     guard routes[slot].epoch == request.epoch, routes[slot].waitingWrites > 0 else { return }
     if case .applied = reply.body { routes[slot].writeTook = now - request.sentAt }
     routes[slot].waitingWrites -= 1

@@ -16,19 +16,20 @@ extension ClientMachine {
   }
 
   mutating func enqueue(_ id: CallID, at now: Moment, into effects: inout [ClientEffect]) {
-    let slot = calls[id]!.slot!
+    let place = calls.index(forKey: id)!
+    let slot = calls.values[place].slot!
     guard routes[slot].queue.waiting < configuration.queueMax, routes[slot].queuedBytes < Self.queuedBytesMax else {
       return finish(id, overloaded("writes are waiting in keyspace '\(routes[slot].keyspace)'"), at: now, into: &effects)
     }
-    calls[id]!.place = .queued
-    routes[slot].queuedBytes += calls[id]!.weight
+    calls.values[place].place = .queued
+    routes[slot].queuedBytes += calls.values[place].weight
     routes[slot].queue.append(id) { calls[$0]?.place == .queued }
     pump(slot, at: now, into: &effects)
   }
 
   /// Gives waiting writes their place in the session and sends them, as far as there is room.
   mutating func pump(_ slot: Int, at now: Moment, into effects: inout [ClientEffect]) {
-    guard !routes[slot].isPumping else { return }
+    guard !routes[slot].isPumping, !routes[slot].queue.isEmpty else { return }
     routes[slot].isPumping = true
     defer { routes[slot].isPumping = false }
     while !routes[slot].queue.isEmpty {
@@ -44,21 +45,22 @@ extension ClientMachine {
           return false
         })
       else { return }
-      routes[slot].queuedBytes -= calls[id]!.weight
-      calls[id]!.place = .out
+      let place = calls.index(forKey: id)!
+      routes[slot].queuedBytes -= calls.values[place].weight
+      calls.values[place].place = .out
       // Its answer would come too late. To send it all the same is how a cluster that has too much to do comes to do it all in
       // vain: the oldest are always about to give up.
-      if session.isCrowded, calls[id]!.deadline - now < routes[slot].writeTook * 5 / 4 {
+      if session.isCrowded, calls.values[place].deadline - now < routes[slot].writeTook * 5 / 4 {
         finish(id, overloaded("writes are queued, and each takes \(routes[slot].writeTook)"), at: now, into: &effects)
         continue
       }
-      guard case .write(_, let write) = calls[id]!.body else { preconditionFailure("\(id) is not a write") }
+      guard case .write(_, let write) = calls.values[place].body else { preconditionFailure("\(id) is not a write") }
       // Not kept longer: a session that is held while it changes is copied, with its whole window.
       let (name, lowest) = (session.id, session.lowest)
       let sequence = routes[slot].session!.take()
       let command = write.command(session: name, sequence: sequence, lowestUnacknowledged: lowest)
-      calls[id]!.session = name
-      calls[id]!.sequence = sequence
+      calls.values[place].session = name
+      calls.values[place].sequence = sequence
       setBytes(of: id, command.bytes)
       sendToLeader(id, at: now, into: &effects)
     }

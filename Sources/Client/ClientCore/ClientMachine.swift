@@ -248,9 +248,6 @@ public struct ClientMachine: Sendable {
       askForMap(node, at: now, into: &effects)
       return end(id, .unsupported, "node \(nodes[node].name) runs a version that is too old for this request: upgrade it", at: now, into: &effects)
     }
-    calls[id]!.live += 1
-    calls[id]!.holders |= 1 << node
-    calls[id]!.open += 1
     var epoch: UInt64 = 0
     if call.isWrite, let slot = call.slot {
       epoch = routes[slot].epoch
@@ -258,8 +255,7 @@ public struct ClientMachine: Sendable {
       routes[slot].waitingWrites += 1
     }
     request(body, .call(id), of: node, epoch: epoch, at: now, into: &effects)
-    calls[id]!.newest = lastNumber
-    calls[id]!.lastSent = now
+    calls[id]!.noteSent(to: node, as: lastNumber, at: now)
   }
 
   mutating func request(

@@ -55,22 +55,49 @@ struct PendingCall: Sendable {
   /// The number of the request that was sent last.
   var newest: UInt64 = 0
   var lastSent = Moment.zero
-  /// The last refusal, for the message at the deadline.
-  var lastRefusal: CallFailure?
-
   /// Bytes that it holds while it is not encoded, about.
-  var weight: Int {
-    if case .write(_, let write) = body { return write.weight }
-    return 0
+  let weight: Int
+  let isWrite: Bool
+  /// The machine copies a call at each of its steps, so the refusal, which is large and rare, is kept in a box.
+  private var boxedRefusal: [CallFailure] = []
+
+  init(body: Call.Body, deadline: Moment, timeout: Interval, slot: Int?, naming: Naming) {
+    self.body = body
+    self.deadline = deadline
+    self.timeout = timeout
+    self.slot = slot
+    self.naming = naming
+    if case .write(_, let write) = body {
+      weight = write.weight
+      isWrite = true
+    } else {
+      weight = 0
+      isWrite = false
+    }
   }
 
-  var isWrite: Bool {
-    if case .write = body { return true }
-    return false
+  /// The last refusal, for the message at the deadline.
+  var lastRefusal: CallFailure? {
+    get { boxedRefusal.first }
+    set { boxedRefusal = newValue.map { [$0] } ?? [] }
   }
 
   /// How long a node may hold it.
   var wait: Interval { if case .ask(let question, _) = body { question.wait } else { .zero } }
+
+  mutating func noteSent(to node: Int, as number: UInt64, at now: Moment) {
+    live += 1
+    open += 1
+    holders |= 1 << node
+    newest = number
+    lastSent = now
+  }
+
+  /// Records that the request at `node` was answered or lost.
+  mutating func noteEnded(at node: Int) {
+    live -= 1
+    holders &= ~(1 << node)
+  }
 
   mutating func noteTried(_ node: Int) { if node < 64 { tried |= 1 << UInt64(node) } }
   func hasTried(_ node: Int) -> Bool { node < 64 && tried & (1 << UInt64(node)) != 0 }

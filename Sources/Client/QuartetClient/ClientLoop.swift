@@ -29,7 +29,6 @@ final class ClientLoop: ReactorHandler {
   private var events: [ClientEvent] = []
   private var refusals: [(link: LinkID, reason: String)] = []
   private var effects: [ClientEffect] = []
-  private var finished: [(Waiter, Result<ClientReply, CallFailure>)] = []
   private var scratch = ByteWriter()
   private var hasStarted = false
 
@@ -107,9 +106,9 @@ final class ClientLoop: ReactorHandler {
       machine.noteProgress(link, madeAt: moment, isAnswered: isAnswered, at: now, into: &effects)
     }
     for event in events { machine.handle(event, at: now, into: &effects) }
-    events.removeAll(keepingCapacity: true)
+    events.clear()
     for (link, reason) in refusals { machine.refused(link, reason: reason, at: now, into: &effects) }
-    refusals.removeAll()
+    refusals.clear()
     // After the sockets: an answer that has come is not overtaken by a deadline or a cancellation.
     if machine.deadline <= now { machine.handle(.tick, at: now, into: &effects) }
     mailbox.takeAll(into: &messages)
@@ -124,7 +123,7 @@ final class ClientLoop: ReactorHandler {
         reactor.stop()
       }
     }
-    messages.removeAll(keepingCapacity: true)
+    messages.clear()
     carryOut()
     renewals?.check(reactor, at: now)
     return min(machine.deadline, renewals?.nextCheck ?? .never)
@@ -145,14 +144,12 @@ final class ClientLoop: ReactorHandler {
         guard let connection = connections[link] else { continue }
         scratch.removeAll()
         QuartetWire.Frame.append(request, to: &scratch)
-        reactor.send(connection, scratch.bytes)
+        reactor.send(connection, contentsOf: scratch)
       case .finish(let id, let result):
-        if let waiter = waiters.removeValue(forKey: id) { finished.append((waiter, result)) }
+        waiters.removeValue(forKey: id)?.resume(returning: result)
       }
     }
-    effects.removeAll(keepingCapacity: true)
-    for (waiter, result) in finished { waiter.resume(returning: result) }
-    finished.removeAll(keepingCapacity: true)
+    effects.clear()
   }
 
   private func connect(to leader: String, through relay: ConnectionID) -> ConnectionID {

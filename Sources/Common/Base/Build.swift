@@ -7,5 +7,5 @@ package enum Build {
   #endif
 
   package static let unoptimisedNotice: String =
-    "not fully optimised: use cluster/package for production, and 'swift build -c release' for benchmarks"
+    "not fully optimised: use cluster/package for production and benchmarks"
 }

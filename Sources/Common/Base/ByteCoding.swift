@@ -52,11 +52,19 @@ public struct ByteWriter: Sendable {
     }
   }
 
+  /// The same as ``bytes``, but it keeps the spare room, which suits a writer that is reused.
+  package var written: ArraySlice<UInt8> { room[..<count] }
+
   /// Longer values are appended as they are, not into room that was filled with zeros first.
   private static let shortBytesMax = 1_024
 
+  @inline(__always)
   private mutating func makeRoom(_ needed: Int) {
-    guard room.count - count < needed else { return }
+    if room.count - count < needed { grow(by: needed) }
+  }
+
+  @inline(never)
+  private mutating func grow(by needed: Int) {
     // Each long value drops the spare room. If that grew with the array, many long values would take quadratic time.
     let spare = min(room.count, Self.shortBytesMax)
     room.append(contentsOf: repeatElement(0, count: max(needed, spare, 64)))
@@ -151,6 +159,9 @@ public struct ByteReader: Sendable {
   /// Where the next byte stands in the whole array.
   public var offset: Int { position }
 
+  /// The bytes that were read since ``offset`` was `start`, without a copy.
+  package func bytesRead(since start: Int) -> ArraySlice<UInt8> { bytes[start..<position] }
+
   public mutating func u8(_ field: StaticText) throws(DecodeError) -> UInt8 {
     guard remaining >= 1 else { throw .truncated(field: field) }
     defer { position += 1 }
@@ -171,6 +182,7 @@ public struct ByteReader: Sendable {
   public mutating func u64(_ field: StaticText) throws(DecodeError) -> UInt64 { UInt64(littleEndian: try fixed(field)) }
   public mutating func i64(_ field: StaticText) throws(DecodeError) -> Int64 { Int64(littleEndian: try fixed(field)) }
 
+  @inline(__always)
   private mutating func fixed<Number: FixedWidthInteger>(_ field: StaticText) throws(DecodeError) -> Number {
     let size = MemoryLayout<Number>.size
     guard remaining >= size else { throw .truncated(field: field) }
@@ -206,6 +218,19 @@ public struct ByteReader: Sendable {
     guard let text else { throw .invalid(field: field) }
     position += count
     return text
+  }
+
+  /// Reads a text like ``text(_:limit:)``. If it has the bytes of `likely`, that is returned, and nothing is allocated.
+  package mutating func text(_ field: StaticText, limit: Int, likely: String) throws(DecodeError) -> String {
+    let start = position
+    let count = Int(try u32(field))
+    var likely = likely
+    if count <= min(limit, remaining), likely.withUTF8({ $0.elementsEqual(bytes[position..<position + count]) }) {
+      position += count
+      return likely
+    }
+    position = start
+    return try text(field, limit: limit)
   }
 
   /// A list's length, of at most `limit`, each element taking at least `minimum` bytes: so that a forged length cannot

@@ -11,13 +11,33 @@ package struct SIVCipher: Sendable {
   nonisolated(unsafe) private static let algorithm: OpaquePointer? =
     isPrepared ? EVP_CIPHER_fetch(nil, "AES-256-SIV", nil) : nil
 
-  private let key: [UInt8]
+  /// A context with the key set, for one direction. OpenSSL uses an SIV context for one message only, but copying one
+  /// takes half as long as setting the key again. It is never changed, so threads may copy it at the same time.
+  private final class KeyedContext: @unchecked Sendable {
+    private let context: OpaquePointer? = EVP_CIPHER_CTX_new()
+
+    init?(key: [UInt8], encrypts: Bool) {
+      guard let algorithm = SIVCipher.algorithm,
+        EVP_CipherInit_ex2(context, algorithm, key, nil, encrypts ? 1 : 0, nil) == 1
+      else { return nil }
+    }
+
+    deinit { EVP_CIPHER_CTX_free(context) }
+
+    func copy(to other: OpaquePointer?) -> Bool { EVP_CIPHER_CTX_copy(other, context) == 1 }
+  }
+
+  private let encrypting: KeyedContext
+  private let decrypting: KeyedContext
 
   /// Returns nil if this machine's OpenSSL does not offer the cipher, as in FIPS mode.
   package init?(key: [UInt8]) {
     precondition(key.count == Self.keyBytes, "the key must have \(Self.keyBytes) bytes, not \(key.count)")
-    guard Self.algorithm != nil else { return nil }
-    self.key = key
+    guard let encrypting = KeyedContext(key: key, encrypts: true),
+      let decrypting = KeyedContext(key: key, encrypts: false)
+    else { return nil }
+    self.encrypting = encrypting
+    self.decrypting = decrypting
   }
 
   /// Returns the authentication tag followed by the ciphertext.
@@ -31,7 +51,7 @@ package struct SIVCipher: Sendable {
     var count: Int32 = 0
     let isDone = sealed.withUnsafeMutableBufferPointer { buffer in
       guard let tag = buffer.baseAddress else { return false }
-      return EVP_EncryptInit_ex2(context, Self.algorithm, key, nil, nil) == 1
+      return encrypting.copy(to: context)
         && EVP_EncryptUpdate(context, nil, &count, associated, Int32(associated.count)) == 1
         && EVP_EncryptUpdate(context, tag + Self.tagBytes, &count, text, Int32(text.count)) == 1
         && EVP_EncryptFinal_ex(context, tag + buffer.count, &count) == 1
@@ -54,7 +74,7 @@ package struct SIVCipher: Sendable {
     let isGenuine = sealed.withUnsafeBufferPointer { input in
       text.withUnsafeMutableBufferPointer { output in
         guard let source = input.baseAddress, let target = output.baseAddress else { return false }
-        return EVP_DecryptInit_ex2(context, Self.algorithm, key, nil, nil) == 1
+        return decrypting.copy(to: context)
           && EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, Int32(Self.tagBytes), &tag) == 1
           && EVP_DecryptUpdate(context, nil, &count, associated, Int32(associated.count)) == 1
           && EVP_DecryptUpdate(context, target, &count, source + Self.tagBytes, Int32(output.count)) == 1

@@ -1,4 +1,4 @@
-import QuartetBase
+package import QuartetBase
 import Glibc
 
 extension Reactor {
@@ -90,6 +90,11 @@ extension Reactor {
   /// Queues `bytes`; they are written at the end of the turn. Nothing happens if the connection is gone.
   public func send(_ id: ConnectionID, _ bytes: [UInt8]) {
     withOutput(of: id) { $0.append(contentsOf: bytes) }
+  }
+
+  /// The same for what a reused writer holds.
+  package func send(_ id: ConnectionID, contentsOf writer: ByteWriter) {
+    withOutput(of: id) { $0.append(contentsOf: writer.written) }
   }
 
   /// Lets `write` append to the connection's output without a copy. What stands there must stay; within `write` the

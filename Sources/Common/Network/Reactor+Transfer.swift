@@ -92,12 +92,9 @@ extension Reactor {
 
   /// Writes what waits: one system call per connection.
   func flush() {
-    guard !writable.isEmpty else { return }
-    let batch = writable
-    writable.removeAll(keepingCapacity: true)
-    for connection in batch {
+    drain(\.writable) { connection in
       connection.isInWritable = false
-      guard connection.state == .open || connection.state == .flushing || connection.state == .handshaking else { continue }
+      guard connection.state == .open || connection.state == .flushing || connection.state == .handshaking else { return }
       if !connection.isBlockedOnWrite && (connection.sendable > 0 || connection.state == .flushing) { write(connection) }
       updateInterest(connection)
     }

@@ -59,6 +59,10 @@ public final class Reactor {
   var nextHandshakeCheck = Moment.zero
 
   var writable: [Connection] = []
+  /// An empty array with memory, which takes the place of `readableNews` or `writable` while that is worked through.
+  var spareConnections: [Connection] = []
+  /// Encrypted bytes on their way from a socket to OpenSSL. It is made when TLS is first used.
+  var receiveBuffer: [UInt8] = []
   var spliceBudget = 0
   /// Connections that flush or linger, and when to look at them next.
   var closing: [Connection] = []
@@ -176,7 +180,7 @@ public final class Reactor {
       handler.accepted(connection.id, on: listener, from: peer)
     }
     for connection in take(&connectedNews) where connection.state == .open { handler.connected(connection.id) }
-    for connection in take(&readableNews) {
+    drain(\.readableNews) { connection in
       connection.isInReadable = false
       show(connection, to: handler)
     }
@@ -189,6 +193,16 @@ public final class Reactor {
       for (id, problem) in take(&undialledNews) { handler.cannotDial(id, problem: problem) }
       for (id, reason) in take(&closedNews) { handler.closed(id, reason: reason) }
     }
+  }
+
+  /// Empties `list`, and calls `body` for each connection that was in it. `body` may add to the list again.
+  @inline(__always)
+  func drain(_ list: ReferenceWritableKeyPath<Reactor, [Connection]>, _ body: (Connection) -> Void) {
+    guard !self[keyPath: list].isEmpty else { return }
+    var taken = exchange(&self[keyPath: list], with: exchange(&spareConnections, with: []))
+    for connection in taken { body(connection) }
+    taken.removeAll(keepingCapacity: true)
+    spareConnections = taken
   }
 
   private func take<Element>(_ list: inout [Element]) -> [Element] {

@@ -6,8 +6,7 @@ import QuartetTopology
 
 /// Reports to the replicas whether this node can accept new clients, and which of its health probes have connected.
 extension NodeLoop {
-  /// How long the node reports that it is at its connection limit after it has refused a connection. Peers' probes
-  /// connect more often than this, so the report lasts as long as the node stays full.
+  /// How long the node reports that it is at its connection limit after it has refused a connection.
   private var refusalLifetime: Interval { context.configuration.raft.electionMin * 16 }
 
   func checkClientPorts(at now: Moment) {
@@ -18,9 +17,10 @@ extension NodeLoop {
   }
 
   private func obstacle(at now: Moment) -> ClientPortState.ClientPortFault? {
-    if context.tls?.gatewayState.dateProblem != nil { return .invalidCertificate }
+    if context.tls?.hasValidDates == false { return .invalidCertificate }
     if context.listenStates.hasProblem(.client) { return .notListening }
     if reactor.areHandshakesStuck { return .stuckHandshakes }
+    if isAtConnectionLimit { return .connectionLimit }
     for case let refusal? in [lastTurnedAway, reactor.lastExhaustion(of: clientListener)] {
       if now - refusal < refusalLifetime { return .connectionLimit }
     }

@@ -125,36 +125,41 @@ extension NodeLoop {
     context.log.info("joined cluster \(record.genesis?.cluster ?? .zero)")
   }
 
+  /// The whole status, which is built only when somebody asks for it.
   func status(at now: Moment) -> NodeStatus {
-    let node = context.configuration.node
-    let usage = context.usage.latest()
-    let groups = replicas.groupStatus(at: now)
-    let details = replicas.groupDetails(at: now)
-    var peers = replicas.peerStatus(at: now)
-    for place in peers.indices { peers[place].roundTrip = roundTrips.to(peers[place].node, at: now) }
-    let members = replicas.knownNodes
+    var status = briefStatus(at: now)
     var facts = replicas.statusFacts
     facts.lacksGrants = context.tls != nil && record.genesis != nil && replicas.controlView.access.isOpen
-    facts.diskFullIn = usage.fullIn
+    facts.diskFullIn = context.usage.latest().fullIn
     facts.backup = backups?.pace.status(of: replicas.backupSources(at: now), at: now)
     facts.restored = record.restored
     if record.genesis == nil, !record.restored.isEmpty { facts.rows.rows = record.restoredSuppliers }
     facts.refusals = context.tls?.refusals ?? 0
     let callers = callerUses(at: now)
     facts.callers = callers
-    for place in peers.indices where !peers[place].isConnected {
-      let name = peers[place].node
-      guard let (address, error) = self.peers.tlsProblem(with: name) else { continue }
-      // The settings may still name the address of a revoked machine that the member has replaced.
-      guard error.revokedPart == nil || members.contains(where: { $0.name == name && $0.peer == address }) else { continue }
-      peers[place].refusal = error.description
+    for peer in status.peers where !peer.isConnected {
+      guard let error = tlsFailure(with: peer.node) else { continue }
       let cause: NodeStatus.TLSFailure.Cause = error.revokedPart.map { $0 == .key ? .revokedKey : .revokedAuthority } ?? .other
-      facts.tlsFailures.append(NodeStatus.TLSFailure(node: name, cause: cause))
+      facts.tlsFailures.append(NodeStatus.TLSFailure(node: peer.node, cause: cause))
     }
-    var detail = NodeStatus.Detail(warnings: warnings(groups, details) + NodeWarnings.shares(callers), groups: details)
+    let details = status.detail?.groups ?? []
+    var detail = NodeStatus.Detail(warnings: warnings(status.groups, details) + NodeWarnings.shares(callers), groups: details)
     detail.controlRevision = replicas.controlRevision
-    detail.members = members
+    detail.members = replicas.knownNodes
     detail.facts = facts
+    status.detail = detail
+    return status
+  }
+
+  /// The status of the replicas and links, without warnings, members and facts. The log's report of outages needs no more.
+  func briefStatus(at now: Moment) -> NodeStatus {
+    let node = context.configuration.node
+    let usage = context.usage.latest()
+    var peers = replicas.peerStatus(at: now)
+    for place in peers.indices {
+      peers[place].roundTrip = roundTrips.to(peers[place].node, at: now)
+      if !peers[place].isConnected, let error = tlsFailure(with: peers[place].node) { peers[place].refusal = error.description }
+    }
     return NodeStatus(
       node: node.id.name, nation: node.nation.description, supplier: node.supplier.description,
       version: Versions.program, store: record.store, cluster: record.genesis?.cluster ?? .zero,
@@ -162,8 +167,15 @@ extension NodeLoop {
       diskFree: usage.free ?? 0, diskUsed: usage.used,
       isLowOnSpace: replicas.isLowOnSpace, fsyncAge: context.gauge.age(at: now),
       fsyncWorst: context.gauge.worst(at: now), sqliteVersion: context.sqliteVersion,
-      hasWALResetFix: context.hasWALResetFix, notServing: replicas.reasonNotToServe(at: now), peers: peers, groups: groups,
-      detail: detail)
+      hasWALResetFix: context.hasWALResetFix, notServing: replicas.reasonNotToServe(at: now), peers: peers,
+      groups: replicas.groupStatus(at: now), detail: NodeStatus.Detail(warnings: [], groups: replicas.groupDetails(at: now)))
+  }
+
+  private func tlsFailure(with name: String) -> TLSError? {
+    guard let (address, error) = peers.tlsProblem(with: name) else { return nil }
+    // The settings may still name the address of a revoked machine that the member has replaced.
+    let isMember = replicas.knownNodes.contains { $0.name == name && $0.peer == address }
+    return error.revokedPart == nil || isMember ? error : nil
   }
 
   /// Status forgets these when they end, so the log keeps them.
@@ -173,7 +185,7 @@ extension NodeLoop {
     for warning in NodeWarnings.shares(callerUses(at: now)) { context.log.warning(warning) }
     for warning in healthWarnings + replicas.stalledFollowers.map(NodeWarnings.stalledFollower) { context.log.warning(warning) }
     if replicas.isLowOnSpace {
-      let free = Quantities.bytes(status(at: now).diskFree)
+      let free = Quantities.bytes(context.usage.latest().free ?? 0)
       context.log.warning("the node's disk is low on space, with \(free) free: see 'Full disks' in RECOVERY.md", fact: "low space")
     }
   }

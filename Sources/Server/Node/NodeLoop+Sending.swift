@@ -18,7 +18,7 @@ extension NodeLoop {
     case .snapshot(let snapshot) where bulk[connection] != nil: bulk[connection]?.add(snapshot)
     default: QuartetWire.Frame.append(frame, to: &scratch)
     }
-    reactor.send(connection, scratch.bytes)
+    reactor.send(connection, contentsOf: scratch)
     if bulk[connection]?.byteCount ?? 0 > Self.peerOptions.outputBytesMax { reactor.close(connection) }
   }
 
@@ -43,7 +43,7 @@ extension NodeLoop {
         scratch.removeAll()
         QuartetWire.Frame.append(fragment, to: &scratch)
         window.noteSent(scratch.count)
-        reactor.send(connection, scratch.bytes)
+        reactor.send(connection, contentsOf: scratch)
       }
       // Discard the window once the queue is empty, because the link may be slower at the next transfer.
       bulkWindows[connection] = bulk[connection]?.isEmpty == false ? window : nil

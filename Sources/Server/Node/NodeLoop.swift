@@ -107,13 +107,17 @@ final class NodeLoop: ReactorHandler {
     if listener == peers.listener {
       peers.accepted(connection)
     } else {
-      guard clients.count + relays.extraDescriptors < context.configuration.service.maxConnections else {
+      guard !isAtConnectionLimit else {
         reactor.close(connection)
         lastTurnedAway = reactor.now
         return noteCut()
       }
       clients.accepted(connection, from: peer)
     }
+  }
+
+  var isAtConnectionLimit: Bool {
+    clients.count + relays.extraDescriptors >= context.configuration.service.maxConnections
   }
 
   private func holdsTooManyConnections(_ caller: Caller) -> Bool {
@@ -140,7 +144,7 @@ final class NodeLoop: ReactorHandler {
     scratch.raw(ConnectionPreamble(role: .peer).encoded)
     if let admission = replicas.admission(for: callee) { QuartetWire.Frame.append(admission, to: &scratch) }
     QuartetWire.Frame.append(PeerFrame.hello(replicas.hello(to: callee)), to: &scratch)
-    reactor.send(connection, scratch.bytes)
+    reactor.send(connection, contentsOf: scratch)
   }
 
   func received(_ connection: ConnectionID, bytes: inout InputBuffer) {
@@ -165,19 +169,28 @@ final class NodeLoop: ReactorHandler {
       guard role == .peer else { return acceptTunnel(connection) }
       peers.passedPreamble(connection)
     }
-    let sender = reactor.identity(of: connection)?.name
+    let link = peers.link(connection)
     while let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
-      let (link, frame) = (peers.link(connection), try PeerFrame(decoding: payload))
+      let frame = try PeerFrame(decoding: payload)
       if case .fragment(let part) = frame {
         fragments[connection, default: InputBuffer()].append(part)
         while let whole = try fragments[connection]?.nextFrame(max: QuartetWire.Frame.maximum) {
-          inbox.append((link, try PeerFrame(decoding: whole), sender, nil))
+          let frame = try PeerFrame(decoding: whole)
+          inbox.append((link, frame, sender(of: frame, on: connection), nil))
         }
         continue
       }
       // Noted now: the end of the link may come together with the refusal, and then the link is forgotten before the turn.
       let refuser: NodeID? = if case .refused = frame { peers.refused(link, at: reactor.now) } else { nil }
-      inbox.append((link, frame, sender, refuser))
+      inbox.append((link, frame, sender(of: frame, on: connection), refuser))
+    }
+  }
+
+  /// Returns the name that a frame is checked against. Raft's messages, which are nearly all frames, need no check.
+  private func sender(of frame: PeerFrame, on connection: ConnectionID) -> TLSName? {
+    switch frame {
+    case .messages, .promises: nil
+    default: reactor.identity(of: connection)?.name
     }
   }
 
@@ -262,13 +275,13 @@ final class NodeLoop: ReactorHandler {
     if now >= replicas.deadline { replicas.handle(.tick, at: now, into: &effects) }
     handleMessages(at: now)
     for event in events { replicas.handle(event, at: now, into: &effects) }
-    events.removeAll(keepingCapacity: true)
+    events.clear()
     handlePeerFrames(at: now)
-    let refused = refusals
-    refusals.removeAll()
-    for refusal in refused { refuse(refusal.token, refusal.code, refusal.message) }
+    if !refusals.isEmpty {
+      for refusal in exchange(&refusals, with: []) { refuse(refusal.token, refusal.code, refusal.message) }
+    }
     for (token, body, caller) in requests { handle(token, body, caller, at: now) }
-    requests.removeAll(keepingCapacity: true)
+    requests.clear()
     requestBytes = 0
     reportDisk(at: now)
     replicas.endTurn(at: now, into: &effects)
@@ -283,11 +296,12 @@ final class NodeLoop: ReactorHandler {
     relieve(at: now)
     // The first of them had its turn, and the others may have had none.
     if !crowded.isEmpty { crowded.append(crowded.removeFirst()) }
-    for connection in crowded + clients.takeRested(at: now)
+    crowded += clients.takeRested(at: now)
+    for connection in crowded
     where reactor.bufferedOutput(of: connection) <= RangeTurns.unreadMax && !clients.isResting(connection) {
       reactor.resumeReading(connection)
     }
-    crowded.removeAll(keepingCapacity: true)
+    crowded.clear()
     // An answer may have made room for a range that waits.
     guard events.isEmpty, refusals.isEmpty else { return now }
     return min(replicas.deadline, nextFragments, min(peers.nextDial, clients.firstEndOfRest, now + Self.diskInterval * 5))
@@ -338,7 +352,7 @@ final class NodeLoop: ReactorHandler {
       }
       noteSignOfLife(on: link, at: now)
     }
-    inbox.removeAll(keepingCapacity: true)
+    inbox.clear()
   }
 
   private func handleMessages(at now: Moment) {
@@ -368,7 +382,7 @@ final class NodeLoop: ReactorHandler {
       case .storageFailed(let failure): fail("\(failure.what): \(failure.error)")
       }
     }
-    messages.removeAll(keepingCapacity: true)
+    messages.clear()
   }
 
   private func reportDisk(at now: Moment) {
@@ -406,7 +420,7 @@ final class NodeLoop: ReactorHandler {
       case .answer(let link, let frame):
         scratch.removeAll()
         QuartetWire.Frame.append(frame, to: &scratch)
-        if let connection = peers.connection(link) { reactor.send(connection, scratch.bytes) }
+        if let connection = peers.connection(link) { reactor.send(connection, contentsOf: scratch) }
       case .closeAllLinks: peers.dropAll(reactor)
       case .closeLink(let link):
         if let connection = peers.connection(link) { reactor.close(connection, afterFlush: true) }
@@ -427,9 +441,9 @@ final class NodeLoop: ReactorHandler {
       case .note(let note): log(note, at: now)
       }
     }
-    effects.removeAll(keepingCapacity: true)
-    context.readers.queue.put(contentsOf: reads)
-    reads.removeAll(keepingCapacity: true)
+    effects.clear()
+    if !reads.isEmpty { context.readers.queue.put(contentsOf: reads) }
+    reads.clear()
   }
 
   func reply(_ token: ClientToken, _ reply: ClientReply) {
@@ -450,7 +464,7 @@ final class NodeLoop: ReactorHandler {
     if case .cut(let supplier, _) = reply.body { reply.body = .cut(supplier: supplier, keys: shownKeys[supplier]) }
     scratch.removeAll()
     QuartetWire.Frame.append(version < 3 ? withoutHostNames(reply) : reply, to: &scratch)
-    reactor.send(connection, scratch.bytes)
+    reactor.send(connection, contentsOf: scratch)
     let unread = reactor.bufferedOutput(of: connection)
     // Who does not read its answers is not heard further, or it would ask until it is cut off, and come again.
     if unread > RangeTurns.unreadMax {
@@ -461,7 +475,7 @@ final class NodeLoop: ReactorHandler {
     if let (kind, arrival) = clients.ended(request: token.number, on: connection) {
       context.metrics.recordRequest(kind, failure: refusal, took: Clock.now() - arrival)
     }
-    begin(ranges.answered(token, bytes: refusal == nil ? scratch.bytes.count : nil, unread: unread))
+    begin(ranges.answered(token, bytes: refusal == nil ? scratch.count : nil, unread: unread))
   }
 
   /// In the next turn, as this one's effects are being carried out.

@@ -87,7 +87,7 @@ struct PeerLinks {
   /// When the next peer is to be dialled.
   var nextDial: Moment {
     var earliest = Moment.never
-    for peer in peers { if case .idle(let until) = peer.state { earliest = min(earliest, until) } }
+    for slot in peers.indices { if case .idle(let until) = peers[slot].state { earliest = min(earliest, until) } }
     return earliest
   }
 
@@ -152,7 +152,9 @@ struct PeerLinks {
   }
 
   func outbound(to node: NodeID) -> ConnectionID? {
-    for peer in peers where peer.node == node { if case .up(let connection) = peer.state { return connection } }
+    for slot in peers.indices where peers[slot].node == node {
+      if case .up(let connection) = peers[slot].state { return connection }
+    }
     return nil
   }
 

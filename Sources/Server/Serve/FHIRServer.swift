@@ -222,13 +222,13 @@ package final class FHIRServer: Sendable {
   }
 
   private func handle(_ request: HTTPRequest, _ responder: HTTPResponder) {
-    if request.isPoll { return schedule(read: request, at: .fhir, .urgentRead, responder) }
+    if let poll = CachedQueue.CacheKey(request) { return schedule(poll, request, responder) }
     let route = ServeRoute(request)
     if route == .liveness { return respond(.text(.ok, "ok\n"), to: request, by: responder) }
     if route == .readiness { return answerReadiness(request, responder) }
     let urgency = RequestPriority(request, at: route)
     if urgency.isRead, request.body.count <= Self.readBytesMax {
-      return schedule(read: request, at: route, urgency, responder)
+      return schedule(read: request, by: callers?.name(of: request), at: route, urgency, responder)
     }
     let name = callers?.quotaName(of: request)
     let places = name?.isEmpty == true ? Self.requestsOfUnprovenMax : nil
@@ -240,18 +240,24 @@ package final class FHIRServer: Sendable {
     start(request, at: route, urgency, responder) { ticket.leave() }
   }
 
+  /// A poll takes its place among the reads only after its check. A congested server has so few places that polls could
+  /// not otherwise share a check.
+  private func schedule(_ poll: CachedQueue.CacheKey, _ request: HTTPRequest, _ responder: HTTPResponder) {
+    let caller: Principal? = callers?.name(of: request)
+    let read: @Sendable (QueueCache.ValidatedQueue?) -> Void = { [self] hit in
+      schedule(read: request, by: caller, at: .fhir, .urgentRead, responder, from: hit)
+    }
+    if callers == nil || caller != nil { queues.confirm(poll, then: read) } else { read(nil) }
+  }
+
   private func schedule(
-    read request: HTTPRequest, at route: ServeRoute, _ urgency: RequestPriority, _ responder: HTTPResponder
+    read request: HTTPRequest, by caller: Principal?, at route: ServeRoute, _ urgency: RequestPriority,
+    _ responder: HTTPResponder, from hit: QueueCache.ValidatedQueue? = nil
   ) {
-    let caller = callers?.name(of: request)
     let lane = ReadQueueID(of: request, urgency, by: caller)
     scheduler.schedule(in: lane) { [self] mayRun in
       guard mayRun else { return respond(Self.shedResponse, to: request, by: responder) }
-      let run: @Sendable (QueueCache.ValidatedQueue?) -> Void = { [self] hit in
-        start(request, at: route, urgency, responder, from: hit) { self.scheduler.finish(in: lane) }
-      }
-      guard callers == nil || caller != nil, let poll = CachedQueue.CacheKey(request) else { return run(nil) }
-      queues.confirm(poll, then: run)
+      start(request, at: route, urgency, responder, from: hit) { self.scheduler.finish(in: lane) }
     }
   }
 

@@ -62,10 +62,11 @@ extension Transaction {
     guard operations.count <= Limits.transactionOperationsMax else {
       throw .tooManyOperations(count: operations.count, limit: Limits.transactionOperationsMax)
     }
+    for operation in operations { try operation.validate() }
+    guard operations.count > 1 else { return }
     var puts: [Key] = []
     var deletes: [KeyRange] = []
     for operation in operations {
-      try operation.validate()
       switch operation {
       case .put(let key, _, _): puts.append(key)
       case .delete(let range, _): deletes.append(range)

@@ -15,7 +15,7 @@ extension Command {
   /// are what makes room.
   public var addsData: Bool {
     guard case .transaction(let transaction) = body else { return false }
-    return (transaction.success + transaction.failure).contains { if case .put = $0 { true } else { false } }
+    return transaction.hasOperation { if case .put = $0 { true } else { false } }
   }
 }
 
@@ -173,7 +173,7 @@ extension Value {
 extension CommandBody {
   package var putsEncryptedValue: Bool {
     guard case .transaction(let transaction) = self else { return false }
-    return [transaction.success, transaction.failure].joined().contains {
+    return transaction.hasOperation {
       if case .put(_, let value, _) = $0 { value.isEncrypted } else { false }
     }
   }

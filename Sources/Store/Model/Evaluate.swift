@@ -16,26 +16,25 @@ public import QuartetBase
 public func evaluate(
   _ command: Command, in context: EvaluationContext, view: some StateView
 ) throws(StorageError) -> Evaluation {
-  var evaluator = Evaluator(command: command, context: context, view: view)
-  return try evaluator.run()
+  var evaluator = Evaluator(view: view)
+  try evaluator.evaluate(command, in: context)
+  return evaluator.evaluation
 }
 
 /// Expired requests, and expired sessions, that one command takes away at most: keeps an entry's work bounded.
 let expiredPerCommandMax = 8
 
-/// One command's way through sessions and request memory.
-private struct Evaluator<View: StateView> {
-  private let command: Command
-  private let context: EvaluationContext
-  private let view: View
-  private var effects: [StateEffect] = []
-  /// The command's session as it will stand after the command; nil for none, or none that is alive.
-  private var session: SessionHead?
-  /// What is remembered under the command's request id, if it has not expired.
-  private var earlierRequest: Remembered?
-  private var sessionCount: UInt64
-  private var rememberedCount: UInt64
-  private var cost = Evaluation.Cost()
+/// Evaluates the commands of a batch one after the other, as ``evaluate(_:in:view:)`` describes, and reuses its arrays
+/// from each to the next.
+package struct Evaluator {
+  /// The fields of an envelope that decide whether its command runs. Unlike the actor, they are free to copy.
+  private struct RequestName {
+    var request: Identifier = .zero
+    var keepFor: Interval = .zero
+    var session: UInt64 = 0
+    var sequence: UInt64 = 0
+    var lowestUnacknowledged: UInt64 = 0
+  }
 
   private enum Decision {
     case run
@@ -43,19 +42,54 @@ private struct Evaluator<View: StateView> {
     case refuse(CommandRefusal)
   }
 
-  init(command: Command, context: EvaluationContext, view: View) {
-    self.command = command
-    self.context = context
+  /// The outcome of the last command. Whoever keeps a copy of it makes the next command allocate new arrays.
+  package private(set) var evaluation = Evaluation(effects: [], result: .compacted, revision: .zero, logTime: .zero)
+
+  private let view: any StateView
+  private var envelope = RequestName()
+  /// The command's session as it will stand after the command; nil for none, or none that is alive.
+  private var session: SessionHead?
+  /// What is remembered under the command's request id, if it has not expired.
+  private var earlierRequest: Remembered?
+  private var sessionCount: UInt64 = 0
+  private var rememberedCount: UInt64 = 0
+  private var responses: [OperationResult] = []
+  private var scratch = ByteWriter(reserving: 512)
+  /// The bytes of the last result that was remembered. Most commands of a batch have the same, and share this array.
+  private var resultBytes: [UInt8] = []
+
+  package init(view: any StateView) {
     self.view = view
+    evaluation.effects.reserveCapacity(5)
+  }
+
+  private var isNamed: Bool { envelope.session != 0 || !envelope.request.isZero }
+  private var logTime: LogTime { evaluation.logTime }
+
+  /// Returns the chain's head after the last command.
+  package mutating func chainHead(after head: Digest, entryHash: Digest) -> Digest {
+    Chain.next(head: head, entryHash: entryHash, checksum: Chain.checksum(of: evaluation, scratch: &scratch))
+  }
+
+  private mutating func begin(_ given: Envelope, in context: EvaluationContext) {
+    evaluation.result = .compacted
+    evaluation.effects.removeAll(keepingCapacity: true)
+    evaluation.revision = context.revision
+    evaluation.logTime = context.logTime
+    evaluation.cost = Evaluation.Cost()
+    responses.removeAll(keepingCapacity: true)
+    envelope = RequestName(
+      request: given.request, keepFor: given.keepFor, session: given.session, sequence: given.sequence,
+      lowestUnacknowledged: given.lowestUnacknowledged)
+    session = nil
+    earlierRequest = nil
     sessionCount = context.header.sessions
     rememberedCount = context.header.remembered
   }
 
-  private var envelope: Envelope { command.envelope }
-  private var isNamed: Bool { envelope.session != 0 || !envelope.request.isZero }
-
-  mutating func run() throws(StorageError) -> Evaluation {
-    try expireSessions()
+  package mutating func evaluate(_ command: Command, in context: EvaluationContext) throws(StorageError) {
+    begin(command.envelope, in: context)
+    try expireSessions(in: context)
     try expireRequests()
     let body = isNamed ? context.encodedBody.map { Command.bodyChecksum($0) } ?? command.bodyChecksum : 0
 
@@ -77,38 +111,38 @@ private struct Evaluator<View: StateView> {
     case .run:
       break
     }
-    let result = try runBody()
+    let result = try run(command.body, in: context)
     if isNamed { remember(remembered(result, body)) }
-    return finish(result)
+    finish(result)
   }
 
   // MARK: Expiry
 
   /// A session at the end of its time is gone before its command is looked at, even when more sessions than one command
   /// takes away have expired before it.
-  private mutating func expireSessions() throws(StorageError) {
-    var expired = try view.expiredSessions(before: context.logTime, limit: expiredPerCommandMax)
+  private mutating func expireSessions(in context: EvaluationContext) throws(StorageError) {
+    var expired = try view.expiredSessions(before: logTime, limit: expiredPerCommandMax)
     if envelope.session != 0, !expired.contains(envelope.session), let head = try view.session(envelope.session), !head.isLease {
-      if head.expires < context.logTime {
+      if head.expires < logTime {
         expired.append(envelope.session)
       } else if head.owner.isEmpty || head.owner == context.stamp?.writer.sender {
         session = head
       }
     }
     for id in expired {
-      effects.append(.removeSession(id: id))
+      evaluation.effects.append(.removeSession(id: id))
       sessionCount -= 1
     }
   }
 
   private mutating func expireRequests() throws(StorageError) {
-    var expired = try view.expiredRequests(before: context.logTime, limit: expiredPerCommandMax)
+    var expired = try view.expiredRequests(before: logTime, limit: expiredPerCommandMax)
     let request = envelope.request
     if !request.isZero, !expired.contains(request), let earlier = try view.remembered(request) {
-      if earlier.keepUntil < context.logTime { expired.append(request) } else { earlierRequest = earlier }
+      if earlier.keepUntil < logTime { expired.append(request) } else { earlierRequest = earlier }
     }
     for request in expired {
-      effects.append(.forget(request: request))
+      evaluation.effects.append(.forget(request: request))
       rememberedCount -= 1
     }
   }
@@ -118,13 +152,13 @@ private struct Evaluator<View: StateView> {
   private mutating func decideBySession(_ body: UInt64) throws(StorageError) -> Decision {
     guard envelope.session != 0 else { return .run }
     guard var head = session else { return .refuse(.unknownSession) }
-    head.lastActive = max(head.lastActive, context.logTime)
+    head.lastActive = max(head.lastActive, logTime)
     let before = head.lowestUnacknowledged
     // A command cannot acknowledge itself: its own answer is still to be given.
     head.lowestUnacknowledged = max(before, min(envelope.lowestUnacknowledged, envelope.sequence))
     session = head
     if head.lowestUnacknowledged > before {
-      effects.append(.forgetInSession(id: envelope.session, below: head.lowestUnacknowledged))
+      evaluation.effects.append(.forgetInSession(id: envelope.session, below: head.lowestUnacknowledged))
     }
 
     guard envelope.sequence >= head.lowestUnacknowledged else { return .refuse(.acknowledgedBefore) }
@@ -152,57 +186,74 @@ private struct Evaluator<View: StateView> {
 
   // MARK: Running
 
-  private mutating func runBody() throws(StorageError) -> CommandResult {
-    switch command.body {
-    case .transaction(let transaction) where transaction.usesLeases:
+  private mutating func run(_ body: CommandBody, in context: EvaluationContext) throws(StorageError) -> CommandResult {
+    switch body {
+    case .transaction(let transaction):
+      guard transaction.usesLeases else { return try run(transaction, in: context) }
       var run = LeaseRun(context: context, view: view, sessionCount: sessionCount)
       let result = try run.run(transaction)
-      effects.append(contentsOf: run.effects)
-      cost = run.cost
-      return result
-    case .transaction(let transaction):
-      var run = TransactionRun(context: context, view: view)
-      let result = try run.run(transaction)
-      if let stamp = context.stamp, !run.effects.isEmpty { effects.append(.stamp(stamp)) }
-      effects.append(contentsOf: run.effects)
-      cost = run.cost
+      evaluation.effects.append(contentsOf: run.effects)
+      evaluation.cost = run.cost
       return result
     case .compact(let revision):
       guard revision < context.revision else { return .refused(.futureRevision(context.newestReadable)) }
       guard revision > context.header.compacted else { return .refused(.compacted(context.header.compacted)) }
-      if let stamp = context.stamp { effects.append(.stamp(stamp)) }
-      effects.append(.compact(revision))
+      if let stamp = context.stamp { evaluation.effects.append(.stamp(stamp)) }
+      evaluation.effects.append(.compact(revision))
       return .compacted
     case .openSession(let timeToLive):
       guard sessionCount < UInt64(Limits.sessionsMax) + context.uncountedLeases else { return .refused(.tooManySessions) }
       var head = SessionHead(
         timeToLive: max(timeToLive, .zero), lastActive: context.logTime, lowestUnacknowledged: 1, highest: 0)
       head.owner = context.stamp?.writer.sender ?? ""
-      effects.append(.putSession(id: context.revision.rawValue, head))
+      evaluation.effects.append(.putSession(id: context.revision.rawValue, head))
       return .session(context.revision.rawValue)
     case .closeSession:
       guard session != nil else { return .refused(.unknownSession) }
-      effects.append(.removeSession(id: envelope.session))
+      evaluation.effects.append(.removeSession(id: envelope.session))
       session = nil
       return .sessionClosed
     }
   }
 
+  private mutating func run(_ transaction: Transaction, in context: EvaluationContext) throws(StorageError) -> CommandResult {
+    let unstamped = evaluation.effects.count
+    if let stamp = context.stamp { evaluation.effects.append(.stamp(stamp)) }
+    let unchanged = evaluation.effects.count
+    var run = TransactionRun(context: context, view: view)
+    swap(&run.effects, &evaluation.effects)
+    swap(&run.responses, &responses)
+    let result = try run.run(transaction, in: context)
+    swap(&run.effects, &evaluation.effects)
+    swap(&run.responses, &responses)
+    // Only a transaction that changes rows has a stamp.
+    if evaluation.effects.count == unchanged { evaluation.effects.removeSubrange(unstamped...) }
+    evaluation.cost = run.cost
+    return result
+  }
+
   // MARK: Remembering
 
-  private func remembered(_ result: CommandResult, _ body: UInt64) -> Remembered {
+  private mutating func remembered(_ result: CommandResult, _ body: UInt64) -> Remembered {
+    Remembered(
+      body: body, revision: evaluation.revision, logTime: logTime, keepUntil: logTime.saturating(adding: envelope.keepFor),
+      result: bytesToRemember(of: result), succeeded: result.succeeded)
+  }
+
+  private mutating func bytesToRemember(of result: CommandResult) -> [UInt8] {
     // An open answer is stored like one that is too long, so that a retry is completed from the history too.
-    let bytes = if case .appliedBefore = result { [UInt8]() } else { result.bytes }
-    return Remembered(
-      body: body, revision: context.revision, logTime: context.logTime,
-      keepUntil: context.logTime.saturating(adding: envelope.keepFor),
-      result: bytes.count <= Limits.rememberedResultBytesMax ? bytes : [], succeeded: result.succeeded)
+    if case .appliedBefore = result { return [] }
+    scratch.removeAll()
+    result.write(to: &scratch)
+    guard scratch.count <= Limits.rememberedResultBytesMax else { return [] }
+    if !resultBytes.elementsEqual(scratch.written) { resultBytes = Array(scratch.written) }
+    return resultBytes
   }
 
   private mutating func remember(_ remembered: Remembered) {
     rememberInSession(remembered)
     guard !envelope.request.isZero, envelope.keepFor > .zero else { return }
-    effects.append(.remember(request: envelope.request, remembered))
+    evaluation.effects.append(.remember(request: envelope.request, remembered))
   }
 
   /// Does nothing without a session, or when the command has closed it.
@@ -210,22 +261,18 @@ private struct Evaluator<View: StateView> {
     guard var head = session else { return }
     head.highest = max(head.highest, envelope.sequence)
     session = head
-    effects.append(.rememberInSession(id: envelope.session, sequence: envelope.sequence, remembered))
+    evaluation.effects.append(.rememberInSession(id: envelope.session, sequence: envelope.sequence, remembered))
   }
 
-  private mutating func finish(_ result: CommandResult) -> Evaluation {
-    finish(result, at: context.revision, context.logTime)
+  private mutating func finish(_ result: CommandResult) {
+    if let session { evaluation.effects.append(.putSession(id: envelope.session, session)) }
+    evaluation.result = result
   }
 
-  private mutating func finish(again earlier: Remembered) throws(StorageError) -> Evaluation {
-    finish(try earlier.answer(), at: earlier.revision, earlier.logTime)
-  }
-
-  private mutating func finish(_ result: CommandResult, at revision: Revision, _ logTime: LogTime) -> Evaluation {
-    if let session { effects.append(.putSession(id: envelope.session, session)) }
-    var evaluation = Evaluation(effects: effects, result: result, revision: revision, logTime: logTime)
-    evaluation.cost = cost
-    return evaluation
+  private mutating func finish(again earlier: Remembered) throws(StorageError) {
+    finish(try earlier.answer())
+    evaluation.revision = earlier.revision
+    evaluation.logTime = earlier.logTime
   }
 }
 

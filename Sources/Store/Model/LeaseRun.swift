@@ -5,19 +5,19 @@ import QuartetBase
 /// A lease is stored as a session with a set of keys. It exists until a log entry ends it, even after its time to live
 /// has passed. The set may list keys that have since been overwritten or deleted, so a key is deleted with the lease
 /// only if its current row still refers to that lease.
-struct LeaseRun<View: StateView> {
+struct LeaseRun {
   /// The most leases that one log entry expires. At 128 keys per lease, this limits a revision to 8,192 rows.
   private static var endedMax: Int { 64 }
 
   private let context: EvaluationContext
-  private let view: View
+  private let view: any StateView
   /// The number of sessions and leases that remain after this log entry has removed expired ones.
   private let sessionCount: UInt64
   private(set) var effects: [StateEffect] = []
   private(set) var cost = Evaluation.Cost()
   private var ordinal: UInt32 = 0
 
-  init(context: EvaluationContext, view: View, sessionCount: UInt64) {
+  init(context: EvaluationContext, view: any StateView, sessionCount: UInt64) {
     self.context = context
     self.view = view
     self.sessionCount = sessionCount
@@ -68,7 +68,7 @@ struct LeaseRun<View: StateView> {
   /// in the branch that runs.
   private mutating func attach(_ transaction: Transaction) throws(StorageError) -> CommandResult {
     var run = TransactionRun(context: context, view: view)
-    let result = try run.run(transaction)
+    let result = try run.run(transaction, in: context)
     cost = run.cost
     var added: [LeaseID: Set<Key>] = [:]
     for case .put(_, let key, _, _, _, _, let id?) in run.effects { added[id, default: []].insert(key) }

@@ -12,13 +12,14 @@ package struct LoggedCommand {
   /// this command opens a session or lease.
   package let uncountedLeases: UInt32
 
-  package init(_ payload: [UInt8]) throws(DecodeError) {
+  /// - Parameter likelyWriter: the writer of the entry before, whose texts are shared if they are the same.
+  package init(_ payload: [UInt8], likelyWriter: ProvenWriter = ProvenWriter()) throws(DecodeError) {
     var reader = ByteReader(payload)
     let envelope = try Envelope(versionedFrom: &reader)
     let start = reader.offset
     command = Command(envelope: envelope, body: try CommandBody(from: &reader))
     body = payload[start..<reader.offset]
-    writer = reader.remaining > 0 ? try ProvenWriter(from: &reader) : ProvenWriter()
+    writer = reader.remaining > 0 ? try ProvenWriter(from: &reader, likely: likelyWriter) : ProvenWriter()
     uncountedLeases = reader.remaining > 0 ? try reader.u32("uncounted leases") : 0
     try reader.finish()
   }

@@ -1,8 +1,8 @@
 import QuartetBase
 
 /// Live rows of a range in order, fetched in pages, so that a wide range of large values is never in memory whole.
-struct RowScan<View: StateView> {
-  private let view: View
+struct RowScan {
+  private let view: any StateView
   private let revision: Revision?
   private let keysOnly: Bool
   private let reverse: Bool
@@ -15,7 +15,7 @@ struct RowScan<View: StateView> {
   private var isExhausted = false
 
   /// - Parameter expected: how many rows will be asked for, if all goes well.
-  init(_ range: KeyRange, asOf revision: Revision?, expected: Int, keysOnly: Bool, reverse: Bool, view: View) {
+  init(_ range: KeyRange, asOf revision: Revision?, expected: Int, keysOnly: Bool, reverse: Bool, view: any StateView) {
     self.view = view
     self.revision = revision
     self.keysOnly = keysOnly

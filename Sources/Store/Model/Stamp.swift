@@ -22,8 +22,12 @@ public struct ProvenWriter: Hashable, Sendable, CustomStringConvertible {
   }
 
   public init(from reader: inout ByteReader) throws(DecodeError) {
-    name = try reader.text("writer", limit: Principal.bytesMax)
-    via = try reader.text("writer's node", limit: Principal.bytesMax)
+    try self.init(from: &reader, likely: ProvenWriter())
+  }
+
+  init(from reader: inout ByteReader, likely: ProvenWriter) throws(DecodeError) {
+    name = try reader.text("writer", limit: Principal.bytesMax, likely: likely.name)
+    via = try reader.text("writer's node", limit: Principal.bytesMax, likely: likely.via)
   }
 }
 

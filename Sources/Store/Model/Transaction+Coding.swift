@@ -32,9 +32,9 @@ extension Transaction {
     _ field: StaticText, _ reader: inout ByteReader
   ) throws(DecodeError) -> [Operation] {
     var operations: [Operation] = []
-    for _ in 0..<(try reader.count(field, limit: Limits.transactionOperationsMax, each: 7)) {
-      operations.append(try Operation(from: &reader))
-    }
+    let count = try reader.count(field, limit: Limits.transactionOperationsMax, each: 7)
+    if count > 0 { operations.reserveCapacity(count) }
+    for _ in 0..<count { operations.append(try Operation(from: &reader)) }
     return operations
   }
 }

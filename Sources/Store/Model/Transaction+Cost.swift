@@ -17,8 +17,14 @@ extension Operation {
 /// What can be told of a transaction's cost without the state.
 extension Transaction {
   /// Whether it reads or deletes a range of several keys, and so may visit thousands.
-  package var isWide: Bool { success.contains(where: \.isWide) || failure.contains(where: \.isWide) }
+  package var isWide: Bool { hasOperation { $0.isWide } }
 
   /// Whether its answer may hold values, and so megabytes.
-  package var returnsRows: Bool { success.contains(where: \.returnsRows) || failure.contains(where: \.returnsRows) }
+  package var returnsRows: Bool { hasOperation { $0.returnsRows } }
+
+  /// Whether either branch has such an operation.
+  @inline(__always)
+  func hasOperation(where isWanted: (Operation) -> Bool) -> Bool {
+    success.contains(where: isWanted) || failure.contains(where: isWanted)
+  }
 }

@@ -5,7 +5,7 @@ import QuartetBase
 /// From ``QuartetBase/Versions/levelOfOpenAnswers`` on, it counts a bounded number of keys, and skips ranges of several
 /// keys at an earlier revision. Its result is then ``CommandResult/appliedBefore(revision:succeeded:)``, from which the
 /// leader completes the answer. Only live keys decide that, so every replica leaves the same answers open.
-struct TransactionRun<View: StateView> {
+struct TransactionRun {
   private struct Row {
     var head: RowHead
     var value: Value
@@ -13,49 +13,55 @@ struct TransactionRun<View: StateView> {
     func item(_ key: Key, keysOnly: Bool) -> KeyValue { head.item(key, value: keysOnly ? nil : value) }
   }
 
-  private let context: EvaluationContext
-  private let view: View
+  private let revision: Revision
+  private let countedKeysMax: Int
+  private let view: any StateView
   private var overlay = Overlay<Row>()
   /// Nobody will ask the overlay any more. Most transactions have one operation.
   private var isAtLast = false
-  /// What changed, with ordinals 0, 1, 2… in order of change; empty after a refusal.
-  private(set) var effects: [StateEffect] = []
+  /// It appends what changed, with ordinals 0, 1, 2… in order of change, and nothing after a refusal. The caller may
+  /// lend its own array for this and for ``responses``, which must then be empty.
+  var effects: [StateEffect] = []
+  var responses: [OperationResult] = []
   private(set) var cost = Evaluation.Cost()
   private var ordinal: UInt32 = 0
-  private var responses: [OperationResult] = []
   private var keysDeleted = 0
   private var keysCountable: Int
   private var isOpen = false
 
-  init(context: EvaluationContext, view: View) {
-    self.context = context
+  init(context: EvaluationContext, view: any StateView) {
+    revision = context.revision
+    countedKeysMax = context.countedKeysMax
     self.view = view
     keysCountable = context.mayLeaveOpen ? context.countedKeysMax : .max - 1
   }
 
   /// Runs `transaction`; to be called once.
-  mutating func run(_ transaction: Transaction) throws(StorageError) -> CommandResult {
+  mutating func run(_ transaction: Transaction, in context: EvaluationContext) throws(StorageError) -> CommandResult {
+    let earlierEffects = effects.count
     var succeeded = true
     for compare in transaction.compares where succeeded {
       succeeded = compare.holds(for: try view.head(compare.key))
     }
     let operations = succeeded ? transaction.success : transaction.failure
-    for (place, operation) in operations.enumerated() {
+    for place in operations.indices {
       isAtLast = place == operations.count - 1
-      if let refusal = try perform(operation, transaction.leases) {
-        effects = []
+      if let refusal = try perform(operations[place], transaction.leases, context) {
+        effects.removeSubrange(earlierEffects...)
         return .refused(refusal)
       }
     }
-    if isOpen { return .appliedBefore(revision: context.revision, succeeded: succeeded) }
+    if isOpen { return .appliedBefore(revision: revision, succeeded: succeeded) }
     return .transaction(TransactionResult(succeeded: succeeded, responses: responses))
   }
 
-  private mutating func perform(_ operation: Operation, _ leases: [Key: LeaseID]) throws(StorageError) -> CommandRefusal? {
+  private mutating func perform(
+    _ operation: Operation, _ leases: [Key: LeaseID], _ context: EvaluationContext
+  ) throws(StorageError) -> CommandRefusal? {
     switch operation {
     case .put(let key, let value, let wantsPrevious): try put(key, value, leases.isEmpty ? nil : leases[key], wantsPrevious)
     case .delete(let range, let wantsPrevious): try delete(range, wantsPrevious)
-    case .range(let query): try range(query)
+    case .range(let query): try range(query, context)
     }
   }
 
@@ -119,7 +125,7 @@ struct TransactionRun<View: StateView> {
       let found = try view.count(part, atMost: keysCountable + 1)
       cost.keys += max(found, leastCost)
       keysCountable -= max(found, leastCost)
-      leastCost = context.countedKeysMax / 100
+      leastCost = countedKeysMax / 100
       total += found
       isOpen = keysCountable < 0
     }
@@ -138,7 +144,7 @@ struct TransactionRun<View: StateView> {
       if let previous, !count(previous) { return .resultTooLarge }
     }
     let new = RowHead(
-      createRevision: replaced?.createRevision ?? context.revision, modRevision: context.revision, ordinal: ordinal,
+      createRevision: replaced?.createRevision ?? revision, modRevision: revision, ordinal: ordinal,
       version: (replaced?.version ?? 0) &+ 1, valueDigest: value.digest, valueBytes: UInt32(value.bytes.count), lease: lease)
     effects.append(
       .put(
@@ -171,10 +177,10 @@ struct TransactionRun<View: StateView> {
     return nil
   }
 
-  private mutating func range(_ query: RangeQuery) throws(StorageError) -> CommandRefusal? {
+  private mutating func range(_ query: RangeQuery, _ context: EvaluationContext) throws(StorageError) -> CommandRefusal? {
     let isPast = query.revision > .zero
     if isPast {
-      guard query.revision < context.revision else { return .futureRevision(context.newestReadable) }
+      guard query.revision < revision else { return .futureRevision(context.newestReadable) }
       if let known = context.header.replacement(for: query.revision) { return .compacted(known) }
     }
     if isPast, context.mayLeaveOpen, query.range.onlyKey == nil {

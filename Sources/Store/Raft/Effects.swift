@@ -29,21 +29,16 @@ public struct Effects: Sendable {
   /// Forgets everything and keeps the memory.
   public mutating func removeAll() {
     persist = nil
-    sends.empty()
-    sendsAfterPersist.empty()
+    sends.clear()
+    sendsAfterPersist.clear()
     applicable = nil
-    accepted.empty()
-    refused.empty()
-    reads.empty()
-    loads.empty()
-    snapshotsNeeded.empty()
-    notes.empty()
+    accepted.clear()
+    refused.clear()
+    reads.clear()
+    loads.clear()
+    snapshotsNeeded.clear()
+    notes.clear()
   }
-}
-
-extension Array {
-  /// Most of what a step could cause it does not, and to empty an array that is empty is not free.
-  fileprivate mutating func empty() { if !isEmpty { removeAll(keepingCapacity: true) } }
 }
 
 /// One durable write of a group: first the truncation, then the entries, and the hard state, all or nothing.

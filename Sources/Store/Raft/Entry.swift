@@ -93,12 +93,17 @@ public struct Entry: Hashable, Sendable {
   public let hash: Digest
 
   public init(header: EntryHeader, payload: [UInt8]) {
-    self.header = header
-    self.payload = payload
     var writer = ByteWriter(reserving: EntryHeader.byteCount)
     header.write(to: &writer)
+    self.init(header: header, encodedAs: writer.written, payload: payload)
+  }
+
+  /// - Parameter encoded: the canonical bytes of `header`, which a decoder has at hand.
+  package init(header: EntryHeader, encodedAs encoded: ArraySlice<UInt8>, payload: [UInt8]) {
+    self.header = header
+    self.payload = payload
     var hasher = SHA256()
-    hasher.update(writer.bytes)
+    hasher.update(encoded)
     hasher.update(payload)
     hash = hasher.finish()
   }

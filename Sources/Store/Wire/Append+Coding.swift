@@ -59,11 +59,14 @@ extension Entry: WirePart {
   }
 
   init(from reader: inout ByteReader) throws(DecodeError) {
+    let start = reader.offset
     let header = try EntryHeader(from: &reader)
+    let encoded = reader.bytesRead(since: start)
     guard header.index.rawValue <= Bounds.counterMax else { throw .invalid(field: "entry index") }
     guard header.term.rawValue <= Bounds.counterMax else { throw .invalid(field: "entry term") }
     guard header.logTime >= .zero, header.logTime <= Bounds.logTimeMax else { throw .invalid(field: "entry log time") }
-    self.init(header: header, payload: try reader.blob("entry's payload", limit: Limits.commandBytesMax))
+    let payload = try reader.blob("entry's payload", limit: Limits.commandBytesMax)
+    self.init(header: header, encodedAs: encoded, payload: payload)
   }
 }
 

@@ -35,6 +35,7 @@ package struct BulkQueue: Sendable {
   /// - Parameter backlog: the bytes that already wait on the connection.
   package mutating func divert(_ messages: [GroupMessage], backlog: Int) -> [GroupMessage] {
     var room = Self.immediateBytesMax - backlog
+    if items.isEmpty, messages.reduce(0, { $0 + $1.byteCountMax }) <= room { return messages }
     return messages.filter { message in
       guard case .append(let append) = message.message.body else { return true }
       let size = message.byteCountMax

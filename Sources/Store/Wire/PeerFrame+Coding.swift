@@ -134,7 +134,7 @@ extension PeerFrame: WireForm {
         guard bytes <= room || end == start else { break }
         end += 1
       }
-      let part = Array(messages[start..<end])
+      let part = end - start == messages.count ? messages : Array(messages[start..<end])
       Frame.append(starts.map { .promises($0, part) } ?? PeerFrame.messages(part), to: &writer)
       start = end
     }

@@ -127,7 +127,7 @@ import Testing
   func busy(isBusy: Bool, echoes: Bool) throws {
     let bench = try probing()
     run(bench, tenths: 5, answering: [1, 2])
-    for _ in 0..<100 {
+    for _ in 0..<155 {
       bench.feed(.received(LinkID(2), .health(HealthReport(isBusy: isBusy))))
       bench.wait(.milliseconds(100))
       for probe in bench.probes where probe.node != Bench.nodes[1] || (echoes && !probe.needsNewConnection) {

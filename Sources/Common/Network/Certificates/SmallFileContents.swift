@@ -34,5 +34,9 @@ package struct SmallFileContents: Hashable, Sendable {
   }
 
   /// Whether the file has a PEM block whose label ends with `label`.
-  func hasPEMBlock(_ label: String) -> Bool { bytes.firstRange(of: Array("\(label)-----".utf8)) != nil }
+  func hasPEMBlock(_ label: String) -> Bool {
+    // Processes look at their files each second, and the standard library's search allocates at every position.
+    let wanted: [UInt8] = Array("\(label)-----".utf8)
+    return bytes.indices.contains { bytes[$0] == wanted[0] && bytes[$0...].starts(with: wanted) }
+  }
 }

@@ -9,7 +9,8 @@ extension Reactor {
 
   /// Reads and decrypts until the socket is drained or `roundBytesMax` is reached. Returns true in the latter case.
   func readEncrypted(_ connection: Connection, _ link: TLSLink) -> Bool {
-    withUnsafeTemporaryAllocation(byteCount: Self.receiveBytes, alignment: 16) { memory in
+    if receiveBuffer.isEmpty { receiveBuffer = [UInt8](repeating: 0, count: Self.receiveBytes) }
+    return receiveBuffer.withUnsafeMutableBytes { memory in
       for _ in 0..<Self.roundBytesMax / Self.receiveBytes {
         switch Socket.receive(connection.descriptor, into: memory) {
         case .moved(let amount):

@@ -55,7 +55,7 @@ final class TLSSession {
     let count = BIO_ctrl_pending(outgoing)
     guard count > 0 else { return }
     let end = bytes.count
-    bytes.append(contentsOf: [UInt8](repeating: 0, count: count))
+    bytes.append(contentsOf: repeatElement(0, count: count))
     bytes.withUnsafeMutableBytes { _ = BIO_read(outgoing, $0.baseAddress?.advanced(by: end), Int32(count)) }
   }
 
@@ -78,7 +78,7 @@ final class TLSSession {
   /// Decrypts everything received so far, because epoll does not report bytes that are buffered inside OpenSSL.
   /// - Returns: true if the peer has sent close_notify.
   func decrypt(into input: inout InputBuffer) throws(TLSError) -> Bool {
-    ERR_clear_error()
+    Self.clearErrors()
     while BIO_ctrl_pending(incoming) > 0 || SSL_has_pending(pointer) == 1 {
       let count = input.fill(minimum: 2_048) { Int(SSL_read(pointer, $0.baseAddress, Int32(clamping: $0.count))) }
       plainBytes += max(count, 0)
@@ -97,7 +97,7 @@ final class TLSSession {
 
   /// Encrypts `bytes` and appends the result to `output`.
   func encrypt(_ bytes: UnsafeRawBufferPointer, into output: inout [UInt8]) throws(TLSError) {
-    ERR_clear_error()
+    Self.clearErrors()
     // Encrypt and drain one record at a time, because a memory BIO never shrinks.
     let record = Int(SSL3_RT_MAX_PLAIN_LENGTH)
     for start in stride(from: 0, to: bytes.count, by: record) {
@@ -113,6 +113,9 @@ final class TLSSession {
     SSL_shutdown(pointer)
     ERR_clear_error()
   }
+
+  /// `SSL_get_error` needs this thread's error queue to be empty. Looking is cheaper than clearing all of its slots.
+  private static func clearErrors() { if ERR_peek_error() != 0 { ERR_clear_error() } }
 
   private func failure() -> TLSError {
     let code = ERR_GET_REASON(ERR_peek_error())

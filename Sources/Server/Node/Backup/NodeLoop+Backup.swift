@@ -22,7 +22,7 @@ extension NodeLoop {
   static let retentionToken = ClientToken(connection: .max, number: 1)
 
   func tendBackups(at now: Moment) {
-    guard let cluster = record.genesis?.cluster, backups != nil else { return }
+    guard case .some = backups, let cluster = record.genesis?.cluster else { return }
     if backups?.wasLow != replicas.isLowOnSpace { keepRowsForBackups() }
     guard backups?.pace.hasWork(at: now) == true,
       let tasks = backups?.pace.begin(replicas.backupSources(at: now), at: now)

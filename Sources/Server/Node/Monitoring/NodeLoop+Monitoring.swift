@@ -33,9 +33,9 @@ extension NodeLoop {
   /// Records commit latencies, and periodically updates the metrics and logs outages. Runs at the end of every
   /// iteration of the event loop.
   func monitor(at now: Moment) {
-    replicas.forEachLedGroup { group, term, last, commit in
+    replicas.forEachLedGroup { group, keyspace, term, last, commit in
       monitoring.commitTimers[group, default: CommitTimer()].observe(term: term, last: last, commit: commit, at: now) {
-        context.metrics.recordCommit(in: replicas.keyspace(of: group), took: $0)
+        context.metrics.recordCommit(in: keyspace, took: $0)
       }
     }
     let pause: Interval = monitoring.lastReview.map { now - $0 } ?? Self.reviewInterval
@@ -51,7 +51,7 @@ extension NodeLoop {
   }
 
   private func review(at now: Moment) {
-    let status: NodeStatus = status(at: now)
+    let status: NodeStatus = briefStatus(at: now)
     let peers: [NodeOutageReporter.Peer] = record.genesis == nil ? [] : status.peers.map { condition(of: $0, at: now) }
     monitoring.silentPeers = peers.filter { $0.silentSince != nil }.map(\.name)
     var gauges = LocalMetrics.Gauges()
@@ -68,7 +68,7 @@ extension NodeLoop {
     context.metrics.set(gauges)
 
     guard record.genesis != nil, stopBy == nil else { return }
-    let hasValidCertificate: Bool = context.tls?.gatewayState.dateProblem == nil
+    let hasValidCertificate: Bool = context.tls?.hasValidDates != false
     let isReady: Bool = revocationWait == nil && replicas.servesReads(at: now) && hasValidCertificate
     for line in monitoring.outages.review(status, peers: peers, isReady: isReady, at: now) { context.log.write(line) }
   }

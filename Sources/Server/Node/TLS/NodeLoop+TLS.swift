@@ -115,7 +115,8 @@ extension NodeLoop {
   // MARK: Periodic work
 
   func tendCertificates(at now: Moment) {
-    guard context.tls != nil, record.genesis != nil else { return }
+    let isDue: Bool = now - connectedNoted >= .seconds(1) || certificatesAsOf != replicas.controlRevision
+    guard context.tls != nil, isDue || revocationWait != nil, record.genesis != nil else { return }
     if now - connectedNoted >= .seconds(1) {
       connectedNoted = now
       context.tls?.seen.noteConnected(clients.names, at: Clock.wall())

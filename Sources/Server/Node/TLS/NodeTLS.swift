@@ -110,6 +110,12 @@ final class NodeTLS: Sendable {
     log.warning("refused a request: \(reason)")
   }
 
+  /// Whether every certificate of the chain is valid now.
+  var hasValidDates: Bool {
+    let now: WallTime = Clock.wall()
+    return state.withLock { $0.chain.allSatisfy { $0.validity.problem(at: now) == nil } }
+  }
+
   var gatewayState: Gateway.TLSState {
     state.withLock { state in
       var result = Gateway.TLSState(

@@ -9,7 +9,7 @@ import Synchronization
 /// for all waiting polls.
 ///
 /// A poll waits for a check that starts after its arrival, so it sees every write acknowledged before then. It starts a
-/// check at once unless one is running. All polls that arrive during a check share the next one.
+/// check at once unless one is running, or ``CheckPace`` asks for a pause. All polls that arrive meanwhile share the next.
 final class QueueCache: Sendable {
   /// A cached queue, with the revision at which a check confirmed that it is current.
   struct ValidatedQueue: Sendable {
@@ -27,6 +27,7 @@ final class QueueCache: Sendable {
     var table: CachedQueueTable = CachedQueueTable()
     var waiting: [PendingLookup] = []
     var isChecking: Bool = false
+    var pace: CheckPace = CheckPace()
     /// Set after a failed check. Polls then bypass the cache and use the ordinary search, which handles a lost quorum,
     /// until one of them caches a new result.
     var hasFailed: Bool = false
@@ -37,10 +38,24 @@ final class QueueCache: Sendable {
   private static let timeout: Interval = .seconds(1)
 
   private let keyspace: @Sendable (Nation) -> any ChangeSource
+  private let clock: @Sendable () -> Moment
+  private let sleep: @Sendable (Interval) async -> Void
   private let states: Mutex<[State]> = Mutex(Nation.allCases.map { _ in State() })
   private let hits: Atomic<Int> = Atomic(0)
 
-  init(keyspace: @escaping @Sendable (Nation) -> any ChangeSource) { self.keyspace = keyspace }
+  convenience init(keyspace: @escaping @Sendable (Nation) -> any ChangeSource) {
+    self.init(
+      keyspace: keyspace, clock: { Clock.now() }, sleep: { try? await Task.sleep(nanoseconds: UInt64($0.nanoseconds)) })
+  }
+
+  init(
+    keyspace: @escaping @Sendable (Nation) -> any ChangeSource, clock: @escaping @Sendable () -> Moment,
+    sleep: @escaping @Sendable (Interval) async -> Void
+  ) {
+    self.keyspace = keyspace
+    self.clock = clock
+    self.sleep = sleep
+  }
 
   var hitCount: Int { hits.load(ordering: .relaxed) }
 
@@ -63,12 +78,28 @@ final class QueueCache: Sendable {
     }
     guard let nation else { return resume(nil) }
     guard withState(of: nation, { !$0.waiting.isEmpty && !exchange(&$0.isChecking, with: true) }) else { return }
-    Task(priority: RequestPriority.urgentRead.priority) { while await check(nation) {} }
+    let arrived: Moment = clock()
+    Task(priority: RequestPriority.urgentRead.priority) { await keepChecking(nation, from: arrived) }
+  }
+
+  private func keepChecking(_ nation: Nation, from arrived: Moment) async {
+    var due: Moment = arrived
+    while true {
+      let now: Moment = clock()
+      let pause: Interval = withState(of: nation) { $0.pace.pause(at: now) }
+      if pause > .zero {
+        await sleep(pause)
+        due = now + pause
+      }
+      guard await check(nation, due: due) else { return }
+      due = clock()
+    }
   }
 
   /// Validates the nation's cache for the waiting polls, and resumes them. Returns true if more polls have arrived
   /// since.
-  private func check(_ nation: Nation) async -> Bool {
+  private func check(_ nation: Nation, due: Moment) async -> Bool {
+    let started: Moment = clock()
     let (polls, after): ([PendingLookup], Revision) = withState(of: nation) { state in
       (exchange(&state.waiting, with: []), state.table.beginCheck())
     }
@@ -96,6 +127,8 @@ final class QueueCache: Sendable {
         return (polls + exchange(&state.waiting, with: [])).map { ($0, nil) }
       }
     }
+    let ended: Moment = clock()
+    withState(of: nation) { $0.pace.noteCheck(due: due, started: started, ended: ended) }
     hits.add(answers.count { $0.hit != nil }, ordering: .relaxed)
     for (poll, hit) in answers { poll.resume(hit) }
     return withState(of: nation) { state in

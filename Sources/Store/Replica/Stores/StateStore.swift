@@ -20,9 +20,6 @@ public protocol StateStore: StateView {
   func commitHeld() throws(StorageError)
   /// Takes back the open batch, and no other.
   func rollback()
-  /// Runs committed entries through the model: what ``Applier`` does for every store. It is a requirement so that each
-  /// store has it compiled for itself.
-  func run(_ batch: ApplyBatch, digestInterval: UInt64) throws(ApplyError) -> ApplyReport
 
   /// The greatest applied index that would survive a loss of power: what a checkpoint reported as backfilled.
   var durableApplied: LogIndex { get }
@@ -53,10 +50,6 @@ public protocol StateStore: StateView {
 }
 
 extension StateStore {
-  public func run(_ batch: ApplyBatch, digestInterval: UInt64) throws(ApplyError) -> ApplyReport {
-    try Applier.apply(batch, to: self, digestInterval: digestInterval)
-  }
-
   /// For stores whose commits cost little.
   public func hold(_ header: StateHeader) throws(StorageError) { try commit(header) }
   public var lastHeld: HeldMark? { nil }

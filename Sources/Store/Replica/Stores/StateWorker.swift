@@ -92,7 +92,7 @@ public final class StateWorker {
     case .apply(let batch):
       do throws(ApplyError) {
         let store = states[slot(batch.group)].store
-        return .applied(try store.run(batch, digestInterval: digestInterval))
+        return .applied(try Applier.apply(batch, to: store, digestInterval: digestInterval))
       } catch .storage(let error) {
         throw error
       } catch {

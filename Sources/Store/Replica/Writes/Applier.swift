@@ -5,12 +5,12 @@ import QuartetRaft
 /// Runs committed entries through the model into a state store: one batch, all or nothing.
 public enum Applier {
   /// Applies all of `batch`, or its first entries if it may end early. After an error nothing of it holds.
-  public static func apply(_ batch: ApplyBatch, to store: some StateStore) throws(ApplyError) -> ApplyReport {
+  public static func apply(_ batch: ApplyBatch, to store: any StateStore) throws(ApplyError) -> ApplyReport {
     try apply(batch, to: store, digestInterval: Limits.digestInterval)
   }
 
   static func apply(
-    _ batch: ApplyBatch, to store: some StateStore, digestInterval: UInt64
+    _ batch: ApplyBatch, to store: any StateStore, digestInterval: UInt64
   ) throws(ApplyError) -> ApplyReport {
     do throws(StorageError) {
       // Readers wait for a batch only while others are held.
@@ -18,16 +18,14 @@ public enum Applier {
       try store.begin()
     } catch { throw .storage(error) }
     do throws(ApplyError) {
-      var report = ApplyReport(group: batch.group, header: store.header, results: [], digests: [])
-      if batch.wantsKeys { report.changedKeys = [] }
-      var run = Run(header: store.header, report: report, digestInterval: digestInterval, countedKeysMax: batch.countedKeysMax)
-      let isHeld = try run.apply(batch, to: store)
+      var run = Run(batch, on: store, digestInterval: digestInterval)
+      let isHeld = try run.apply(batch)
       // Once the batch is held, a reader may use the store's tables.
       if run.looksAtLeases { run.report.firstLeaseEnd = .some(store.leases().map(\.head.expires).min()) }
-      do throws(StorageError) { try isHeld ? store.hold(run.header) : store.commit(run.header) } catch {
+      do throws(StorageError) { try isHeld ? store.hold(run.context.header) : store.commit(run.context.header) } catch {
         throw .storage(error)
       }
-      run.report.header = run.header
+      run.report.header = run.context.header
       run.report.changedKeys?.sort()
       return run.report
     } catch {
@@ -37,131 +35,150 @@ public enum Applier {
   }
 
   private struct Run {
-    var header: StateHeader
+    private let store: any StateStore
+    private let digestInterval: UInt64
+    private let resultsFrom: LogIndex
+    /// It is changed in place for each entry, and holds the header as of that entry.
+    var context: EvaluationContext
+    private var evaluator: Evaluator
+    private var lastWriter = ProvenWriter()
+    private var cost = 0
     var report: ApplyReport
-    let digestInterval: UInt64
-    let countedKeysMax: Int
     /// A leader begins with an entry that is no command. After that only a grant or an expiry tells it something new.
-    var looksAtLeases = false
-    var cost = 0
+    private(set) var looksAtLeases = false
+
+    init(_ batch: ApplyBatch, on store: any StateStore, digestInterval: UInt64) {
+      self.store = store
+      self.digestInterval = digestInterval
+      resultsFrom = batch.resultsFrom ?? LogIndex(.max)
+      context = EvaluationContext(revision: .zero, logTime: .zero, header: store.header)
+      context.countedKeysMax = batch.countedKeysMax
+      evaluator = Evaluator(view: store)
+      report = ApplyReport(group: batch.group, header: store.header, results: [], digests: [])
+      if batch.wantsKeys { report.changedKeys = [] }
+      if batch.resultsFrom != nil { report.results.reserveCapacity(batch.entries.count) }
+    }
 
     /// Returns whether the batch is still to be held.
-    mutating func apply(_ batch: ApplyBatch, to store: some StateStore) throws(ApplyError) -> Bool {
+    mutating func apply(_ batch: ApplyBatch) throws(ApplyError) -> Bool {
       var isHeld = batch.isHeld
-      for entry in batch.entries {
-        let logged = try command(in: entry)
-        // Reads wait for a held batch, so a transaction that may be costly never runs in one.
-        let mustCommit = batch.mayEndEarly && isHeld && logged?.transaction?.isWide == true
-        if batch.mayEndEarly, entry.index != batch.entries[0].index, mustCommit || cost >= countedKeysMax {
-          report.hasEndedEarly = true
-          break
+      for (place, entry) in batch.entries.enumerated() {
+        try requireApplicable(entry)
+        report.hasEndedEarly = batch.mayEndEarly && place > 0 && cost >= context.countedKeysMax
+        if report.hasEndedEarly { break }
+        guard entry.kind == .command else {
+          applyWithoutCommand(entry)
+          continue
         }
-        if mustCommit {
+        let logged: LoggedCommand
+        do { logged = try LoggedCommand(entry.payload, likelyWriter: lastWriter) } catch {
+          throw .unknownCommand(entry.index)
+        }
+        // Reads wait for a held batch, so a transaction that may be costly never runs in one.
+        if batch.mayEndEarly, isHeld, case .transaction(let transaction) = logged.command.body, transaction.isWide {
+          report.hasEndedEarly = place > 0
+          if report.hasEndedEarly { break }
           do throws(StorageError) {
-            try store.commit(header)
+            try store.commit(context.header)
             try store.begin()
           } catch { throw .storage(error) }
           isHeld = false
         }
-        try apply(entry, logged, to: store, wantsResult: batch.resultsFrom.map { entry.index >= $0 } ?? false)
+        try apply(entry, logged)
       }
       return isHeld
     }
 
-    /// Checks that the entry is the next and can be applied. Returns nil if it is no command.
-    private func command(in entry: Entry) throws(ApplyError) -> LoggedCommand? {
-      guard entry.index.rawValue == header.applied + 1, entry.header.previousHash == header.entryHash else {
-        throw .brokenChain(entry.index)
-      }
+    /// Checks that the entry is the next, and that this program knows its rules.
+    private mutating func requireApplicable(_ entry: Entry) throws(ApplyError) {
+      guard entry.index.rawValue == context.header.applied + 1, entry.header.previousHash == context.header.entryHash
+      else { throw .brokenChain(entry.index) }
       guard entry.header.featureLevel <= Versions.featureLevel, entry.header.evaluationVersion <= Versions.evaluation
       else { throw .unknownCommand(entry.index) }
-      guard entry.kind == .command else { return nil }
-      do { return try LoggedCommand(entry.payload) } catch { throw .unknownCommand(entry.index) }
     }
 
-    private mutating func apply(
-      _ entry: Entry, _ logged: LoggedCommand?, to store: some StateStore, wantsResult: Bool
-    ) throws(ApplyError) {
-      let revision = Revision(entry.index.rawValue + header.base)
-      header.applied = entry.index.rawValue
-      header.appliedTerm = entry.term.rawValue
-      header.logTime = max(header.logTime, entry.header.logTime)
-      header.entryHash = entry.hash
-      header.featureLevel = max(header.featureLevel, entry.header.featureLevel)
-      let evaluation = try evaluated(entry, logged, revision: revision, store)
-      if let evaluation {
-        do throws(StorageError) { try store.apply(evaluation.effects, revision: revision) } catch { throw .storage(error) }
-        header.absorb(evaluation.effects, revision: revision)
-        report.changedKeys?.append(
-          contentsOf: evaluation.effects.compactMap { effect in
-            switch effect {
-            case .put(_, let key, _, _, _, _, _), .delete(_, let key, _): key
-            default: nil
-            }
-          })
-      }
-      if let logged, let evaluation { noteCost(of: entry, logged, evaluation, wantsResult: wantsResult) }
-      header.chainHead = Chain.next(head: header.chainHead, entryHash: entry.hash, evaluation: evaluation)
-      if wantsResult {
-        // Also of entries that are no commands: whoever proposed something else for this index learns that it is gone.
-        report.results.append(
-          ApplyReport.Applied(
-            id: entry.id, revision: evaluation?.revision ?? revision, logTime: evaluation?.logTime ?? header.logTime,
-            result: evaluation?.result ?? .compacted))
-      }
-      if entry.index.rawValue % digestInterval == 0 {
-        report.digests.append(
-          ApplyReport.DigestAt(index: entry.index, chainHead: header.chainHead, setHash: header.setHash))
-      }
+    private mutating func advance(to entry: Entry) {
+      context.header.applied = entry.index.rawValue
+      context.header.appliedTerm = entry.term.rawValue
+      context.header.logTime = max(context.header.logTime, entry.header.logTime)
+      context.header.entryHash = entry.hash
+      context.header.featureLevel = max(context.header.featureLevel, entry.header.featureLevel)
+      context.revision = Revision(entry.index.rawValue + context.header.base)
+      context.logTime = context.header.logTime
     }
 
-    private mutating func noteCost(of entry: Entry, _ logged: LoggedCommand, _ evaluation: Evaluation, wantsResult: Bool) {
-      cost += evaluation.cost.total
-      if evaluation.cost.total >= SlowRequest.costOfEntry {
-        report.costly.append(
-          ApplyReport.CostlyEntry(
-            id: entry.id, writer: logged.writer.name, isWide: logged.transaction.map(WriteWindows.isWide) == true,
-            keysVisited: evaluation.cost.keys))
-      }
-      guard wantsResult, case .appliedBefore(let revision, let succeeded) = evaluation.result,
-        let plan = logged.transaction.flatMap({ AnswerCompletion(of: $0, succeeded: succeeded, at: revision) })
-      else { return }
-      report.open[entry.id] = ApplyReport.OpenAnswer(plan: plan, writer: logged.writer.name)
-    }
-
-    private mutating func evaluated(
-      _ entry: Entry, _ logged: LoggedCommand?, revision: Revision, _ store: some StateStore
-    ) throws(ApplyError) -> Evaluation? {
-      switch entry.kind {
-      case .noop:
+    private mutating func applyWithoutCommand(_ entry: Entry) {
+      advance(to: entry)
+      if entry.kind == .configuration {
+        context.header.configuration = entry.payload
+        context.header.configurationIndex = entry.index.rawValue
+      } else {
         looksAtLeases = true
         report.holdingChanges.append(.all(store.sessionHeads().compactMapValues(Holdings.Held.init)))
-        return nil
-      case .configuration:
-        header.configuration = entry.payload
-        header.configurationIndex = entry.index.rawValue
-        return nil
-      case .command:
-        guard let logged else { throw .unknownCommand(entry.index) }
-        if let transaction = logged.transaction, transaction.usesLeases {
-          guard header.featureLevel >= 2 else { throw .unknownCommand(entry.index) }
-          switch transaction.leaseStep {
-          case .grant, .expire: looksAtLeases = true
-          default: break
-          }
+      }
+      // Whoever proposed a command for this index learns from the result that it is gone.
+      if entry.index >= resultsFrom {
+        report.results.append(
+          ApplyReport.Applied(id: entry.id, revision: context.revision, logTime: context.logTime, result: .compacted))
+      }
+      finish(entry, chainHead: Chain.next(head: context.header.chainHead, entryHash: entry.hash, evaluation: nil))
+    }
+
+    private mutating func apply(_ entry: Entry, _ logged: LoggedCommand) throws(ApplyError) {
+      advance(to: entry)
+      if case .transaction(let transaction) = logged.command.body, transaction.usesLeases {
+        guard context.header.featureLevel >= 2 else { throw .unknownCommand(entry.index) }
+        switch transaction.leaseStep {
+        case .grant, .expire: looksAtLeases = true
+        default: break
         }
-        var context = EvaluationContext(revision: revision, logTime: header.logTime, header: header)
-        context.encodedBody = logged.body
-        context.countedKeysMax = countedKeysMax
-        context.uncountedLeases = UInt64(logged.uncountedLeases)
-        if header.featureLevel >= 2 { context.stamp = Stamp(time: entry.header.wallTime, writer: logged.writer) }
-        do throws(StorageError) {
-          let evaluation = try evaluate(logged.command, in: context, view: store)
-          report.noteHoldings(in: evaluation.effects, of: logged.writer.name)
-          return evaluation
-        } catch { throw .storage(error) }
+      }
+      lastWriter = logged.writer
+      context.encodedBody = logged.body
+      context.uncountedLeases = UInt64(logged.uncountedLeases)
+      if context.header.featureLevel >= 2 { context.stamp = Stamp(time: entry.header.wallTime, writer: logged.writer) }
+      do throws(StorageError) {
+        try evaluator.evaluate(logged.command, in: context)
+        try store.apply(evaluator.evaluation.effects, revision: context.revision)
+      } catch { throw .storage(error) }
+      context.header.absorb(evaluator.evaluation.effects, revision: context.revision)
+      cost += evaluator.evaluation.cost.total
+      report.note(evaluator.evaluation, of: logged, as: entry.id, wantsResult: entry.index >= resultsFrom)
+      finish(entry, chainHead: evaluator.chainHead(after: context.header.chainHead, entryHash: entry.hash))
+    }
+
+    private mutating func finish(_ entry: Entry, chainHead: Digest) {
+      context.header.chainHead = chainHead
+      guard entry.index.rawValue % digestInterval == 0 else { return }
+      report.digests.append(ApplyReport.DigestAt(index: entry.index, chainHead: chainHead, setHash: context.header.setHash))
+    }
+  }
+}
+
+extension ApplyReport {
+  /// Adds what the reactor must know of one command.
+  fileprivate mutating func note(_ evaluation: Evaluation, of logged: LoggedCommand, as id: EntryID, wantsResult: Bool) {
+    noteHoldings(in: evaluation.effects, of: logged.writer.name)
+    if changedKeys != nil {
+      for effect in evaluation.effects {
+        switch effect {
+        case .put(_, let key, _, _, _, _, _), .delete(_, let key, _): changedKeys?.append(key)
+        default: break
+        }
       }
     }
+    if evaluation.cost.total >= SlowRequest.costOfEntry {
+      costly.append(
+        CostlyEntry(
+          id: id, writer: logged.writer.name, isWide: logged.transaction.map(WriteWindows.isWide) == true,
+          keysVisited: evaluation.cost.keys))
+    }
+    guard wantsResult else { return }
+    results.append(Applied(id: id, revision: evaluation.revision, logTime: evaluation.logTime, result: evaluation.result))
+    guard case .appliedBefore(let revision, let succeeded) = evaluation.result,
+      let plan = logged.transaction.flatMap({ AnswerCompletion(of: $0, succeeded: succeeded, at: revision) })
+    else { return }
+    open[id] = OpenAnswer(plan: plan, writer: logged.writer.name)
   }
 }
 

@@ -34,6 +34,7 @@ struct ProposalTable {
   /// Takes out everything through `applied`, with its fate.
   mutating func settle(through applied: LogIndex, results: [ApplyReport.Applied]) -> [(client: ClientToken, fate: Fate)] {
     var settled: [(client: ClientToken, fate: Fate)] = []
+    settled.reserveCapacity(min(pending.count, results.count))
     var position = 0
     var result = results.startIndex
     while position < pending.count, pending[position].id.index <= applied {

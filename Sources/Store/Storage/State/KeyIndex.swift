@@ -131,9 +131,10 @@ final class KeyIndex {
   }
 
   private func row(_ statement: Statement, _ key: Key, _ id: RowID? = nil) throws(SQLiteError) -> RowID? {
-    try statement.bind(1, key.bytes)
     if let id { try statement.bind(2, id.rawValue) }
-    return try number(statement).map(RowID.init(rawValue:))
+    return try statement.withBound(1, key.bytes) { () throws(SQLiteError) in
+      try number(statement).map(RowID.init(rawValue:))
+    }
   }
 
   private func replaced(by id: RowID) throws(SQLiteError) -> RowID? {
@@ -260,17 +261,16 @@ final class KeyIndex {
   func add(_ row: StateRow, replacing replaced: RowHead?) throws(SQLiteError) {
     let id = row.id
     try setNewest(row.key, id)
-    guard let links = history?.links else { return }
-    if let replaced {
-      try links.add.bind(1, id.rawValue)
-      try links.add.bind(2, RowID(replaced.modRevision, ordinal: replaced.ordinal, isDeletion: false).rawValue)
-      try links.add.run()
+    if let replaced, let link = history?.links.add {
+      try link.bind(1, id.rawValue)
+      try link.bind(2, RowID(replaced.modRevision, ordinal: replaced.ordinal, isDeletion: false).rawValue)
+      try link.run()
     }
     try addToPastIfNeeded(row.key, id, version: row.version)
   }
 
   func addToPastIfNeeded(_ key: Key, _ id: RowID, version: UInt64) throws(SQLiteError) {
-    guard let past = history?.past, Self.belongsInPast(version: version) else { return }
+    guard Self.belongsInPast(version: version), let past = history?.past else { return }
     try run(past.add, key, id)
   }
 

@@ -14,6 +14,8 @@ final class RowTable {
   private let deletion: Statement?
   private let idsFrom: Statement
   private let rowsFrom: Statement
+  /// The column `digest` of the row that is being inserted.
+  private var digestColumn = ByteWriter()
 
   private static let columns = "id, created, version, size, form, digest, seal, key, value"
 
@@ -211,29 +213,21 @@ final class RowTable {
     try insertion.bind(1, row.id.rawValue)
     try insertion.bind(2, Int64(bitPattern: row.createRevision.rawValue))
     try insertion.bind(3, Int64(bitPattern: row.version))
-    try insertion.bind(4, Int64(row.value?.bytes.count ?? 0))
-    try insertion.bind(5, Int64(bitPattern: row.value?.form ?? 0))
-    if row.value == nil, stamp == nil {
-      try insertion.bind(6, [])
-    } else {
-      try withUnsafeTemporaryAllocation(byteCount: Self.leaseOffset + 8, alignment: 8) { column in
-        var count = row.value == nil ? 0 : 32
-        row.value?.digest.withBytes { column.copyMemory(from: $0) }
-        stamp?.store(in: column, at: count)
-        if stamp != nil { count += StampTable.Packed.byteCount }
-        if let lease = row.lease {
-          precondition(count == Self.leaseOffset, "a leased row lacks its value or its stamp")
-          column.storeBytes(of: lease.rawValue.littleEndian, toByteOffset: count, as: UInt64.self)
-          count += 8
-        }
-        return Result { () throws(SQLiteError) in
-          try insertion.bind(6, copyOf: UnsafeRawBufferPointer(rebasing: column[..<count]))
-        }
-      }.get()
-    }
     try insertion.bind(7, row.seal(with: stamp).rawValue)
-    try insertion.bind(8, row.key.bytes)
-    try insertion.run(blob: row.value?.bytes ?? [], at: 9)
+    let value: Value? = row.value
+    let bytes: [UInt8] = value?.bytes ?? []
+    try insertion.bind(4, Int64(bytes.count))
+    try insertion.bind(5, Int64(bitPattern: value?.form ?? 0))
+    digestColumn.removeAll()
+    if let digest = value?.digest { digestColumn.digest(digest) }
+    stamp?.write(to: &digestColumn)
+    if let lease = row.lease {
+      precondition(digestColumn.count == Self.leaseOffset, "a leased row lacks its value or its stamp")
+      digestColumn.u64(lease.rawValue)
+    }
+    try insertion.withBound(6, digestColumn.bytes) { () throws(SQLiteError) in
+      try insertion.withBound(8, row.key.bytes) { () throws(SQLiteError) in try insertion.run(blob: bytes, at: 9) }
+    }
     try index.add(row, replacing: replaced)
   }
 

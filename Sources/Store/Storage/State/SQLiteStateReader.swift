@@ -30,7 +30,7 @@ final class SQLiteStateReader: StateReader {
   /// They are the writer's during a slice on its connection.
   private var tables: ReadTables
   /// A reader must not keep a closed state's connection open.
-  private weak var writer: StateWriter?
+  private weak var handle: StateWriter.Handle?
   private let scans: TableScanRegistry
   private var isSharing = false
   /// It is set while a read transaction is open on the own connection.
@@ -39,7 +39,8 @@ final class SQLiteStateReader: StateReader {
   private let number: UInt64
 
   init(
-    path: String, files: any Files, vfs: VFS, cacheBytes: Int, interrupts: ReaderInterrupts, writer: StateWriter? = nil
+    path: String, files: any Files, vfs: VFS, cacheBytes: Int, interrupts: ReaderInterrupts,
+    writer handle: StateWriter.Handle? = nil
   ) throws(StorageError) {
     let connection = try StateFile.connect(path, files: files, vfs: vfs, mode: .readOnly, cacheBytes: cacheBytes)
     connection.leaveWALOnClose()
@@ -50,8 +51,8 @@ final class SQLiteStateReader: StateReader {
         sessionResult: try ResultTable(connection, isWritable: false).get)
     }
     tables = own
-    self.writer = writer
-    scans = writer?.scans ?? TableScanRegistry()
+    self.handle = handle
+    scans = handle?.writer.scans ?? TableScanRegistry()
     self.interrupts = interrupts
     number = interrupts.add(connection.interrupt)
   }
@@ -82,7 +83,7 @@ final class SQLiteStateReader: StateReader {
     }
     let held: Result<Answer, ReadError>?
     do {
-      held = try writer?.read(what, reach) { (lent, header) throws(SQLiteError) in
+      held = try handle?.writer.read(what, reach) { (lent, header) throws(SQLiteError) in
         tables = lent
         defer { tables = own }
         return try checked(header)

@@ -40,6 +40,7 @@ public final class SQLiteStateStore: StateStore {
   private let options: Options
   private let readers = ReaderInterrupts()
   private var open: StateWriter?
+  private var handle: StateWriter.Handle?
   /// Of the WAL, as it was found on a disk that was full: they may look durable and not be.
   private var unsettledBytes: Int64 = 0
   private var snapshot: StateSnapshotCopy?
@@ -107,6 +108,7 @@ public final class SQLiteStateStore: StateStore {
     lastHeader = writer.header
     heldMark = HeldMarkFile(ofStateAt: path, files: files)
     open = writer
+    handle = StateWriter.Handle(writer)
   }
 
   deinit { close() }
@@ -119,6 +121,7 @@ public final class SQLiteStateStore: StateStore {
     if !ownsPathsAtClose() { writer.connection.leaveWALOnClose() }
     lastHeader = writer.header
     open = nil
+    handle = nil
     writer.connection.close()
   }
 
@@ -310,7 +313,7 @@ public final class SQLiteStateStore: StateStore {
 
   public func makeReader() throws(StorageError) -> any StateReader {
     try SQLiteStateReader(
-      path: path, files: files, vfs: vfs, cacheBytes: options.readerCacheBytes, interrupts: readers, writer: open)
+      path: path, files: files, vfs: vfs, cacheBytes: options.readerCacheBytes, interrupts: readers, writer: handle)
   }
 
   // MARK: StateView

@@ -23,40 +23,49 @@ final class SessionTable {
 
   private struct ResultChanges {
     /// Results of the file below it are forgotten; nil: all are.
-    var floor: UInt64? = 0
+    var floor: UInt64?
     /// By sequence, ascending: each session's requests come in order, and are forgotten from the first on.
-    private(set) var added: ArraySlice<(sequence: UInt64, remembered: Remembered)> = []
+    private var results: [(sequence: UInt64, remembered: Remembered)] = []
+    /// The results before it are forgotten. They are removed once they are half of all, so that few are ever moved.
+    private var first = 0
+
+    var added: ArraySlice<(sequence: UInt64, remembered: Remembered)> { results[first...] }
+
+    init(floor: UInt64? = 0) { self.floor = floor }
 
     func added(_ sequence: UInt64) -> Remembered? {
       let place = place(of: sequence)
-      return place < added.endIndex && added[place].sequence == sequence ? added[place].remembered : nil
+      return place < results.count && results[place].sequence == sequence ? results[place].remembered : nil
     }
 
     mutating func add(_ sequence: UInt64, _ remembered: Remembered) {
       let place = place(of: sequence)
-      if place == added.endIndex {
-        // An insertion at the end would copy all of them each time.
-        added.append((sequence, remembered))
-      } else if added[place].sequence == sequence {
-        added[place].remembered = remembered
+      if place == results.count {
+        results.append((sequence, remembered))
+      } else if results[place].sequence == sequence {
+        results[place].remembered = remembered
       } else {
-        added.insert((sequence, remembered), at: place)
+        results.insert((sequence, remembered), at: place)
       }
     }
 
     mutating func forget(below sequence: UInt64) {
-      added.removeFirst(place(of: sequence) - added.startIndex)
+      first = place(of: sequence)
+      if first > 0, first * 2 >= results.count {
+        results.removeFirst(first)
+        first = 0
+      }
       if let known = floor { floor = max(known, sequence) }
     }
 
     /// Where the first result stands that is not of an earlier request.
     private func place(of sequence: UInt64) -> Int {
-      var (low, high) = (added.startIndex, added.endIndex)
+      var (low, high) = (first, results.count)
       // Nearly always behind all of them.
-      if let last = added.last, last.sequence < sequence { return high }
+      if low < high, results[high - 1].sequence < sequence { return high }
       while low < high {
         let middle = (low + high) / 2
-        if added[middle].sequence < sequence { low = middle + 1 } else { high = middle }
+        if results[middle].sequence < sequence { low = middle + 1 } else { high = middle }
       }
       return low
     }
@@ -162,7 +171,7 @@ final class SessionTable {
 
   /// Nothing for a session that is not there.
   func remember(_ id: UInt64, sequence: UInt64, _ remembered: Remembered) {
-    guard heads[id] != nil else { return }
+    guard heads.keys.contains(id) else { return }
     changes[id, default: ResultChanges()].add(sequence, remembered)
   }
 

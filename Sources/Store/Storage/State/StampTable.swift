@@ -24,9 +24,10 @@ final class StampTable {
       number = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: 6, as: UInt32.self))
     }
 
-    func store(in bytes: UnsafeMutableRawBufferPointer, at offset: Int) {
-      bytes.storeBytes(of: milliseconds.littleEndian, toByteOffset: offset, as: UInt64.self)
-      bytes.storeBytes(of: number.littleEndian, toByteOffset: offset + 6, as: UInt32.self)
+    func write(to writer: inout ByteWriter) {
+      writer.u32(UInt32(truncatingIfNeeded: milliseconds))
+      writer.u16(UInt16(truncatingIfNeeded: milliseconds >> 32))
+      writer.u32(number)
     }
   }
 

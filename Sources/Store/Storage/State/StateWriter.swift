@@ -17,6 +17,13 @@ struct ReadTables {
 /// yet committed in SQLite. To see those, readers take turns with the state thread on this connection. While nothing is
 /// held, they use their own connections.
 final class StateWriter {
+  /// What readers hold weakly. A weak reference to the writer itself would slow down each of its retains and releases.
+  final class Handle {
+    let writer: StateWriter
+
+    init(_ writer: StateWriter) { self.writer = writer }
+  }
+
   /// How a read gets to see batches that are applied but not yet committed.
   enum Reach {
     /// The read uses the writer's connection.
@@ -49,10 +56,13 @@ final class StateWriter {
   private let turns: SharedConnectionLock = SharedConnectionLock()
   private let readTables: ReadTables
   private var committedFeatureLevel: UInt16
-  /// The effects applied since the last commit. A rollback undoes them all, so the first `heldCount`, which belong to
-  /// finished batches, are then written again.
-  private var uncommitted: [(effects: [StateEffect], revision: Revision)] = []
+  /// The entries applied since the last commit, with the end of each one's effects in `uncommittedEffects`. A rollback
+  /// undoes them all, so the first `heldCount`, which belong to finished batches, are then written again.
+  private var uncommitted: [(revision: Revision, end: Int)] = []
+  private var uncommittedEffects: [StateEffect] = []
   private var heldCount: Int = 0
+  /// The most effects whose memory, about 6 MB, is kept for the next transaction.
+  private static let keptEffectsMax: Int = 32_768
 
   init(_ connection: Connection) throws(StorageError) {
     self.connection = connection
@@ -109,8 +119,9 @@ final class StateWriter {
 
   func apply(_ effects: [StateEffect], revision: Revision) throws(StorageError) {
     precondition(isInBatch, "apply was called without an open batch")
-    uncommitted.append((effects, revision))
-    try guarded("storing effects") { (_) throws(SQLiteError) in try store(effects, revision) }
+    uncommittedEffects.append(contentsOf: effects)
+    uncommitted.append((revision, uncommittedEffects.count))
+    try guarded("storing effects") { (_) throws(SQLiteError) in try store(effects[...], revision) }
   }
 
   func hold(_ header: StateHeader) {
@@ -204,7 +215,11 @@ final class StateWriter {
       try guarded("beginning a batch") { (_) throws(SQLiteError) in
         try connection.begin(.immediate)
         sessions.begin()
-        for (effects, revision) in uncommitted { try store(effects, revision) }
+        var start: Int = 0
+        for (revision, end) in uncommitted {
+          try store(uncommittedEffects[start..<end], revision)
+          start = end
+        }
       }
     } catch {
       undo()
@@ -230,6 +245,7 @@ final class StateWriter {
     }
     sessions.begin()
     uncommitted.removeAll(keepingCapacity: true)
+    uncommittedEffects.removeAll(keepingCapacity: uncommittedEffects.count <= Self.keptEffectsMax)
     heldCount = 0
     isHolding = false
     commitCount += 1
@@ -244,9 +260,10 @@ final class StateWriter {
     rows.stamps.rollback()
     heads.forget()
     uncommitted.removeLast(uncommitted.count - heldCount)
+    uncommittedEffects.removeSubrange((uncommitted.last?.end ?? 0)...)
   }
 
-  private func store(_ effects: [StateEffect], _ revision: Revision) throws(SQLiteError) {
+  private func store(_ effects: ArraySlice<StateEffect>, _ revision: Revision) throws(SQLiteError) {
     var stamp: (whole: Stamp, packed: StampTable.Packed)?
     for effect in effects { try store(effect, revision, &stamp) }
   }
