@@ -275,7 +275,8 @@ let package = Package(
       "quartet-bench",
       [
         "Benchmarking", "Base", "Raft", "Model", "Wire", "JSON", "CQuartetSQLite", "Replica", "Storage", "Network",
-        "QuartetClient", "System", "Encounters", "Identifiers", "CQuartetTLS", "QuartetCLI", "Operating",
+        "QuartetClient", "System", "Encounters", "Identifiers", "CQuartetTLS", "QuartetCLI", "Operating", "QuartetTesting",
+        "Serve", "Logging",
       ], path: "Benchmarks/Load", optimisedOnlyIfFull),
     // a prescribing service that tests kill
     program(

@@ -12,6 +12,8 @@ public struct Thresholds: Hashable, Sendable {
     public var perSecond: Double
     /// Objects that the Swift runtime made for one operation; nil where they cannot be counted.
     public var allocations: Double?
+    /// If it is false, only the allocations get a limit.
+    public var hasSpeedLimit = true
     public init(name: String, perSecond: Double, allocations: Double?) {
       self.name = name
       self.perSecond = perSecond
@@ -20,12 +22,14 @@ public struct Thresholds: Hashable, Sendable {
   }
 
   private struct Kept: Hashable, Sendable {
-    var share: Double
+    var share: Double?
     var allocations: Double?
   }
 
   /// The part that all others are measured by.
   public static let yardstick = "yardstick"
+  public static let missingCounts =
+    "allocations were not counted: that needs a dynamically linked build, such as that of 'swift build -c release'"
   /// Less speed than this share of what was kept is too slow: the same program differs by a fifth from run to run.
   private static let speedShare = 0.7
   /// More allocations than this many times what was kept, and half a one, are too many.
@@ -37,16 +41,17 @@ public struct Thresholds: Hashable, Sendable {
   public init?(_ run: [Part]) {
     guard let yard = run.first(where: { $0.name == Self.yardstick })?.perSecond, yard > 0 else { return nil }
     for part in run where part.name != Self.yardstick {
-      parts[part.name] = Kept(share: part.perSecond / yard, allocations: part.allocations)
+      parts[part.name] = Kept(share: part.hasSpeedLimit ? part.perSecond / yard : nil, allocations: part.allocations)
     }
   }
 
   public init(_ value: JSONValue) throws(UsageError) {
     for member in value["parts"]?.members ?? [] {
-      guard let share = member.value["share_of_yardstick"]?.double, share > 0 else {
-        throw UsageError("the thresholds of '\(member.name)' have no share_of_yardstick")
+      let kept = Kept(share: member.value["share_of_yardstick"]?.double, allocations: member.value["allocations"]?.double)
+      guard kept.share ?? 0 > 0 || (kept.share == nil && kept.allocations != nil) else {
+        throw UsageError("the thresholds of '\(member.name)' need a share_of_yardstick above 0, or only allocations")
       }
-      parts[member.name] = Kept(share: share, allocations: member.value["allocations"]?.double)
+      parts[member.name] = kept
     }
   }
 
@@ -58,7 +63,7 @@ public struct Thresholds: Hashable, Sendable {
             JSONMember(
               name,
               [
-                "share_of_yardstick": .decimal(part.share, digits: 6),
+                "share_of_yardstick": part.share.map { .decimal($0, digits: 6) } ?? .null,
                 "allocations": part.allocations.map { .decimal($0, digits: 2) } ?? .null,
               ])
           }
@@ -66,14 +71,17 @@ public struct Thresholds: Hashable, Sendable {
     ]
   }
 
-  /// A sentence for each part that got worse, and for each that is not there any more.
+  /// A sentence for each part that got worse or is not there any more, and one if allocations were not counted.
   public func complaints(about run: [Part]) -> [String] {
     guard let now = Thresholds(run) else { return ["the run lacks the calibration benchmark 'yardstick'"] }
-    return parts.keys.sorted().compactMap { name -> String? in
+    let isCountMissing = parts.contains { name, kept in
+      kept.allocations != nil && now.parts.keys.contains(name) && now.parts[name]?.allocations == nil
+    }
+    return (isCountMissing ? [Self.missingCounts] : []) + parts.keys.sorted().compactMap { name -> String? in
       guard let before = parts[name] else { return nil }
       guard let after = now.parts[name] else { return "\(name): is not measured any more" }
-      if after.share < before.share * Self.speedShare {
-        return "\(name): \(fixed(after.share / before.share, 2)) × the saved baseline's speed"
+      if let share = after.share, let kept = before.share, share < kept * Self.speedShare {
+        return "\(name): \(fixed(share / kept, 2)) × the saved baseline's speed"
       }
       if let made = after.allocations, let kept = before.allocations, made > kept * Self.allocationsTimes + 0.5 {
         return "\(name): \(fixed(made, 1)) allocations, against \(fixed(kept, 1)) in the saved baseline"

@@ -1,20 +1,14 @@
 import Glibc
+import Synchronization
 
-/// Counts what one thread takes from the heap through the Swift runtime: objects, arrays, boxes.
+/// Counts what all threads take from the heap through the Swift runtime: objects, arrays, boxes.
 ///
 /// The runtime's call of `malloc` is bent to a counter in front of it, in the table where the loader put the address.
 /// Its hooks for instruments cannot be turned on in a running process, and the C library keeps no count. A runtime that
 /// is linked statically has no such table; then nothing is counted.
 enum AllocationCounter {
-  /// Begins to count for the thread that calls it. Calls after the first only choose another thread.
-  static func begin() {
-    _ = isBent
-    countedThread = pthread_self()
-    allocationCount = 0
-  }
-
-  /// Since ``begin()``; nil where nothing can be counted.
-  static var made: Int? { isBent ? allocationCount : nil }
+  /// Since it was first asked; nil where nothing can be counted.
+  static var made: Int? { isBent ? allocationCount.load(ordering: .relaxed) : nil }
 
   private static let isBent: Bool = {
     guard let base = runtimeBase(), let slot = LoadedLibrary(base).slot(of: "malloc") else { return false }
@@ -23,7 +17,7 @@ enum AllocationCounter {
     // The loader made the table read-only when it was done with it.
     guard mprotect(start, Int(page), PROT_READ | PROT_WRITE) == 0 else { return false }
     let counter: @convention(c) (Int) -> UnsafeMutableRawPointer? = { size in
-      if pthread_equal(pthread_self(), countedThread) != 0 { allocationCount &+= 1 }
+      allocationCount.wrappingAdd(1, ordering: .relaxed)
       return malloc(size)
     }
     slot.storeBytes(of: unsafeBitCast(counter, to: UInt.self), as: UInt.self)
@@ -41,10 +35,7 @@ enum AllocationCounter {
   }
 }
 
-/// Written by ``AllocationCounter/begin()`` alone, before the thread in question allocates.
-nonisolated(unsafe) private var countedThread: pthread_t = 0
-/// Written by the counted thread alone.
-nonisolated(unsafe) private var allocationCount = 0
+private let allocationCount = Atomic<Int>(0)
 
 /// A shared library in memory, as the ELF format lays it out (64 bits).
 private struct LoadedLibrary {

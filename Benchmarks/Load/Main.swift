@@ -69,7 +69,7 @@ struct Main {
     case .versus: return try Reporter.finish(try await Versus.measure(options))
     case .strain: return try Reporter.finish(try await StrainRun.measure(options))
     case .floor: return try Reporter.finish(try floor(options))
-    case .micro: return try Reporter.finish(try micro(options))
+    case .micro: return try Reporter.finish(try await micro(options))
     case .clean:
       guard let access else { preconditionFailure("'clean' always looks for a cluster") }
       let count = try await BenchKeys.removeAll(from: QuartetCluster(access), options)
@@ -99,11 +99,16 @@ struct Main {
   }
 
   /// What was kept stands beside the sources, so that it changes by commits.
-  private static func micro(_ options: RunOptions) throws -> PlainReport {
-    let path = try options.thresholds ?? Peers.script("../thresholds.json", mode: R_OK)
+  private static func micro(_ options: RunOptions) async throws -> PlainReport {
+    // A partly optimised build allocates more, and its speed says nothing.
+    let file = Build.isOptimised ? "thresholds.json" : "thresholds-test-build.json"
+    let path = try options.thresholds ?? Peers.script("../\(file)", mode: R_OK)
     let root = try Run.dataRoot(options)
-    let parts = try Micro(directory: root.path, valueSize: options.valueSize).run()
+    var parts = try Micro(directory: root.path, valueSize: options.valueSize).run()
+    parts += try await MicroRequests(valueSize: options.valueSize).run()
+    if !Build.isOptimised { for place in parts.indices { parts[place].hasSpeedLimit = false } }
     if options.keepsThresholds {
+      guard AllocationCounter.made != nil else { throw Problem(Thresholds.missingCounts) }
       guard let kept = Thresholds(parts) else { throw Problem("nothing was measured") }
       try System.write(kept.json.text(.pretty) + "\n", to: path)
     }

@@ -18,7 +18,6 @@ struct Micro {
   private static let length = 500_000.0
 
   func run() throws -> [Thresholds.Part] {
-    AllocationCounter.begin()
     var parts: [Thresholds.Part] = []
     let value = [UInt8](repeating: 0x51, count: valueSize)
     parts.append(measure(Thresholds.yardstick) { number in keep(Self.sorted(number)) })

@@ -213,8 +213,8 @@ extension BenchCommand {
         examples: [.init("quartet-bench floor --data /var/tmp/floor", "Measure the disk that holds this directory.")])
     case .micro:
       CommandSpec(
-        rawValue, "Run the microbenchmarks: codec, Raft, log, apply, snapshot and digest",
-        examples: [.init("quartet-bench micro", "Fail if a component is slower than its saved baseline.")])
+        rawValue, "Run the microbenchmarks: codec, Raft, log, apply, snapshot, digest and requests",
+        examples: [.init("quartet-bench micro", "Fail if a part is slower or allocates more than its saved baseline.")])
     case .version:
       CommandSpec(
         rawValue, "Print the program's version and whether it is optimised",

@@ -63,7 +63,9 @@ enum BenchOptions {
         + "The cluster must have been started by this command or by 'quartet dev'."),
     .init("--syncs", nil, "Count the local servers' fsyncs. Needs root and a source checkout, and installs perf."),
     .init(
-      "--thresholds", "FILE", "The baseline to compare with. Default Benchmarks/thresholds.json in the source checkout."
+      "--thresholds", "FILE",
+      "The baseline to compare with. Default Benchmarks/thresholds.json in the source checkout, or "
+        + "thresholds-test-build.json for a build that is not fully optimised."
     ),
     .init("--keep", nil, "Save this run's figures as the new thresholds."),
   ]

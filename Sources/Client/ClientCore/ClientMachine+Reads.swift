@@ -81,8 +81,11 @@ extension ClientMachine {
   mutating func answered(
     _ id: CallID, _ request: Outstanding, _ reply: ClientReply, at now: Moment, into effects: inout [ClientEffect]
   ) {
-    calls[id]?.noteEnded(at: request.node)
-    let call = calls[id]
+    var call: PendingCall?
+    if let place = calls.index(forKey: id) {
+      calls.values[place].noteEnded(at: request.node)
+      call = calls.values[place]
+    }
     if request.epoch > 0 || call?.isWrite == true, let slot = call?.slot ?? slots[reply.header.keyspace] {
       noteWriteAnswered(in: slot, request, reply, at: now)
     }

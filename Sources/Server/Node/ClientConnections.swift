@@ -74,15 +74,18 @@ struct ClientConnections {
 
   /// Watches are not timed, because they wait on purpose.
   mutating func began(_ request: ClientRequest, on connection: ConnectionID, at now: Moment) {
+    // This and the next function use an index, because changing a value through `dictionary[key]?` allocates.
+    guard let index = byConnection.index(forKey: connection) else { return }
     switch request.body {
-    case .propose: byConnection[connection]?.timed[request.number] = (.write, now)
-    case .read: byConnection[connection]?.timed[request.number] = (.read, now)
+    case .propose: byConnection.values[index].timed.updateValue((.write, now), forKey: request.number)
+    case .read: byConnection.values[index].timed.updateValue((.read, now), forKey: request.number)
     default: break
     }
   }
 
   mutating func ended(request number: UInt64, on connection: ConnectionID) -> TimedRequest? {
-    byConnection[connection]?.timed.removeValue(forKey: number)
+    guard let index = byConnection.index(forKey: connection) else { return nil }
+    return byConnection.values[index].timed.removeValue(forKey: number)
   }
 
   mutating func noteUnread(_ connection: ConnectionID, at now: Moment) {

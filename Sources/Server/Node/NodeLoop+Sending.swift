@@ -26,13 +26,17 @@ extension NodeLoop {
     _ messages: [GroupMessage], knowing starts: [StoreStart]?, for node: NodeID, on connection: ConnectionID
   ) {
     roundTrips.sent(messages, to: node, at: reactor.now)
-    let immediate = bulk[connection]?.divert(messages, backlog: reactor.bufferedOutput(of: connection)) ?? messages
+    var immediate: [GroupMessage] = messages
+    if let queue = bulk.index(forKey: connection) {
+      immediate = bulk.values[queue].divert(messages, backlog: reactor.bufferedOutput(of: connection))
+    }
     PeerFrame.appendFrames(of: immediate, knowing: starts, to: &scratch)
   }
 
   /// Sends queued fragments as far as each link's send window allows, and returns when to call this again. The kernel
   /// does not signal TCP acknowledgements, so they are polled.
   func sendFragments(at now: Moment) -> Moment {
+    guard bulk.values.contains(where: { !$0.isEmpty }) else { return .never }
     let busy = bulk.compactMap { $0.value.isEmpty ? nil : $0.key }
     for connection in busy {
       var window = bulkWindows[connection] ?? SendWindow(delay: context.configuration.raft.heartbeat, at: now)
@@ -48,6 +52,6 @@ extension NodeLoop {
       // Discard the window once the queue is empty, because the link may be slower at the next transfer.
       bulkWindows[connection] = bulk[connection]?.isEmpty == false ? window : nil
     }
-    return busy.isEmpty ? .never : now + .milliseconds(1)
+    return now + .milliseconds(1)
   }
 }

@@ -341,11 +341,10 @@ public struct Replicas: Sendable {
 
   private mutating func releaseHeld(_ slot: Int) {
     let durable = groups[slot].durableMark
-    guard let first = groups[slot].held.first, first.mark <= durable else { return }
-    let count = groups[slot].held.prefix { $0.mark <= durable }.count
-    let released = groups[slot].held.prefix(count).map(\.message)
+    let count = groups[slot].held.firstIndex { $0.mark > durable } ?? groups[slot].held.count
+    guard count > 0 else { return }
+    for place in 0..<count { post(slot, groups[slot].held[place].message) }
     groups[slot].held.removeFirst(count)
-    for message in released { post(slot, message) }
   }
 
   // MARK: Time

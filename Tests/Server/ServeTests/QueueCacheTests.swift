@@ -1,10 +1,12 @@
 import QuartetBase
 import QuartetClient
+import QuartetHTTP
 import QuartetJSON
 import QuartetModel
 import QuartetTestSupport
 import QuartetTesting
 import QuartetWire
+import Synchronization
 import Testing
 
 @testable import QuartetEncounters
@@ -122,6 +124,43 @@ struct QueueCacheTests {
     let cached = try await desk.get(path)
     #expect(cache.hitCount == 1 && cached.nextLink != first.nextLink)
     #expect(try await cached == caller(isCached: false).get(path))
+  }
+
+  @Test("Polls that arrive during a congested server's pause share one check, which sees the writes before them")
+  func paced() async throws {
+    // Each reading of the clock takes `step`, so that checks are as slow as the test wants.
+    let time = Mutex((now: Moment(nanoseconds: 1_000_000_000), step: Interval.microseconds(10)))
+    let (pauses, pause) = AsyncStream<CheckedContinuation<Void, Never>>.makeStream()
+    let cache = QueueCache(
+      keyspace: { [keyspaces] _ in keyspaces[0] },
+      clock: {
+        time.withLock {
+          $0.now = $0.now + $0.step
+          return $0.now
+        }
+      }, sleep: { _ in await withCheckedContinuation { pause.yield($0) } })
+    let desk = try FHIRCaller.with(role: "records", on: store, queues: cache)
+    for _ in 0..<20 { #expect(try await desk.find(queue).isEmpty) }
+    let poll = HTTPRequest(method: .get, path: "/fhir/R4/Task", query: "dispatch-queue=england/RX6")
+    let key = try #require(CachedQueue.CacheKey(poll))
+
+    time.withLock { $0.step = .milliseconds(4) }
+    let polling = Task { [queue] in
+      defer { pause.finish() }
+      for _ in 0..<100 { if case let found = try await desk.find(queue), !found.isEmpty { return found } }
+      return []
+    }
+    var paused = pauses.makeAsyncIterator()
+    let check = try #require(await paused.next())
+    let task = try await caller().requestAmbulance()
+    let calls = keyspaces[0].callCount
+    let (answers, answer) = AsyncStream<Bool>.makeStream()
+    for _ in 0..<5 { cache.confirm(key) { answer.yield($0 == nil) } }
+    #expect(keyspaces[0].callCount == calls)
+    check.resume()
+    #expect(await answers.prefix(5).allSatisfy { $0 })
+    #expect(try await polling.value == [task])
+    #expect(await paused.next() == nil)
   }
 
   @Test("A queue that cannot be confirmed is not served", arguments: ["silent", "busy", "term"])

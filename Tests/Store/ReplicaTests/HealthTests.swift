@@ -139,6 +139,25 @@ import Testing
     #expect(bench.replicas.busyNodes == (isBusy ? ["scotland-1"] : []))
   }
 
+  @Test(
+    "A fault that affects only new connections is reported within 16 s, whenever it begins",
+    arguments: [5, 70, 139, 145])
+  func newConnectionsOnly(tenthsBefore: Int) throws {
+    let bench = try probing()
+    run(bench, tenths: tenthsBefore, answering: [1, 2])
+    var handshakes = 0
+    for _ in 0..<160 {
+      bench.wait(.milliseconds(100))
+      handshakes += bench.probes.count { $0.node == Bench.nodes[2] && $0.needsNewConnection }
+      for probe in bench.probes where probe.node != Bench.nodes[1] || !probe.needsNewConnection {
+        bench.feed(.probed(probe, failure: nil))
+      }
+      bench.probes = []
+    }
+    #expect(lastReport(bench)?.unreachable == [Bench.nodes[1]])
+    #expect((1...2).contains(handshakes))
+  }
+
   @Test("After an outage, a busy node that accepts the connection passes for ten seconds without an echo")
   func busyAfterOutage() throws {
     let bench = try probing()

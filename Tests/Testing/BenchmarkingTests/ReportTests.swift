@@ -300,6 +300,17 @@ struct ThresholdTests {
     #expect(throws: UsageError.self) { try Thresholds(["parts": ["apply": [:]]]) }
   }
 
+  @Test("A limit on allocations holds at any speed, and a run that counted none fails")
+  func allocationsOnly() throws {
+    var parts = run(1_000, 500, 10)
+    parts[1].hasSpeedLimit = false
+    let kept = try Thresholds(try #require(Thresholds(parts)).json)
+    #expect(kept.complaints(about: run(1_000, 1, 10)).isEmpty)
+    #expect(kept.complaints(about: run(1_000, 500, 12)).count == 1)
+    parts[1].allocations = nil
+    #expect(kept.complaints(about: parts) == [Thresholds.missingCounts])
+  }
+
   @Test("A strain's ratios are of pairs, and its goals are what fails a run")
   func strain() throws {
     func run(_ successes: Int, latency: Int64) -> RunReport {

@@ -109,6 +109,18 @@ struct CapacityTests {
     #expect(try ReportPage([report.json]).html.contains("Latency against rate"))
   }
 
+  @Test(arguments: [true, false]) func namesTheBusiestProcessOfALocalCluster(isLocal: Bool) throws {
+    let report = try search {
+      var step = RunReport($0, served: $0.scale > 1 ? 300 : 10)
+      step.server.isMeasured = isLocal
+      step.server.busiestProcessCores = $0.scale / 2
+      return step
+    }
+    #expect(report.json["busiest_process_cores"]?.double == (isLocal ? 0.75 : nil))
+    #expect(report.json["shared_machine"] == .bool(isLocal))
+    #expect(report.lines.contains { $0.contains("had to share this machine") } == isLocal)
+  }
+
   @Test func failsIfTheFirstStepDoes() throws {
     let report = try search { RunReport($0, failing: 1) }
     #expect(report.verdict == .failed && report.json["last_good_rate"] == .null)

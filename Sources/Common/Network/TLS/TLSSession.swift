@@ -72,6 +72,10 @@ final class TLSSession {
     let result = SSL_do_handshake(pointer)
     guard result == 1 || SSL_get_error(pointer, result) == SSL_ERROR_WANT_READ else { throw failure() }
     isComplete = result == 1
+    // Idle connections give their record buffers back. Those between nodes are few and never idle, so they keep them.
+    if isComplete, identity?.name.kind == .node, options.credentials.name.kind == .node {
+      SSL_ctrl(pointer, SSL_CTRL_CLEAR_MODE, Int(SSL_MODE_RELEASE_BUFFERS), nil)
+    }
     return isComplete
   }
 

@@ -24,13 +24,14 @@ struct CheckPace {
   /// - Parameter due: when the check could have started, if a thread had been free.
   mutating func noteCheck(due: Moment, started: Moment, ended: Moment) {
     let duration: Interval = ended - due
-    // The quickest time drifts upwards, so that it follows a leader that moves further away.
-    let least: Interval = quickest.map { min(duration, $0 + (duration - $0) / 64) } ?? duration
+    let least: Interval = min(quickest ?? duration, duration)
     let tolerated: Interval = least + Self.margin
     // Each sample is capped, so that a few outliers cannot signal congestion.
-    delay = (delay * 15 + min(duration - least, tolerated * 4)) / 16
+    let excess: Interval = min(duration - least, tolerated * 4)
+    delay = (delay * 15 + excess) / 16
     if delay > tolerated { congestedUntil = ended + Self.memory }
-    quickest = least
+    // The quickest time drifts upwards, so that it follows a leader that moves further away.
+    quickest = least + excess / 64
     lastStart = started
   }
 }

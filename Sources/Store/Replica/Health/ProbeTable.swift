@@ -43,9 +43,9 @@ struct ProbeTable: Sendable {
     var lateEchoes: UInt64 = 0
   }
 
-  /// A new connection is opened once in this many rounds, because a handshake costs a hundred times as much as an echo.
-  /// With a longer period, status would take over ten seconds to report a firewall that refuses new connections.
-  private static let roundsPerConnection: UInt64 = 12
+  /// The time between new connections to a peer that answers. A handshake costs a hundred times as much as an echo, and
+  /// at shorter intervals handshakes are most of what an idle node does.
+  static let connectionInterval: Interval = .seconds(14)
 
   /// An echo counts as late after this time, which is TCP's minimum retransmission timeout.
   private static let lateEcho: Interval = .milliseconds(200)
@@ -55,6 +55,7 @@ struct ProbeTable: Sendable {
 
   private var peers: [NodeID: PeerProbeState] = [:]
   private var round: UInt64 = 0
+  private var nextConnections: Moment = Moment.zero + connectionInterval
   private(set) var nextRound: Moment = .zero
 
   var nodes: [NodeID] { peers.keys.sorted() }
@@ -72,6 +73,8 @@ struct ProbeTable: Sendable {
   mutating func beginRound(addresses: [String: String], _ timing: Timing, at now: Moment) -> [ClientProbe] {
     round += 1
     nextRound = now + timing.electionMin
+    let areConnectionsDue: Bool = now >= nextConnections
+    if areConnectionsDue { nextConnections = now + Self.connectionInterval }
     var probes: [ClientProbe] = []
     for node in nodes {
       guard var peer = peers[node], let address = addresses[node.name] else {
@@ -84,7 +87,7 @@ struct ProbeTable: Sendable {
         return PendingProbe(probe: probe, sent: now, deadline: now + timing.electionMax * (isNew ? 2 : 1))
       }
       if peer.echo == nil, peer.hasConnection { peer.echo = send(onNewConnection: false) }
-      if peer.handshake == nil, !peer.hasConnection || round % Self.roundsPerConnection == 0 {
+      if peer.handshake == nil, !peer.hasConnection || areConnectionsDue {
         peer.handshake = send(onNewConnection: true)
       }
       peers[node] = peer
