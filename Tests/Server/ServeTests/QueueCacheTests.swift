@@ -57,6 +57,23 @@ struct QueueCacheTests {
     keyspaces[0].tellTime { WallTime(milliseconds: due.milliseconds) }
     #expect(try await desk.find(String(#require(first.nextLink).dropFirst())) == [tasks[0]])
     #expect(try await desk.find(path) == [tasks[0]])
+    let hits = cache.hitCount
+    #expect(try await desk.find(path) == [tasks[0]] && cache.hitCount == hits + 1)
+  }
+
+  @Test("A late copy of a cached queue does not replace the one for which polls are waiting")
+  func lateCopy() async throws {
+    let poll = HTTPRequest(method: .get, path: "/fhir/R4/Task", query: "dispatch-queue=england/RX6")
+    let key = try #require(CachedQueue.CacheKey(poll))
+    func confirmed(by cache: QueueCache) async throws -> CachedQueue {
+      _ = try await FHIRCaller.with(role: "records", on: store, queues: cache).get(queue)
+      return try #require(
+        await withCheckedContinuation { waiter in cache.confirm(key) { waiter.resume(returning: $0) } }
+      ).queue
+    }
+    let first = try await confirmed(by: cache)
+    cache.insert(try await confirmed(by: QueueCache { [keyspaces] _ in keyspaces[0] }), as: key)
+    #expect(try await confirmed(by: cache) === first)
   }
 
   @Test("An unchanged queue costs one call, and each change of a task or of what it includes shows at once")

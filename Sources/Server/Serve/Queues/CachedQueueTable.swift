@@ -20,11 +20,13 @@ struct CachedQueueTable {
   /// all changes to those queues, so it cannot confirm that they are current.
   private var added: Revision = Revision(.max)
 
+  /// Adds the queue unless it is cached already. Polls wait for a check of that entry, and replacing it would make them
+  /// miss and insert their own copies in turn. If the entry is out of date, the next check evicts it.
   mutating func insert(_ queue: CachedQueue, as name: CachedQueue.CacheKey) {
     let size: Int = queue.size + name.size
     guard size <= Self.bytesMax / 8 else { return }
     if queue.term != term { self = CachedQueueTable() }
-    remove(name)
+    guard queues[name] == nil else { return }
     while queues.count >= Self.queuesMax || bytes + size > Self.bytesMax, let evicted = queues.keys.randomElement() {
       remove(evicted)
     }
@@ -56,7 +58,7 @@ struct CachedQueueTable {
     checked = min(reply.page.through, added)
   }
 
-  private mutating func remove(_ name: CachedQueue.CacheKey) {
+  mutating func remove(_ name: CachedQueue.CacheKey) {
     guard let queue = queues.removeValue(forKey: name) else { return }
     bytes -= queue.size + name.size
     for key in queue.dependencies {

@@ -113,8 +113,10 @@ final class QueueCache: Sendable {
       answers = withState(of: nation) { state in
         state.table.endCheck(reply)
         return polls.map { poll in
-          let holds: Bool =
-            state.table.queues[poll.name] === poll.queue && now < poll.queue.expiry?.milliseconds ?? .max
+          if let expiry = state.table.queues[poll.name]?.expiry, now >= expiry.milliseconds {
+            state.table.remove(poll.name)
+          }
+          let holds: Bool = state.table.queues[poll.name] === poll.queue
           return (poll, holds ? ValidatedQueue(queue: poll.queue, revision: reply.page.through) : nil)
         }
       }

@@ -77,8 +77,10 @@ struct WriteWindows: Sendable {
   /// Returns false if too many writes wait already, of this owner or of all together.
   mutating func hold(_ write: Write, of owner: Owner) -> Bool {
     let place: Int = place(making: owner, at: write.arrived)
+    // Callers with little waiting are exempt from the total, so that a few heavy ones cannot shut them out.
+    let isLight: Bool = windows[place].waitingBytes + write.command.count <= Self.largeBytes
     guard windows[place].waiting.count < Limits.sessionWindowMax, windows[place].waitingBytes < Self.waitingBytesMax,
-      windows.reduce(0, { $0 + $1.waitingBytes }) < Self.allWaitingBytesMax
+      isLight || windows.reduce(0, { $0 + $1.waitingBytes }) < Self.allWaitingBytesMax
     else { return false }
     windows[place].waiting.append(write)
     return true

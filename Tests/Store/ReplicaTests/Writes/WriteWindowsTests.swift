@@ -4,7 +4,7 @@ import Testing
 @testable import QuartetReplica
 
 @Suite struct WriteWindowsTests {
-  @Test("Waiting writes have a limit for each caller, and one for all callers together")
+  @Test("Waiting writes have a limit for each caller, and one for all callers that spares those with little")
   func waitingBytes() {
     var windows = WriteWindows()
     let command = [UInt8](repeating: 0, count: 1 << 20)
@@ -16,5 +16,10 @@ import Testing
     }
     #expect(held[0] == WriteWindows.waitingBytesMax && held[1] == held[0])
     #expect(held.reduce(0, +) == WriteWindows.allWaitingBytesMax)
+
+    let client = ClientToken(connection: 7, number: 1)
+    let small = WriteWindows.Write(client: client, command: [1], caller: nil, arrived: .zero)
+    let isHeld = windows.hold(small, of: WriteWindows.Owner(requester: Requester(name: nil, client), isWide: true))
+    #expect(isHeld)
   }
 }
