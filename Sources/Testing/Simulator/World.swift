@@ -305,9 +305,9 @@ public final class World {
       injections: injections.all, fingerprint: fingerprint, trace: trace)
   }
 
-  /// Every new member needs a snapshot. In the smallest pieces one takes twenty seconds.
+  /// A new or rebuilt replica needs a snapshot. In the smallest pieces one takes twenty seconds.
   private var healingTime: Interval {
-    options.healingTime * (administrator != nil && plan.knobs.snapshotChunkBytes < 1_000 ? 3 : 1)
+    options.healingTime * (plan.knobs.snapshotChunkBytes < 1_000 ? 3 : 1)
   }
 
   /// Time that the world has lived through; what was leapt over does not count.
