@@ -42,7 +42,7 @@ package struct Evaluator {
     case refuse(CommandRefusal)
   }
 
-  /// The outcome of the last command. Whoever keeps a copy of it makes the next command allocate new arrays.
+  /// The outcome of the last command. Its arrays are reused for the next command, unless the caller still holds a copy.
   package private(set) var evaluation = Evaluation(effects: [], result: .compacted, revision: .zero, logTime: .zero)
 
   private let view: any StateView

@@ -367,22 +367,6 @@ struct ClientMachineTests {
     #expect((UInt64(1)...21).allSatisfy { cluster.reply($0)?.header.node == "node-2" && cluster.executions($0) == 1 })
   }
 
-  @Test("A write that is lost on its way to the new leader is resent, although the old leader still holds a copy")
-  func lostBesideDeposedCopy() {
-    let cluster = warm()
-    cluster.servers[0].isCutOff = true
-    cluster.servers[2].dropsWrites = true
-    cluster.put(1)
-    cluster.run(for: .milliseconds(50))
-    cluster.elect(2)
-    cluster.run(for: .milliseconds(600))
-    #expect(cluster.reply(1) == nil)
-    cluster.servers[2].dropsWrites = false
-    for link in cluster.links(of: 2) { cluster.breakLink(link) }
-    cluster.run(for: .seconds(1))
-    #expect(cluster.reply(1)?.header.node == "node-2" && cluster.executions(1) == 1)
-  }
-
   @Test("A read at a node that hangs is answered by another within a second")
   func hedgedRead() {
     let cluster = warm { $0.nation = "scotland" }

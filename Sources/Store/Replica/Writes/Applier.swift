@@ -116,7 +116,7 @@ public enum Applier {
         looksAtLeases = true
         report.holdingChanges.append(.all(store.sessionHeads().compactMapValues(Holdings.Held.init)))
       }
-      // Whoever proposed a command for this index learns from the result that it is gone.
+      // This entry needs a result too, so that a client whose command it replaced is told that it was not applied.
       if entry.index >= resultsFrom {
         report.results.append(
           ApplyReport.Applied(id: entry.id, revision: context.revision, logTime: context.logTime, result: .compacted))
