@@ -12,6 +12,8 @@ part specification 'the models of eras and the rejoin protocol, with larger boun
   stage specification Tests/Specification/run --long
 part damage 'every byte of a log corrupted in turn, many losses of power on simulated disks' \
   run_matching '^StorageTests\.'
+part sanitizer 'the buffers, decoders and SQLite bindings under AddressSanitizer, with malformed frames' \
+  run_sanitized BaseTests NetworkTests HTTPTests WireTests SQLiteTests
 part power 'losses of power under real processes, again and again' \
   run_matching PowerLoss
 part clusters 'real clusters: chaos, stale reads, catching up, races' \

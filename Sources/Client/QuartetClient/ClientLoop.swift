@@ -63,8 +63,8 @@ final class ClientLoop: ReactorHandler {
       return
     }
     do {
-      while let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
-        events.append(.received(link, try ClientReply(decoding: payload)))
+      while let payload = try bytes.nextFrameInPlace(max: QuartetWire.Frame.maximum) {
+        events.append(.received(link, try ClientReply(payload: payload)))
       }
     } catch {
       // Where the next frame begins is not known any more.

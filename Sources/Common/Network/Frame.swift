@@ -1,3 +1,5 @@
+package import QuartetBase
+
 /// Why a frame was refused; the connection is of no further use then, for nobody knows where the next frame begins.
 public enum FrameError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The announced length is beyond the limit.
@@ -37,11 +39,21 @@ extension InputBuffer {
   /// Total: an announced length beyond `max` is an error as soon as its four bytes are here, and memory is taken only
   /// for bytes that arrived.
   public mutating func nextFrame(max: Int) throws(FrameError) -> [UInt8]? {
+    try beginFrame(max: max).map { take($0) }
+  }
+
+  /// Like ``nextFrame(max:)``, but the payload is read where it arrived. See ``InputBuffer/takeInPlace(_:)``.
+  package mutating func nextFrameInPlace(max: Int) throws(FrameError) -> ByteReader? {
+    try beginFrame(max: max).map { takeInPlace($0) }
+  }
+
+  /// If a whole frame is here, consumes its header and returns the length of its payload.
+  private mutating func beginFrame(max: Int) throws(FrameError) -> Int? {
     guard let length = announcedLength else { return nil }
     guard length <= max else { throw .tooLong(length: length, limit: max) }
     guard count >= Frame.headerBytes + length else { return nil }
     consume(Frame.headerBytes)
-    return take(length)
+    return length
   }
 
   private var announcedLength: Int? {

@@ -1,3 +1,5 @@
+package import QuartetBase
+
 /// Bytes that were read and not consumed yet. The socket is read straight into it; consuming moves no byte, and growing
 /// or making room moves what is unread once.
 public struct InputBuffer: Sendable {
@@ -49,6 +51,15 @@ public struct InputBuffer: Sendable {
     let bytes = Array(storage[head..<head + amount])
     consume(amount)
     return bytes
+  }
+
+  /// Takes the first `amount` unread bytes out, without a copy. The reader shares the buffer's memory. Keeping it is
+  /// safe, but the buffer is then copied when more bytes arrive.
+  package mutating func takeInPlace(_ amount: Int) -> ByteReader {
+    precondition(amount >= 0 && amount <= count, "taking \(amount) of \(count) bytes")
+    let reader: ByteReader = ByteReader(storage, head..<head + amount)
+    consume(amount)
+    return reader
   }
 
   /// Moves the first `amount` unread bytes to the end of `bytes`.

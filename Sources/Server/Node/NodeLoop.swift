@@ -170,12 +170,12 @@ final class NodeLoop: ReactorHandler {
       peers.passedPreamble(connection)
     }
     let link = peers.link(connection)
-    while let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
-      let frame = try PeerFrame(decoding: payload)
+    while let payload = try bytes.nextFrameInPlace(max: QuartetWire.Frame.maximum) {
+      let frame = try PeerFrame(payload: payload)
       if case .fragment(let part) = frame {
         fragments[connection, default: InputBuffer()].append(part)
-        while let whole = try fragments[connection]?.nextFrame(max: QuartetWire.Frame.maximum) {
-          let frame = try PeerFrame(decoding: whole)
+        while let whole = try fragments[connection]?.nextFrameInPlace(max: QuartetWire.Frame.maximum) {
+          let frame = try PeerFrame(payload: whole)
           inbox.append((link, frame, sender(of: frame, on: connection), nil))
         }
         continue
@@ -207,10 +207,10 @@ final class NodeLoop: ReactorHandler {
     default: return bytes.removeAll()
     }
     let (number, caller) = (clients.number(connection), clients.caller(connection))
-    while requests.count + refusals.count < Self.requestsMax, requestBytes < Self.requestBytesMax, let payload = try bytes.nextFrame(max: QuartetWire.Frame.maximum) {
-      requestBytes += payload.count
+    while requests.count + refusals.count < Self.requestsMax, requestBytes < Self.requestBytesMax, let payload = try bytes.nextFrameInPlace(max: QuartetWire.Frame.maximum) {
+      requestBytes += payload.remaining
       do {
-        let request = try ClientRequest(decoding: payload)
+        let request = try ClientRequest(payload: payload)
         let token = ClientToken(connection: number, number: request.number)
         clients.began(request, on: connection, at: reactor.now)
         if let (code, message) = refusal(of: request.body, by: caller) {
@@ -220,7 +220,7 @@ final class NodeLoop: ReactorHandler {
         }
       } catch {
         // All callers of a gateway share its connection: one who asks for nonsense must not end it for the others.
-        guard let request = ClientRequest.number(in: payload) else { throw error }
+        guard let request = ClientRequest.number(inPayload: payload) else { throw error }
         refusals.append((ClientToken(connection: number, number: request), .invalidArgument, "\(error)"))
       }
     }

@@ -105,7 +105,7 @@ struct RangeTurns {
     mutating func answered(_ number: UInt64, _ bytes: Int?, _ unread: Int) -> [Question] {
       guard let (name, count) = running[number] else { return [] }
       running[number] = count > 1 ? (name, count - 1) : nil
-      lines[name]?.running -= 1
+      lines[name, default: Line()].running -= 1
       self.unread = unread
       if let bytes { answerBytes = max(bytes, (answerBytes ?? 0) / 2) }
       return next(name)
@@ -123,7 +123,7 @@ struct RangeTurns {
         begin(begun[begun.count - 1], name)
       }
       waiting -= begun.count
-      lines[name]?.waiting.removeFirst(begun.count)
+      lines[name, default: Line()].waiting.removeFirst(begun.count)
       // Whatever names a client thinks up, none stays.
       if let line = lines[name], line.running <= 0, line.waiting.isEmpty { lines[name] = nil }
       return begun
@@ -153,7 +153,9 @@ struct RangeTurns {
   ///   - unread: bytes that wait for the connection to take them, these included.
   /// - Returns: ranges whose turn it is.
   mutating func answered(_ token: ClientToken, bytes: Int?, unread: Int) -> [Question] {
-    connections.isEmpty ? [] : connections[token.connection]?.answered(token.number, bytes, unread) ?? []
+    // Every reply comes here, and changing a value through `dictionary[key]?` allocates.
+    guard let index = connections.index(forKey: token.connection) else { return [] }
+    return connections.values[index].answered(token.number, bytes, unread)
   }
 
   /// A connection has taken nearly everything that waited for it.

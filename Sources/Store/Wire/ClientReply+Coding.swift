@@ -91,8 +91,11 @@ extension ClientReply: WireForm {
     }
   }
 
-  public init(decoding bytes: [UInt8]) throws(DecodeError) {
-    var reader = ByteReader(bytes)
+  public init(decoding bytes: [UInt8]) throws(DecodeError) { try self.init(payload: ByteReader(bytes)) }
+
+  /// Reads all that is left of `payload`.
+  package init(payload: ByteReader) throws(DecodeError) {
+    var reader: ByteReader = payload
     let tag = try reader.u8("reply kind")
     let version = try reader.u16("reply version")
     guard (Self.version...Self.faultsVersion).contains(version) else { throw .unknownVersion(version) }

@@ -51,8 +51,11 @@ extension ClientRequest: WireForm {
     }
   }
 
-  public init(decoding bytes: [UInt8]) throws(DecodeError) {
-    var reader = ByteReader(bytes)
+  public init(decoding bytes: [UInt8]) throws(DecodeError) { try self.init(payload: ByteReader(bytes)) }
+
+  /// Reads all that is left of `payload`.
+  package init(payload: ByteReader) throws(DecodeError) {
+    var reader: ByteReader = payload
     let tag = try reader.u8("request kind")
     let version = try reader.u16("request version")
     guard version == Self.version || version == Self.forwardedVersion else { throw .unknownVersion(version) }
@@ -68,9 +71,11 @@ extension ClientRequest: WireForm {
 
   /// The number of a request that may not be decodable, so that it can be answered with a failure all the same; nil
   /// when not even the number is there.
-  public static func number(in bytes: [UInt8]) -> UInt64? {
-    guard bytes.count >= 11 else { return nil }
-    var reader = ByteReader(bytes, 3..<11)
+  public static func number(in bytes: [UInt8]) -> UInt64? { number(inPayload: ByteReader(bytes)) }
+
+  package static func number(inPayload payload: ByteReader) -> UInt64? {
+    var reader: ByteReader = payload
+    guard (try? reader.raw(3, "request kind and version")) != nil else { return nil }
     return try? reader.u64("request number")
   }
 }

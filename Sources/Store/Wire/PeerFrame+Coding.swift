@@ -80,8 +80,11 @@ extension PeerFrame: WireForm {
     }
   }
 
-  public init(decoding bytes: [UInt8]) throws(DecodeError) {
-    var reader = ByteReader(bytes)
+  public init(decoding bytes: [UInt8]) throws(DecodeError) { try self.init(payload: ByteReader(bytes)) }
+
+  /// Reads all that is left of `payload`.
+  package init(payload: ByteReader) throws(DecodeError) {
+    var reader: ByteReader = payload
     guard let kind = Kind(rawValue: try reader.u8("frame kind")) else { throw .invalid(field: "frame kind") }
     try reader.version(Self.version, "frame version")
     switch kind {

@@ -42,6 +42,35 @@ import Testing
     }
   }
 
+  @Test("Frames that are read in place stay intact while more bytes arrive, up to the first malformed length")
+  func inPlace() throws {
+    var refusals = 0
+    for seed in UInt64(0)..<200 {
+      var random = SplitMix64(seed: seed)
+      let payloads = (0..<20).map { number in
+        [UInt8](repeating: UInt8(number), count: random.below(random.oneIn(50) ? 100_000 : 600))
+      }
+      var stream: [UInt8] = []
+      for payload in payloads { Frame.append(payload, to: &stream) }
+      // Random bytes are a length beyond the limit, or the start of a frame that never ends.
+      stream += (0..<random.below(8)).map { _ in UInt8(1 + random.below(255)) }
+      var (buffer, rest) = (InputBuffer(), stream[...])
+      var readers: [ByteReader] = []
+      do throws(FrameError) {
+        while !rest.isEmpty {
+          let count = 1 + random.below(3_000)
+          buffer.append(rest.prefix(count))
+          rest = rest.dropFirst(count)
+          while let reader = try buffer.nextFrameInPlace(max: 100_000) { readers.append(reader) }
+        }
+      } catch {
+        refusals += 1
+      }
+      #expect(try readers.indices.map { try readers[$0].raw(readers[$0].remaining, "payload") } == payloads, "seed \(seed)")
+    }
+    #expect(refusals > 50)
+  }
+
   @Test("An impossible length is refused once its four bytes are here, before any byte of it")
   func impossibleLength() throws {
     var buffer = InputBuffer([0xff, 0xff, 0xff, 0xff])
