@@ -40,13 +40,10 @@ struct Agenda<Item: Sendable>: Sendable {
     let slot = moment.nanoseconds / Self.grain
     guard slot > opened else { return push(entry) }
     earliestFar = min(earliestFar, moment)
-    if far[slot] == nil {
-      let place = slots.lastIndex { $0 < slot }.map { $0 + 1 } ?? 0
-      slots.insert(slot, at: place)
-      far[slot] = [entry]
-    } else {
-      far[slot]!.append(entry)
-    }
+    if let index = far.index(forKey: slot) { return far.values[index].append(entry) }
+    let place = slots.lastIndex { $0 < slot }.map { $0 + 1 } ?? 0
+    slots.insert(slot, at: place)
+    far[slot] = [entry]
   }
 
   /// The first item whose moment has come.

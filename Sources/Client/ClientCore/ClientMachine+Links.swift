@@ -103,7 +103,7 @@ extension ClientMachine {
     calls[id]!.lastRefusal = CallFailure(
       code: .connectionLost, outcome: call.outcome, message: "the connection was lost: \(reason)",
       node: nodes[node].name)
-    let isUnattended: Bool = calls[id]!.live == 0 || (call.isWrite && !isWithLeader(id, call))
+    let isUnattended: Bool = calls[id]!.live == 0 || (call.isWrite && !isWithLeader(call))
     guard isUnattended, call.place == .out else { return }
     guard call.naming != .none else {
       let message = "the connection was lost before the answer: \(reason)"

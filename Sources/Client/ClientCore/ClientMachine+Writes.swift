@@ -210,7 +210,7 @@ extension ClientMachine {
     _ id: CallID, _ heard: CallFailure, atOnce: Bool, at now: Moment, into effects: inout [ClientEffect]
   ) {
     // It may have been sent on, or ended, while the routes were mended.
-    guard let call = calls[id], call.place == .out, call.live == 0 || !isWithLeader(id, call) else { return }
+    guard let call = calls[id], call.place == .out, call.live == 0 || !isWithLeader(call) else { return }
     guard call.naming != .none || call.open == 0 else { return finish(id, heard, at: now, into: &effects) }
     guard atOnce, call.hops < Self.hopsMax else { return backOff(id, at: now) }
     calls[id]!.hops += 1
@@ -219,13 +219,11 @@ extension ClientMachine {
 
   /// Whether a copy is out of which the present leader will tell. One at a leader of before may never be answered: that node
   /// may have been removed (profile encounters, seed 3042), or stand still for longer than the caller waits.
-  func isWithLeader(_ id: CallID, _ call: PendingCall) -> Bool {
+  func isWithLeader(_ call: PendingCall) -> Bool {
     guard let slot = call.slot else { return true }
-    return nodes.contains { node in
-      node.sent.contains { number in
-        guard let request = outstanding[number], case .call(id) = request.purpose else { return false }
-        return request.epoch == routes[slot].epoch
-      }
+    return (call.earlier + [call.newest]).contains { number in
+      guard let request = outstanding[number], links[request.link] != nil else { return false }
+      return request.epoch == routes[slot].epoch
     }
   }
 

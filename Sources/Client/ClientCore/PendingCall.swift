@@ -54,6 +54,8 @@ struct PendingCall: Sendable {
   var wasTooOld = false
   /// The number of the request that was sent last.
   var newest: UInt64 = 0
+  /// Of a write: the numbers of earlier requests that were unanswered when another was sent.
+  private(set) var earlier: [UInt64] = []
   var lastSent = Moment.zero
   /// Bytes that it holds while it is not encoded, about.
   let weight: Int
@@ -86,6 +88,7 @@ struct PendingCall: Sendable {
   var wait: Interval { if case .ask(let question, _) = body { question.wait } else { .zero } }
 
   mutating func noteSent(to node: Int, as number: UInt64, at now: Moment) {
+    if isWrite, live > 0 { earlier.append(newest) }
     live += 1
     open += 1
     holders |= 1 << node
