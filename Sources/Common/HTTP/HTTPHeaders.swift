@@ -34,7 +34,7 @@ public struct HTTPHeaders: Hashable, Sendable, ExpressibleByDictionaryLiteral {
   /// Every value of the field, in order.
   public func values(of name: String) -> [String] {
     let wanted = lowercaseASCII(name)
-    return fields.filter { $0.name == wanted }.map(\.value)
+    return fields.compactMap { $0.name == wanted ? $0.value : nil }
   }
 
   /// The members of a field that is a comma-separated list, of all its lines, in lower case.
@@ -75,7 +75,10 @@ public struct HTTPHeaders: Hashable, Sendable, ExpressibleByDictionaryLiteral {
   }
 
   /// Adds what the parser has validated.
-  mutating func append(parsed field: Field) { fields.append(field) }
+  mutating func append(parsed field: Field) {
+    if fields.isEmpty { fields.reserveCapacity(8) }
+    fields.append(field)
+  }
 
   public var count: Int { fields.count }
 }

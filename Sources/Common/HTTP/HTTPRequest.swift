@@ -38,10 +38,16 @@ public struct HTTPRequest: Sendable {
   /// is not validly encoded UTF-8 or is `.` or `..`. A trailing `/` gives an empty last part; `/` alone gives none.
   public var pathSegments: [String]? {
     guard path != "/" else { return [] }
+    let text: String.UTF8View = path.utf8
+    let bytes: Span<UInt8> = text.span
     var segments: [String] = []
-    for part in path.utf8.dropFirst().split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false) {
-      guard let segment = PercentEncoding.decode(part), segment != ".", segment != ".." else { return nil }
+    segments.reserveCapacity(6)
+    var start: Int = min(1, bytes.count)
+    while start <= bytes.count {
+      let part: Range<Int> = bytes.range(from: start, upTo: "/")
+      guard let segment = PercentEncoding.decode(bytes, part), segment != ".", segment != ".." else { return nil }
       segments.append(segment)
+      start = part.upperBound + 1
     }
     return segments
   }
@@ -49,12 +55,17 @@ public struct HTTPRequest: Sendable {
   /// The query as names and values in their order, `+` read as a blank; nil if it is not validly encoded UTF-8.
   public var queryItems: [(name: String, value: String)]? {
     guard let query else { return [] }
+    let text: String.UTF8View = query.utf8
+    let bytes: Span<UInt8> = text.span
     var items: [(name: String, value: String)] = []
-    for part in query.utf8.split(separator: UInt8(ascii: "&")) {
-      let cut = part.firstIndex(of: UInt8(ascii: "="))
-      let valuePart = cut.map { part[part.index(after: $0)...] } ?? part[part.endIndex...]
-      guard let name = PercentEncoding.decode(part[..<(cut ?? part.endIndex)], plusIsBlank: true),
-        let value = PercentEncoding.decode(valuePart, plusIsBlank: true)
+    var start: Int = 0
+    while start < bytes.count {
+      let part: Range<Int> = bytes.range(from: start, upTo: "&")
+      start = part.upperBound + 1
+      guard !part.isEmpty else { continue }
+      let cut: Int = bytes.firstIndex(of: UInt8(ascii: "="), in: part) ?? part.upperBound
+      guard let name = PercentEncoding.decode(bytes, part.lowerBound..<cut, plusIsBlank: true),
+        let value = PercentEncoding.decode(bytes, min(cut + 1, part.upperBound)..<part.upperBound, plusIsBlank: true)
       else { return nil }
       items.append((name, value))
     }
@@ -66,25 +77,27 @@ public struct HTTPRequest: Sendable {
 public enum PercentEncoding {
   /// Nil for a `%` without two hexadecimal digits, and for what is not UTF-8 once decoded.
   public static func decode(_ text: String, plusIsBlank: Bool = false) -> String? {
-    decode(text[...].utf8, plusIsBlank: plusIsBlank)
+    let utf8: String.UTF8View = text.utf8
+    return decode(utf8.span, 0..<utf8.count, plusIsBlank: plusIsBlank)
   }
 
-  static func decode(_ text: Substring.UTF8View, plusIsBlank: Bool = false) -> String? {
-    guard text.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") && plusIsBlank }) else {
-      return String(Substring(text))
-    }
+  static func decode(_ text: Span<UInt8>, _ range: Range<Int>, plusIsBlank: Bool = false) -> String? {
+    guard range.contains(where: { text[$0] == UInt8(ascii: "%") || text[$0] == UInt8(ascii: "+") && plusIsBlank })
+    else { return text.text(range) }
     var bytes: [UInt8] = []
-    bytes.reserveCapacity(text.count)
-    var rest = text.makeIterator()
-    while let byte = rest.next() {
-      if byte == UInt8(ascii: "%") {
-        guard let high = rest.next().flatMap(hexDigit), let low = rest.next().flatMap(hexDigit) else { return nil }
+    bytes.reserveCapacity(range.count)
+    var rest: Range<Int>.Iterator = range.makeIterator()
+    while let index = rest.next() {
+      if text[index] == UInt8(ascii: "%") {
+        guard let first = rest.next(), let second = rest.next(), let high = hexDigit(text[first]),
+          let low = hexDigit(text[second])
+        else { return nil }
         bytes.append(high << 4 | low)
       } else {
-        bytes.append(byte == UInt8(ascii: "+") && plusIsBlank ? UInt8(ascii: " ") : byte)
+        bytes.append(text[index] == UInt8(ascii: "+") && plusIsBlank ? UInt8(ascii: " ") : text[index])
       }
     }
-    return String(validating: bytes, as: UTF8.self)
+    return bytes.span.validText(bytes.indices)
   }
 
   /// Encodes everything but unreserved characters (RFC 3986 §2.3), for one path segment or one part of a query.

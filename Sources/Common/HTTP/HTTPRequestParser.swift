@@ -119,8 +119,7 @@ public struct HTTPRequestParser: Sendable {
   private mutating func noteMethod(_ input: InputBuffer) {
     var start = 0
     while start < input.count, input[start] == UInt8(ascii: "\r") || input[start] == UInt8(ascii: "\n") { start += 1 }
-    let method = Array("HEAD ".utf8)
-    isHead = input.count >= start + method.count && method.indices.allSatisfy { input[start + $0] == method[$0] }
+    isHead = (start..<input.count).lazy.map { input[$0] }.starts(with: "HEAD ".utf8)
   }
 
   private mutating func take(_ left: Int, _ input: inout InputBuffer) -> Int {
@@ -264,7 +263,7 @@ public struct HTTPRequestParser: Sendable {
   private mutating func readTrailers(_ input: inout InputBuffer) throws(HTTPRefusal) -> Bool {
     guard let end = try endOfFields(input, longLine: .headersTooLarge) else { return false }
     let trailers = try input.withSpan { span throws(HTTPRefusal) in
-      var lines = LineReader(span.extracting(0..<end))
+      var lines = LineReader()
       return try readFields(span.extracting(0..<end), &lines, limits: limits)
     }
     input.consume(end)

@@ -15,8 +15,8 @@ struct RequestHead {
 
   /// - Parameter bytes: from the method to the empty line's end, every line ended by CR LF.
   init(_ bytes: Span<UInt8>, limits: HTTPLimits) throws(HTTPRefusal) {
-    var lines = LineReader(bytes)
-    guard let requestLine = lines.next() else { throw HTTPRefusal(.badRequest, "the request line is missing") }
+    var lines = LineReader()
+    guard let requestLine = lines.next(in: bytes) else { throw HTTPRefusal(.badRequest, "the request line is missing") }
     request = try Self.requestLine(bytes, requestLine)
     request.headers = try readFields(bytes, &lines, limits: limits)
     try judgeHost()
@@ -138,7 +138,7 @@ func readFields(
   _ bytes: Span<UInt8>, _ lines: inout LineReader, limits: HTTPLimits
 ) throws(HTTPRefusal) -> HTTPHeaders {
   var headers = HTTPHeaders()
-  while let line = lines.next(), !line.isEmpty {
+  while let line = lines.next(in: bytes), !line.isEmpty {
     guard headers.count < limits.headerCountMax else { throw limits.manyFields }
     guard !isBlank(bytes[line.lowerBound]) else {
       throw HTTPRefusal(.badRequest, "a header field is folded or begins with a blank")
@@ -174,21 +174,13 @@ private func field(_ name: String, _ bytes: Span<UInt8>, _ value: Range<Int>) ->
 /// Cuts bytes of which every line ends with CR LF into lines.
 struct LineReader {
   private var position = 0
-  private var ends: [Int] = []
-  private var index = 0
-
-  init(_ bytes: Span<UInt8>) {
-    for index in 1..<max(bytes.count, 1) where bytes[index] == UInt8(ascii: "\n") { ends.append(index - 1) }
-  }
 
   /// The next line without its end, or nil.
-  mutating func next() -> Range<Int>? {
-    guard index < ends.count else { return nil }
-    defer {
-      position = ends[index] + 2
-      index += 1
-    }
-    return position..<ends[index]
+  mutating func next(in bytes: Span<UInt8>) -> Range<Int>? {
+    guard position < bytes.count, let end = bytes.firstIndex(of: UInt8(ascii: "\n"), in: position + 1..<bytes.count)
+    else { return nil }
+    defer { position = end + 1 }
+    return position..<end - 1
   }
 }
 
@@ -198,12 +190,19 @@ extension Span where Element == UInt8 {
     return nil
   }
 
+  /// The range from `start` to the next `separator`, or to the end.
+  func range(from start: Int, upTo separator: Unicode.Scalar) -> Range<Int> {
+    start..<(firstIndex(of: UInt8(ascii: separator), in: start..<count) ?? count)
+  }
+
   /// The bytes as text; what is not UTF-8 becomes the replacement character.
   func text(_ range: Range<Int>) -> String {
     extracting(range).withUnsafeBufferPointer { String(decoding: $0, as: UTF8.self) }
   }
 
   func validText(_ range: Range<Int>) -> String? {
-    extracting(range).withUnsafeBufferPointer { String(validating: $0, as: UTF8.self) }
+    // The validating initialiser is not specialised, and is much slower.
+    if range.allSatisfy({ self[$0] < 0x80 }) { return text(range) }
+    return extracting(range).withUnsafeBufferPointer { String(validating: $0, as: UTF8.self) }
   }
 }

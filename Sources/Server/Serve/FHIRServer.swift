@@ -71,7 +71,7 @@ package final class FHIRServer: Sendable {
   private let lastArchiveRun = Mutex<Int64?>(nil)
   private let requests = RequestMetrics()
   private let health = ServerHealthReporter()
-  private let waitingProbes = Mutex<[(request: HTTPRequest, responder: HTTPResponder)]>([])
+  private let waitingProbes = Mutex<[IncomingRequest]>([])
   private let running = Mutex<RunningServer?>(nil)
 
   /// - Parameters:
@@ -117,7 +117,8 @@ package final class FHIRServer: Sendable {
     tls?.shown = { [callers] in callers?.note($0) }
     let server = HTTPServer(
       address: settings.address, limits: limits, tls: tls,
-      proving: callers?.name(of:), refusing: { Problem($0).response }, handler: { [self] in handle($0, $1) })
+      proving: callers?.name(of:), refusing: { Problem($0).response },
+      handler: { [self] in handle(IncomingRequest($0, $1)) })
     let address = try server.start()
     var periodic: [Task<Void, Never>] = [
       Task { await keepWatchingStore() }, Task { await keepCheckingReadiness() },
@@ -221,72 +222,73 @@ package final class FHIRServer: Sendable {
     }
   }
 
-  private func handle(_ request: HTTPRequest, _ responder: HTTPResponder) {
-    if let poll = CachedQueue.CacheKey(request) { return schedule(poll, request, responder) }
-    let route = ServeRoute(request)
-    if route == .liveness { return respond(.text(.ok, "ok\n"), to: request, by: responder) }
-    if route == .readiness { return answerReadiness(request, responder) }
-    let urgency = RequestPriority(request, at: route)
-    if urgency.isRead, request.body.count <= Self.readBytesMax {
-      return schedule(read: request, by: callers?.name(of: request), at: route, urgency, responder)
+  private func handle(_ incoming: IncomingRequest) {
+    let request: HTTPRequest = incoming.request
+    if let poll = incoming.poll { return schedule(poll, incoming) }
+    if incoming.route == .liveness { return respond(.text(.ok, "ok\n"), to: incoming) }
+    if incoming.route == .readiness { return answerReadiness(incoming) }
+    if incoming.urgency.isRead, request.body.count <= Self.readBytesMax {
+      return schedule(read: incoming, by: callers?.name(of: request))
     }
     let name = callers?.quotaName(of: request)
     let places = name?.isEmpty == true ? Self.requestsOfUnprovenMax : nil
-    let admission = urgency == .operation ? operations : writes
+    let admission = incoming.urgency == .operation ? operations : writes
     guard let ticket = admission.enter(for: name, atMost: places, bytes: request.body.count) else {
       let refusal = Problem.overloaded("too many requests are under way: try again later")
-      return respond(refusal.response(to: request), to: request, by: responder)
+      return respond(refusal.response(to: request), to: incoming)
     }
-    start(request, at: route, urgency, responder) { ticket.leave() }
+    start(incoming) { ticket.leave() }
   }
 
   /// A poll takes its place among the reads only after its check. A congested server has so few places that polls could
   /// not otherwise share a check.
-  private func schedule(_ poll: CachedQueue.CacheKey, _ request: HTTPRequest, _ responder: HTTPResponder) {
-    let caller: Principal? = callers?.name(of: request)
-    let read: @Sendable (QueueCache.ValidatedQueue?) -> Void = { [self] hit in
-      schedule(read: request, by: caller, at: .fhir, .urgentRead, responder, from: hit)
-    }
-    if callers == nil || caller != nil { queues.confirm(poll, then: read) } else { read(nil) }
+  private func schedule(_ poll: CachedQueue.CacheKey, _ incoming: IncomingRequest) {
+    let caller: Principal? = callers?.name(of: incoming.request)
+    guard callers == nil || caller != nil else { return schedule(read: incoming, by: nil) }
+    queues.confirm(poll) { [self] hit in schedule(read: incoming, by: caller, from: hit) }
   }
 
   private func schedule(
-    read request: HTTPRequest, by caller: Principal?, at route: ServeRoute, _ urgency: RequestPriority,
-    _ responder: HTTPResponder, from hit: QueueCache.ValidatedQueue? = nil
+    read incoming: IncomingRequest, by caller: Principal?, from hit: QueueCache.ValidatedQueue? = nil
   ) {
-    let lane = ReadQueueID(of: request, urgency, by: caller)
+    let lane: ReadQueueID =
+      hit.map {
+        ReadQueueID(caller: caller, pool: ReadQueueID.ConcurrencyPool(isUrgent: true, nation: $0.queue.nation))
+      }
+      ?? ReadQueueID(of: incoming.request, incoming.urgency, by: caller)
     scheduler.schedule(in: lane) { [self] mayRun in
-      guard mayRun else { return respond(Self.shedResponse, to: request, by: responder) }
-      start(request, at: route, urgency, responder, from: hit) { self.scheduler.finish(in: lane) }
+      guard mayRun else { return respond(Self.shedResponse, to: incoming) }
+      start(incoming, from: hit) { self.scheduler.finish(in: lane) }
     }
   }
 
   private func start(
-    _ request: HTTPRequest, at route: ServeRoute, _ urgency: RequestPriority, _ responder: HTTPResponder,
-    from hit: QueueCache.ValidatedQueue? = nil, leave: @escaping @Sendable () -> Void
+    _ incoming: IncomingRequest, from hit: QueueCache.ValidatedQueue? = nil, leave: @escaping @Sendable () -> Void
   ) {
     let arrived = Clock.now()
-    Task(priority: urgency.priority) {
+    Task(priority: incoming.urgency.priority) {
       let started = Clock.now()
+      let request: HTTPRequest = incoming.request
       let response: HTTPResponse
-      do { response = try await answer(request, at: route, from: hit) } catch {
+      do { response = try await answer(request, at: incoming.route, from: hit) } catch {
         response = Problem(error).response(to: request)
       }
       leave()
-      if urgency == .operation, response.status == .ok { scheduler.noteOperation(arrived: arrived, started: started) }
+      if incoming.urgency == .operation, response.status == .ok {
+        scheduler.noteOperation(arrived: arrived, started: started)
+      }
       if let callers { oversight.noteRefusal(in: response, to: request, of: callers.statedName(of: request)) }
-      respond(response, to: request, by: responder)
+      respond(response, to: incoming)
     }
   }
 
-  private func respond(_ response: HTTPResponse, to request: HTTPRequest, by responder: HTTPResponder) {
-    var response = response
-    (settings.otherServers + proxies).share(&response, withPageOf: request)
-    response.echoRequestIDs(of: request)
+  private func respond(_ response: consuming HTTPResponse, to incoming: IncomingRequest) {
+    (settings.otherServers + proxies).share(&response, withPageOf: incoming.request)
+    response.echoRequestIDs(of: incoming.request)
     response.headers.set("cache-control", "no-store")
     response.headers.set("x-content-type-options", "nosniff")
-    requests.record(request, status: response.status.code, took: Clock.now() - responder.arrival)
-    responder.respond(response)
+    requests.record(incoming, status: response.status.code)
+    incoming.responder.respond(response)
   }
 
   private func answer(_ request: HTTPRequest, at route: ServeRoute, from hit: QueueCache.ValidatedQueue?) async throws
@@ -373,17 +375,15 @@ package final class FHIRServer: Sendable {
 
   /// Answers `/readyz`. Concurrent probes share one check: they need no authentication, so anybody could otherwise
   /// crowd out a load balancer's probes.
-  private func answerReadiness(_ request: HTTPRequest, _ responder: HTTPResponder) {
+  private func answerReadiness(_ probe: IncomingRequest) {
     let isFirst = waitingProbes.withLock { waiting in
-      waiting.append((request, responder))
+      waiting.append(probe)
       return waiting.count == 1
     }
     guard isFirst else { return }
     Task {
       let response = await readiness()
-      for probe in waitingProbes.withLock({ exchange(&$0, with: []) }) {
-        respond(response, to: probe.request, by: probe.responder)
-      }
+      for probe in waitingProbes.withLock({ exchange(&$0, with: []) }) { respond(response, to: probe) }
     }
   }
 

@@ -31,11 +31,22 @@ extension JSONValue {
   /// generated its id, whichever server it names.
   var binaries: Set<ResourceID> {
     var found: Set<ResourceID> = []
-    for part in array ?? members?.map(\.value) ?? [] where part.string == nil { found.formUnion(part.binaries) }
-    guard let text = (self["url"] ?? self["reference"])?.string, let start = text.utf8.firstRange(of: "Binary/".utf8),
-      let id = LocalReference(String(text[start.lowerBound...]))?.id
-    else { return found }
-    return start.lowerBound == text.startIndex || id.isMadeHere ? found.union([id]) : found
+    collectBinaries(into: &found)
+    return found
+  }
+
+  private func collectBinaries(into found: inout Set<ResourceID>) {
+    for element in array ?? [] { element.collectBinaries(into: &found) }
+    guard let members else { return }
+    for member in members { member.value.collectBinaries(into: &found) }
+    // Every write comes here for each reference and extension, and `firstRange` is not specialised.
+    guard let text = (self["url"] ?? self["reference"])?.string,
+      let start = text.utf8.indices.first(where: {
+        text.utf8[$0] == UInt8(ascii: "B") && text.utf8[$0...].starts(with: "Binary/".utf8)
+      }),
+      let id = LocalReference(String(text[start...]))?.id, start == text.startIndex || id.isMadeHere
+    else { return }
+    found.insert(id)
   }
 }
 

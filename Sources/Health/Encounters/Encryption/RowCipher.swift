@@ -103,7 +103,7 @@ package struct RowCipher: Sendable {
   /// Returns the associated data that binds a ciphertext to its row. It omits the cluster id and the revision, because
   /// a restore or a revert changes those.
   private func binding(_ codec: UInt8, _ id: UInt32, _ key: Key) -> [UInt8] {
-    var writer = ByteWriter()
+    var writer = ByteWriter(reserving: 14 + keyspace.count + key.bytes.count)
     writer.u8(Value.encryptedFormat)
     writer.u8(codec)
     writer.u32(id)

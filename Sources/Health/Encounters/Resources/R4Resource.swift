@@ -125,13 +125,15 @@ struct LocalReference: Hashable {
 
   /// Nil for what points elsewhere: an absolute URL, a contained resource, `urn:uuid:`.
   init?(_ text: String) {
-    let parts = text.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false).map {
-      String(Substring($0))
-    }
-    guard parts.count == 2 || (parts.count == 4 && parts[2] == "_history"), let first = parts[0].utf8.first,
-      (0x41...0x5A).contains(first), keyPart(parts[0]) != nil, let id = ResourceID(parts[1])
+    let slash: UInt8 = UInt8(ascii: "/")
+    let first: Substring.UTF8View = text.utf8.prefix { $0 != slash }
+    let second: Substring.UTF8View = text.utf8[first.endIndex...].dropFirst().prefix { $0 != slash }
+    let rest: Substring.UTF8View = text.utf8[second.endIndex...]
+    guard rest.isEmpty || (rest.starts(with: "/_history/".utf8) && rest.count { $0 == slash } == 2),
+      let initial = first.first, (0x41...0x5A).contains(initial), let type = keyPart(String(Substring(first))),
+      let id = ResourceID(String(Substring(second)))
     else { return nil }
-    type = parts[0]
+    self.type = type
     self.id = id
   }
 

@@ -112,10 +112,12 @@ extension Nation {
   }
 }
 
+private let base32Alphabet: [UInt8] = Array("abcdefghijklmnopqrstuvwxyz234567".utf8)
+
 /// The first `count` characters of RFC 4648's Base32 in lower case.
 func base32(_ bytes: [UInt8], _ count: Int) -> String {
-  let alphabet = Array("abcdefghijklmnopqrstuvwxyz234567".utf8)
   var text: [UInt8] = []
+  text.reserveCapacity(count + 1)
   var buffer: UInt32 = 0
   var bits: UInt32 = 0
   for byte in bytes where text.count < count {
@@ -123,7 +125,7 @@ func base32(_ bytes: [UInt8], _ count: Int) -> String {
     bits += 8
     while bits >= 5 {
       bits -= 5
-      text.append(alphabet[Int(buffer >> bits & 31)])
+      text.append(base32Alphabet[Int(buffer >> bits & 31)])
     }
     buffer &= (1 << bits) - 1
   }

@@ -195,8 +195,8 @@ final class Authenticator: Sendable {
       }
       return AuthenticatedCaller(caller: Caller(identity.name.principal, via: server), rules: known.rules)
     }
-    let words = header.utf8.split(separator: UInt8(ascii: " "), maxSplits: 1)
-    guard words.count < 2 || String(decoding: words[0], as: UTF8.self).lowercased() == "bearer" else {
+    let scheme: Substring.UTF8View = header.utf8.prefix { $0 != UInt8(ascii: " ") }
+    guard scheme.count == header.utf8.count || String(decoding: scheme, as: UTF8.self).lowercased() == "bearer" else {
       throw refusal("only bearer tokens are accepted: send 'Authorization: Bearer TOKEN'")
     }
     let secret: [UInt8] = request.bearerToken
@@ -225,7 +225,8 @@ final class Authenticator: Sendable {
 extension HTTPRequest {
   /// The last word of the `Authorization` header, or nothing.
   fileprivate var bearerToken: [UInt8] {
-    let header = [UInt8]((headers["authorization"] ?? "").utf8)
-    return Array(header[(header.lastIndex(of: UInt8(ascii: " ")).map { $0 + 1 } ?? 0)...])
+    var header = [UInt8]((headers["authorization"] ?? "").utf8)
+    header.removeFirst(header.lastIndex(of: UInt8(ascii: " ")).map { $0 + 1 } ?? 0)
+    return header
   }
 }

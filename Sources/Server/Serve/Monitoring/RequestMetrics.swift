@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetHTTP
+import QuartetNetwork
 import Synchronization
 
 /// Counts and times the server's responses by operation.
@@ -24,8 +25,9 @@ final class RequestMetrics: Sendable {
 
   private let state: Mutex<State> = Mutex(State())
 
-  func record(_ request: HTTPRequest, status: Int, took duration: Interval) {
-    let operation: String? = Self.operation(of: request)
+  func record(_ incoming: IncomingRequest, status: Int) {
+    let duration: Interval = Clock.now() - incoming.responder.arrival
+    let operation: String? = Self.operation(of: incoming)
     state.withLock { state in
       state.byStatus[status, default: 0] += 1
       guard let operation else { return }
@@ -36,10 +38,10 @@ final class RequestMetrics: Sendable {
 
   /// Returns a request's `operation` label, or nil for probes, static files and streams. Labels come from a fixed set,
   /// so that they contain no ids and callers cannot create new time series.
-  private static func operation(of request: HTTPRequest) -> String? {
-    if request.isPoll { return "poll" }
-    switch ServeRoute(request) {
-    case .fhir: return request.method == .options ? nil : fhirOperation(of: request)
+  private static func operation(of incoming: IncomingRequest) -> String? {
+    if incoming.poll != nil { return "poll" }
+    switch incoming.route {
+    case .fhir: return incoming.request.method == .options ? nil : fhirOperation(of: incoming.request)
     case .boardQueues, .boardCall, .boardSession: return "board"
     default: return nil
     }

@@ -16,7 +16,9 @@ final class CachedQueue: Sendable {
 
     /// Returns nil unless the request searches a dispatch or callback queue.
     init?(_ request: HTTPRequest) {
-      guard request.isPoll, let query = request.query else { return nil }
+      guard request.method == .get, request.path == "/fhir/R4/Task", request.body.isEmpty, let query = request.query,
+        request.queryItems?.contains(where: { $0.name == "dispatch-queue" || $0.name == "callback-queue" }) == true
+      else { return nil }
       self.query = query
       host = request.headers["host"]
       preferences = request.headers.values(of: "prefer")

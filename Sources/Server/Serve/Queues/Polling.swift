@@ -60,11 +60,3 @@ extension RequestContext {
 extension JSONValue {
   var hasNextPage: Bool { elements("link").contains { $0["relation"] == "next" } }
 }
-
-extension HTTPRequest {
-  /// True if the request searches a dispatch or callback queue.
-  var isPoll: Bool {
-    guard method == .get, path == "/fhir/R4/Task", body.isEmpty else { return false }
-    return queryItems?.contains { $0.name == "dispatch-queue" || $0.name == "callback-queue" } == true
-  }
-}
