@@ -55,6 +55,9 @@ public struct Progress: Hashable, Sendable {
   var acknowledged = Round(0)
   /// Whether it was in the majority that confirmed the last round.
   var hasConfirmedLast = false
+  /// The oldest round for reads that it has yet to answer, and whether it skipped the last one and answered a later round.
+  var unansweredReadRound: Round?
+  var hasLostReadRound = false
   /// The newest round when `match` was last raised. An answer to a later round was given *after* that acknowledgement,
   /// so a shorter log in it is a loss and not a late message.
   var matchedAt = Round(0)

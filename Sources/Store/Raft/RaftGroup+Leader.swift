@@ -147,7 +147,11 @@ extension RaftGroup {
     guard quorum.incoming.count > 3, lead.rounds.confirmedAt != nil else { return beginHeartbeats(into: &effects) }
     let round = lead.rounds.begin(at: clock)
     reads.beginBatch(round: round, index: commit)
-    for place in lead.peers.indices where lead.peers[place].hasConfirmedLast {
+    // A voter may be the first to answer regular heartbeats, and yet lose those for reads, as when they share a frame with a
+    // large append. Relying on it would delay every read.
+    let asksAll = lead.peers.contains { $0.hasConfirmedLast && $0.hasLostReadRound }
+    for place in lead.peers.indices where asksAll || lead.peers[place].hasConfirmedLast {
+      lead.peers[place].unansweredReadRound = lead.peers[place].unansweredReadRound ?? round
       sendHeartbeat(to: place, round: round, into: &effects)
     }
   }
@@ -171,6 +175,10 @@ extension RaftGroup {
     lead.peers[place].slowestWrite.note(fsyncAge, at: clock)
     guard round <= lead.rounds.newest, round > lead.peers[place].acknowledged else { return }
     lead.peers[place].acknowledged = round
+    if let asked = lead.peers[place].unansweredReadRound, round >= asked {
+      lead.peers[place].hasLostReadRound = round > asked
+      lead.peers[place].unansweredReadRound = nil
+    }
     confirmRounds(into: &effects)
   }
 

@@ -124,19 +124,14 @@ public struct Replicas: Sendable {
     mutating get {
       var due = lastHousekeeping + .milliseconds(100)
       for slot in groups.indices where !groups[slot].reads.isIdle {
-        due = min(due, groups[slot].reads.repetitionDue(after: patience(withQuestionsOf: slot)))
+        due = min(due, groups[slot].reads.repetitionDue(after: questionPatience))
       }
       return max(due, lastHousekeeping + .milliseconds(20))
     }
   }
 
-  /// How long an answer to a reader's question may take before the question counts as lost.
+  /// How long an answer to a reader's question may take before the question is repeated.
   var questionPatience: Interval { configuration.timing.electionMin / 2 }
-
-  /// A caller can read at another node when this one's link is slow. A leader that changes members needs its own answer.
-  func patience(withQuestionsOf slot: Int) -> Interval {
-    control.isAwaited && slot == control.slot ? configuration.timing.electionMin : questionPatience
-  }
 
   /// Takes in one event.
   public mutating func handle(_ event: ReplicaEvent, at now: Moment, into effects: inout [ReplicaEffect]) {

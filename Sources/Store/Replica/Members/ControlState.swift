@@ -29,9 +29,6 @@ struct ControlState: Sendable {
   /// incrementing the era, and `eraCommand` is then the write that increments it.
   var ownEra: UInt32 = 0
   var eraCommand: Command?
-  /// Whether a leader on this node has paused a membership change until the local replica's metadata is confirmed to be
-  /// current (see `ownAsOf`).
-  var isAwaited = false
   var reading: (job: UInt64, revision: Revision, asOf: Moment?)?
   /// Why the local replica's metadata cannot be used, or empty if it can.
   var problem = ""

@@ -47,7 +47,6 @@ extension Replicas {
     for (node, why) in causes.refusals where why.refusal.isOfOtherStore && !control.view.isReplaced {
       if !control.view.peers.contains(where: { $0.node == node }) { takenBack(by: node, at: now, into: &effects) }
     }
-    control.isAwaited = false
     for slot in groups.indices {
       groups[slot].causes.noteAbsence(absence(slot))
       driveMembership(slot, at: now, into: &effects)

@@ -81,7 +81,6 @@ extension Replicas {
       // then wait for ever. So it tries to transfer leadership. If no successor is ready, it eventually proceeds with
       // the metadata that its peers have sent.
       let waited = now - groups[slot].drive.elected
-      if waited > .seconds(2) { control.isAwaited = true }
       guard !goal.members.contains(where: { $0.replica == own }), waited > .seconds(2),
         !handOver(slot, within: goal, conditions, at: now, into: &effects), waited > configuration.timing.patience
       else { return "the leader is waiting for the latest cluster metadata" }

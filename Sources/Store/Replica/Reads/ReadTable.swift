@@ -8,6 +8,9 @@ import QuartetWire
 ///
 /// A linearizable read: asked (a nonce is out) → waiting (an index came; not yet applied) → running (a reader thread has
 /// it). All that arrive in one turn share one nonce.
+///
+/// An answer holds for every read that arrived before its question was asked. So a repeated question carries no reads, and
+/// the earlier one stays open. Otherwise no read would succeed where answers take longer than the pause between questions.
 struct ReadTable {
   struct Pending {
     var client: ClientToken
@@ -76,10 +79,13 @@ struct ReadTable {
     asked = []
   }
 
-  mutating func take(_ nonce: ReadNonce) -> (at: Moment, reads: [Pending])? {
+  /// Takes a question with its reads. A confirmation also takes the earlier questions, whose reads it serves too.
+  mutating func take(_ nonce: ReadNonce, isConfirmed: Bool) -> (at: Moment, reads: [Pending])? {
     guard let position = asked.firstIndex(where: { $0.nonce == nonce }) else { return nil }
     let found = asked.remove(at: position)
-    return (found.at, found.reads)
+    guard isConfirmed, position > 0 else { return (found.at, found.reads) }
+    defer { asked.removeFirst(position) }
+    return (found.at, asked[..<position].flatMap(\.reads) + found.reads)
   }
 
   mutating func takeRunning(_ job: UInt64) -> Pending? { running.removeValue(forKey: job) }
@@ -112,19 +118,16 @@ struct ReadTable {
       overdue += asked[position].reads.filter(isOverdue)
       asked[position].reads.removeAll(where: isOverdue)
     }
+    // Questions without reads tell the age of the state, which even a slow answer improves.
+    asked.removeAll { now - $0.at > max(limit, .seconds(1)) }
     return overdue
   }
 
-  /// When a question is to be asked again that was answered by nobody within `limit`, or by "ask again".
+  /// When to ask again: at once after the answer "ask again", or if reads wait and no question was asked for `limit`.
   func repetitionDue(after limit: Interval) -> Moment {
-    retrying.isEmpty ? asked.first.map { $0.at + limit } ?? .never : .zero
-  }
-
-  /// Questions without an answer for `limit`: the message was lost. Their reads are asked again, under a
-  /// nonce of their own.
-  mutating func giveUpQuestions(at now: Moment, limit: Interval) {
-    for question in asked where now - question.at >= limit { retrying += question.reads }
-    asked.removeAll { now - $0.at >= limit }
+    guard retrying.isEmpty else { return .zero }
+    guard let newest = asked.last, asked.contains(where: { !$0.reads.isEmpty }) else { return .never }
+    return newest.at + limit
   }
 
   /// Forgets the reads of a client that is gone, but for those that a reader thread has or will get: they count until it

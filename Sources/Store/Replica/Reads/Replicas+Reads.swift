@@ -116,8 +116,8 @@ extension Replicas {
   mutating func readAnswered(
     _ slot: Int, _ answer: ReadAnswer, at now: Moment, into effects: inout [ReplicaEffect]
   ) {
-    // A nonce that is not asked (any more) is an answer that came too late: its reads went out under another one.
-    guard let question = groups[slot].reads.take(answer.nonce) else { return }
+    // A nonce that is not asked (any more) is an answer that came too late: a later one has served its reads.
+    guard let question = groups[slot].reads.take(answer.nonce, isConfirmed: answer.result != .retry) else { return }
     switch answer.result {
     case .retry:
       groups[slot].reads.retrying += question.reads
@@ -272,7 +272,6 @@ extension Replicas {
   /// Sends again what was told to ask again, and refuses what has waited too long.
   mutating func retryReads(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
     guard !groups[slot].reads.isIdle else { return }
-    groups[slot].reads.giveUpQuestions(at: now, limit: patience(withQuestionsOf: slot))
     for read in groups[slot].reads.takeOverdue(at: now, limit: configuration.readWaitMax) {
       // The leader may be gone, whether or not this replica still believes in it.
       if let own = unconfirmed(slot, read, at: now) {
@@ -281,9 +280,10 @@ extension Replicas {
       }
       reply(slot, read.client, overdue(slot, read, at: now), into: &effects)
     }
+    guard groups[slot].reads.repetitionDue(after: questionPatience) <= now else { return }
     let retrying = groups[slot].reads.retrying
     groups[slot].reads.retrying = []
-    if !retrying.isEmpty { ask(slot, retrying, at: now, into: &effects) }
+    ask(slot, retrying, at: now, into: &effects)
   }
 
   private func overdue(_ slot: Int, _ read: ReadTable.Pending, at now: Moment) -> Failure {

@@ -232,6 +232,43 @@ struct ReadTests {
     #expect(ticks <= 3)
   }
 
+  @Test("A read succeeds on a path whose answers come after the question was repeated", arguments: [180, 280])
+  func slowPath(roundTrip: Int64) throws {
+    let bench = try Bench(trustsClock: false)
+    follow(bench)
+    let start = bench.now
+    bench.forgetFrames()
+    let read = ReadRequest(consistency: .linearizable, query: .range(RangeQuery(range: .all)))
+    bench.feed(.client(ClientToken(connection: 1, number: 1), .read(keyspace: "england", read)))
+    var onTheirWay: [(nonce: ReadNonce, due: Moment)] = []
+    for round in UInt64(9)...60 where bench.reads.isEmpty {
+      for case .readIndex(let nonce) in bench.messages.map(\.body) {
+        onTheirWay.append((nonce, bench.now + .milliseconds(roundTrip)))
+      }
+      bench.forgetFrames()
+      bench.receive(from: 3, term: 3, .heartbeat(Heartbeat(commit: LogIndex(10), round: Round(round), quorumAge: .zero)))
+      bench.wait(.milliseconds(20))
+      while let first = onTheirWay.first, first.due <= bench.now {
+        let reply = ReadIndexReply(nonce: onTheirWay.removeFirst().nonce, index: LogIndex(10), quorumAge: .zero)
+        bench.receive(from: 3, term: 3, .readIndexReply(reply))
+      }
+    }
+    #expect(bench.reads.count == 1 && bench.now - start == .milliseconds(roundTrip))
+  }
+
+  @Test("The answer to a question does not serve a read that arrived after it was asked")
+  func laterRead() throws {
+    let bench = try Bench(trustsClock: false)
+    follow(bench)
+    bench.forgetFrames()
+    let read = ReadRequest(consistency: .linearizable, query: .range(RangeQuery(range: .all)))
+    for number in UInt64(1)...3 { bench.feed(.client(ClientToken(connection: 1, number: number), .read(keyspace: "england", read))) }
+    let nonces = bench.messages.compactMap { if case .readIndex(let nonce) = $0.body { nonce } else { nil } }
+    try #require(nonces.count == 3)
+    bench.receive(from: 3, term: 3, .readIndexReply(ReadIndexReply(nonce: nonces[1], index: LogIndex(10), quorumAge: .zero)))
+    #expect(bench.reads.count == 2)
+  }
+
   private func questions(_ bench: Bench) -> Int {
     bench.frames.reduce(0) { count, sent in
       guard let messages = sent.frame.groupMessages else { return count }
