@@ -192,7 +192,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       ], exclude: ["tokens.json", "tokens.py"]),
     tests(
       "NodeTests",
-      ["Node", "QuartetTesting", "Logging", "JSON", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base", "TestSupport"]),
+      ["Node", "QuartetTesting", "QuartetClient", "Logging", "JSON", "Network", "Replica", "Rig", "Storage", "Topology", "Raft", "Model", "Wire", "Base", "TestSupport"]),
   ],
   "Commands": [
     library(

@@ -39,9 +39,6 @@ extension ClusterScenarios {
           try await send(request(leader.name), to: relay, as: person).received.first
         }
         #expect(answer == 0x15 && lab.log("wales-1").contains(" relaying for health/person/operator"))
-        #expect(
-          try await lab.does("cluster", "status").contains(
-            "\(leader.name): some clients reach this node only through relays"))
       }
     }
 

@@ -42,10 +42,16 @@ extension Reactor {
   }
 
   /// Treats what comes through the tunnel `outer` as a new connection to the listener, with all of its checks.
-  package func accept(through outer: ConnectionID, on id: ListenerID) {
-    guard let listener = listeners[id], makeRoom(on: id) else { return close(outer) }
-    guard let (inner, peer) = openInnerConnection(outer, listener.options, state: .open, for: id) else { return }
+  /// - Returns: the new connection, or nil if it is refused.
+  @discardableResult
+  package func accept(through outer: ConnectionID, on id: ListenerID) -> ConnectionID? {
+    guard let listener = listeners[id], makeRoom(on: id) else {
+      close(outer)
+      return nil
+    }
+    guard let (inner, peer) = openInnerConnection(outer, listener.options, state: .open, for: id) else { return nil }
     admit(inner, from: peer, on: id)
+    return inner.id
   }
 
   /// Splices `outer` to a new socket pair, and returns the inner connection with the peer's address. Closes `outer` on

@@ -10,18 +10,29 @@ struct RelayTable {
   /// The certificate holder of each relayed connection, or nil without TLS.
   private var holders: [ConnectionID: Principal?] = [:]
 
+  /// The connections inside the tunnels that end here, by tunnel, until they carry a request.
+  private var unusedTunnels: [ConnectionID: ConnectionID] = [:]
   private var tunnels: Set<ConnectionID> = []
   private var lastTunnel: Moment?
 
-  /// True if a relayed client is connected, or one connected in the last ten seconds. The grace period covers
-  /// command-line clients, which connect only briefly.
+  /// True if a client that has sent a request through a relay is connected, or one began to in the last ten seconds.
+  /// The grace period covers command-line clients, which connect only briefly.
   func hasRelayedClients(at now: Moment) -> Bool {
     guard let lastTunnel else { return false }
     return !tunnels.isEmpty || now - lastTunnel < .seconds(10)
   }
 
-  mutating func noteTunnel(_ connection: ConnectionID, at now: Moment) {
-    tunnels.insert(connection)
+  mutating func noteTunnel(_ tunnel: ConnectionID, carrying inner: ConnectionID?) { unusedTunnels[tunnel] = inner }
+
+  /// A greeting alone shows no network fault. Clients also open a relay when this node pauses briefly, and close it
+  /// unused once the node answers them directly.
+  mutating func note(_ request: ClientRequest, on connection: ConnectionID, at now: Moment) {
+    guard !unusedTunnels.isEmpty, let tunnel = unusedTunnels.first(where: { $0.value == connection })?.key else {
+      return
+    }
+    if case .hello = request.body { return }
+    unusedTunnels[tunnel] = nil
+    tunnels.insert(tunnel)
     lastTunnel = now
   }
 
@@ -44,6 +55,7 @@ struct RelayTable {
 
   mutating func closed(_ connection: ConnectionID) {
     holders.removeValue(forKey: connection)
+    unusedTunnels[connection] = nil
     tunnels.remove(connection)
   }
 }
@@ -74,8 +86,8 @@ extension NodeLoop {
       guard let node = NodeID(sender.name), replicas.acceptsTunnel(from: node) else { return reactor.close(connection) }
     }
     guard admitRelay(connection) else { return reactor.close(connection) }
-    relays.noteTunnel(connection, at: reactor.now)
-    reactor.accept(through: connection, on: clientListener)
+    let inner: ConnectionID? = reactor.accept(through: connection, on: clientListener)
+    relays.noteTunnel(connection, carrying: inner)
   }
 
   private func admitRelay(_ connection: ConnectionID) -> Bool {

@@ -213,6 +213,7 @@ final class NodeLoop: ReactorHandler {
         let request = try ClientRequest(payload: payload)
         let token = ClientToken(connection: number, number: request.number)
         clients.began(request, on: connection, at: reactor.now)
+        relays.note(request, on: connection, at: reactor.now)
         if let (code, message) = refusal(of: request.body, by: caller) {
           refusals.append((token, code, message))
         } else {
