@@ -1,5 +1,6 @@
 import QuartetClient
 import QuartetEncounters
+import QuartetSystem
 import QuartetTestSupport
 import QuartetTesting
 import Testing
@@ -10,13 +11,37 @@ struct ExampleTests {
     "A page shows the file that is compiled here",
     arguments: [
       ("Client", "Client/QuartetClient/README.md"), ("Transaction", "Client/QuartetClient/README.md"),
-      ("Watch", "Client/QuartetClient/README.md"),
       ("Client", "Client/QuartetClient/QuartetClient.docc/QuartetClient.md"),
       ("Encounters", "Health/Encounters/QuartetEncounters.docc/QuartetEncounters.md"),
     ])
   func isCompiled(example: String, page: String) throws {
     let source = try Page("Tests/ManualTests/Examples/\(example)Example.swift").text
     #expect(try Page("Sources/\(page)").text.contains("```swift\n" + source + "```"))
+  }
+
+  @Test(
+    "Each block of Swift is part of a file that is compiled",
+    arguments: ["README.md", "Sources/Client/QuartetClient/README.md"])
+  func isExcerpt(page: String) throws {
+    func unindented(_ text: some StringProtocol) -> String {
+      text.split(separator: "\n").map { String($0.drop { $0 == " " }) }.joined(separator: "\n")
+    }
+    let folders = ["Tests/ManualTests/Examples", "Tests/Services/rota/Sources/rota"]
+    let sources = try folders.flatMap { folder in
+      try LocalFiles.names(in: "\(ProjectFiles.root)/\(folder)").map { unindented(try Page("\(folder)/\($0)").text) }
+    }
+    let blocks = try Page(page).text.split(separator: "```swift\n").dropFirst().map {
+      unindented($0.split(separator: "```")[0])
+    }
+    // Lines of a manifest begin with a dot.
+    let unknown = blocks.filter { block in !block.hasPrefix(".") && !sources.contains { $0.contains(block) } }
+    #expect(!blocks.isEmpty && unknown == [])
+  }
+
+  @Test("The client's page names all reserved prefixes")
+  func reservedPrefixes() throws {
+    let text = try Page("Sources/Client/QuartetClient/README.md").text
+    #expect(ReservedPrefixes.all.filter { !text.contains("`\($0)`") } == [])
   }
 
   @Test("They run on a real node")
@@ -26,17 +51,12 @@ struct ExampleTests {
     #expect(try await firstSteps(nodes: [node.address], station: "Bangor")?.dispatchers == 4)
     #expect(try await firstCall(nodes: [node.address]).count == 1)
 
-    let wales = node.keyspace("wales")
-    async let counts = [increment("count", in: wales), increment("count", in: wales)]
-    async let other = increment("count", in: wales)
-    #expect(try await (counts + [other]).sorted() == [1, 2, 3])
+    #expect(try await [countCall(nodes: [node.address]), countCall(nodes: [node.address])] == [1, 2])
 
-    let (rows, sink) = AsyncStream.makeStream(of: KeyValue.self)
-    let follower = Task { try await follow("count", in: wales) { sink.yield($0) } }
-    defer { follower.cancel() }
-    var shown = rows.makeAsyncIterator()
-    #expect(try await shown.next()?.string == "3")
-    try await wales.delete("count")
-    #expect(try #require(await shown.next()).value == nil)
+    let wales = node.keyspace("wales")
+    #expect(try await seat("A", at: "1", in: wales))
+    #expect(try await [seat("A", at: "2", in: wales), seat("B", at: "1", in: wales)] == [false, false])
+    try await takeDesk(in: wales)
+    #expect(try await wales.get("desks/7").value == nil)
   }
 }

@@ -114,8 +114,8 @@ public struct CallFailure: Error, Hashable, Sendable {
   package var turnedAway: String?
   /// Client and nodes do not accept each other's certificates, so no grant would help.
   package var isOfCertificates = false
-  /// The nodes that answer belong to another cluster than the one that this client has worked with.
-  package var isOfOtherCluster = false
+  /// No node of the client's own cluster answers, and a quorum of another does.
+  package var isClusterReplaced = false
   public init(code: FailureCode, outcome: Outcome, message: String, node: String = "") {
     self.code = code
     self.outcome = outcome

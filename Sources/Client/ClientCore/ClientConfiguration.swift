@@ -26,7 +26,8 @@ public struct ClientConfiguration: Hashable, Sendable {
   public var doubtAfter: Interval
   /// How often others are asked while a leader is doubted or unknown.
   public var pollInterval: Interval
-  /// A read without answer for so long is asked of a second node.
+  /// The longest wait before a read is asked of a second node, or a silent leader is reached through a relay. The wait is
+  /// shorter on a fast path.
   public var hedgeAfter: Interval
   /// A connection with questions on it that delivers nothing at all for so long is given up.
   public var deadAfter: Interval

@@ -35,6 +35,6 @@ public enum ClientEffect: Sendable {
   /// Write out what was sent, then close. `closed` may follow or not.
   case disconnect(LinkID)
   case send(LinkID, ClientRequest)
-  /// The call has ended: exactly once for every call.
-  case finish(CallID, Result<ClientReply, CallFailure>)
+  /// The call has ended: exactly once for every call. `attempts` counts the requests that were sent for it.
+  case finish(CallID, Result<ClientReply, CallFailure>, attempts: Int)
 }

@@ -29,6 +29,7 @@ extension ClientMachine {
   mutating func checkReach(at now: Moment, into effects: inout [ClientEffect]) {
     isReachWatched = false
     watchReach(at: now)
+    checkForReplacement(at: now, into: &effects)
     let busy = routes.indices.map { isLeaderBusy($0, at: now) }
     var isAnyLate = false
     var overdue: [CallID] = []

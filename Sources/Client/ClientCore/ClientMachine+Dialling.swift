@@ -141,7 +141,7 @@ extension ClientMachine {
       // Treat the leader as busy if any node is, because busy followers slow commits down too. The exception is a
       // leader that has sent nothing for a long time: TLS handshakes run on their own thread, so a backlog of them
       // would not stop it from responding on an open connection.
-      return isAnyNodeBusy(at: now) && (!node.isSuspect || node.silence < configuration.hedgeAfter * 2)
+      return isAnyNodeBusy(at: now) && (!node.isSuspect || now - node.silentSince < configuration.hedgeAfter * 2)
     }
     guard now < node.busyUntil else { return false }
     return node.hasFailedHandshake ? node.failures < 2 : node.isReached

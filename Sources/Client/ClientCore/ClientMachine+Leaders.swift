@@ -187,6 +187,7 @@ extension ClientMachine {
   private func isLeaderDoubted(_ slot: Int, at now: Moment) -> Bool {
     guard let leader = routes[slot].leader else { return false }
     return routes[slot].isDoubted(at: now, after: configuration.doubtAfter)
+      || (routes[slot].waitingWrites > 0 && path(to: leader).map { nodes[$0].isSuspect } == true)
       || nodes.contains { $0.holdsTooLong && $0.state == .ready && $0.name == leader }
   }
 
@@ -198,12 +199,13 @@ extension ClientMachine {
 
   // MARK: Watching
 
-  /// Looks at what waits on a connection: every poll interval while anything does.
+  /// Looks at what waits on a connection: at least every poll interval while anything does.
   mutating func watch(_ node: Int, at now: Moment, into effects: inout [ClientEffect]) {
     nodes[node].isWatched = false
     guard nodes[node].state == .ready, nodes[node].live > 0 else { return }
     nodes[node].isWatched = true
-    agenda.add(.watch(node: node), at: now + configuration.pollInterval)
+    var next = now + configuration.pollInterval
+    defer { agenda.add(.watch(node: node), at: next) }
     let waiting = nodes[node].sent.filter { outstanding[$0] != nil }
     nodes[node].sent = waiting
     // Requests are in the order in which they were sent, so none behind the first that is not held can be due earlier.
@@ -213,16 +215,15 @@ extension ClientMachine {
     guard let oldest = [firstDue, firstSent].compactMap({ $0 }).min() else { return }
 
     let silence = now - max(nodes[node].lastHeard, oldest)
-    nodes[node].silence = silence
     if silence >= configuration.deadAfter {
       noteUnreachable(nodes[node].link)
       return drop(node, "no response for \(silence)", at: now, into: &effects)
     }
-    // Asks for a sign of life: a request may wait for a majority on a node that is well.
-    if silence >= configuration.doubtAfter { askForMap(node, at: now, into: &effects) }
+    // A node answers a long poll only at its next timer tick, which must not cost a probe each time.
+    let expected = min(firstDue.map { $0 + configuration.pollInterval } ?? .never, firstSent ?? .never)
+    next = min(next, checkSilence(of: node, since: max(nodes[node].lastHeard, expected), at: now, into: &effects))
     if firstDue != nil, silence >= configuration.doubtAfter { nodes[node].holdsTooLong = true }
-    if silence >= configuration.hedgeAfter { nodes[node].isSuspect = true }
-    hedge(waiting, on: node, at: now, into: &effects)
+    next = min(next, hedge(waiting, on: node, at: now, into: &effects))
     pollIfNeeded(at: now, into: &effects)
   }
 }

@@ -71,6 +71,8 @@ extension ClientMachine {
     nodes[node].wasRefused = false
     nodes[node].wasUnreachable = nodes[node].unreachableLink == link
     nodes[node].leaderless = []
+    nodes[node].namesLeader = false
+    nodes[node].isBlank = false
     nodes[node].listedWhileLeaderless = nil
     nodes[node].isAskedForMap = false
     nodes[node].failures += 1
@@ -139,6 +141,7 @@ extension ClientMachine {
     }
     outstanding[reply.number] = nil
     nodes[node].live -= 1
+    if request.wait == .zero { nodes[node].latency.record(now - request.sentAt, at: now) }
     compactSent(node)
     switch request.purpose {
     case .hello: greeted(node, reply, at: now, into: &effects)
@@ -220,7 +223,7 @@ extension ClientMachine {
     watchReach(at: now)
     name(node, reply.header.node, at: now, into: &effects)
     guard !nodes[node].isRetired else { return releaseParked(at: now, into: &effects) }
-    if !nodes[node].isForeign { askForMap(node, at: now, into: &effects) }
+    askForMap(node, at: now, into: &effects)
     releaseParked(at: now, into: &effects)
     for slot in routes.indices where routes[slot].leader == nodes[node].name {
       releaseStalled(slot, at: now, into: &effects)
@@ -266,14 +269,17 @@ extension ClientMachine {
   mutating func askForMap(_ node: Int, at now: Moment, into effects: inout [ClientEffect]) {
     guard !nodes[node].isAskedForMap else { return }
     nodes[node].isAskedForMap = true
+    nodes[node].askedForMapAt = now
     request(.cluster, .map, of: node, at: now, into: &effects)
   }
 
   private mutating func learn(
     _ map: ClusterMap, busy: [String], from teller: Int, at now: Moment, into effects: inout [ClientEffect]
   ) {
-    guard !nodes[teller].isForeign else { return }
     let knowsLeader = map.keyspaces.contains { !$0.leader.isEmpty }
+    nodes[teller].namesLeader = knowsLeader
+    nodes[teller].isBlank = map.cluster.isZero
+    guard !nodes[teller].isForeign else { return failCallsIfReplaced(at: now, into: &effects) }
     nodes[teller].listedWhileLeaderless = knowsLeader ? nil : map.nodes.first { $0.name == nodes[teller].name }?.client
     for listed in map.nodes where !listed.client.isEmpty {
       if let known = node(named: listed.name) {
@@ -311,6 +317,7 @@ extension ClientMachine {
     guard !map.cluster.isZero else { return }
     listedNodes = map.nodes.map(\.name)
     let names = map.keyspaces.map(\.name)
+    listedKeyspaces = names
     for slot in routes.indices where !routes[slot].stalled.isEmpty && !names.contains(routes[slot].keyspace) {
       refuseStalled(slot, names, at: now, into: &effects)
     }

@@ -30,18 +30,13 @@ extension ClientMachine {
     }
   }
 
-  /// Adds to a timeout's message any cause that a retry will not fix: a changed cluster id, or a rejected certificate.
-  func appendPermanentCause(to failure: inout CallFailure) {
-    let isConnected = nodes.contains(where: \.isUsable)
-    if !isConnected, let other = nodes.first(where: { $0.isForeign && $0.state == .ready }) {
-      failure.isOfOtherCluster = true
-      failure.message +=
-        ". The cluster id has changed from \(cluster) to \(other.cluster): after a restore, restart this program"
-    } else if isConnected, let refusing = nodes.first(where: { $0.wasRefused && $0.state != .ready && !$0.isRetired }) {
-      // Mention a node that rejects the certificate even if other connections work. Certificates are checked only when
-      // a connection opens, so during a rolling restart an expired one is rejected only by the nodes that have
-      // restarted.
-      failure.message += "; no connection to \(refusing.address): \(refusing.problem)"
-    }
+  /// Adds to a timeout's message that a node rejects the certificate, even if other connections work. Certificates are
+  /// checked only when a connection opens, so during a rolling restart an expired one is rejected only by the nodes that
+  /// have restarted.
+  func appendCertificateRefusal(to failure: inout CallFailure) {
+    guard nodes.contains(where: \.isUsable),
+      let refusing = nodes.first(where: { $0.wasRefused && $0.state != .ready && !$0.isRetired })
+    else { return }
+    failure.message += "; no connection to \(refusing.address): \(refusing.problem)"
   }
 }

@@ -10,7 +10,7 @@ extension ClientMachine {
   private static let reviewInterval: Interval = .milliseconds(500)
   /// The minimum time on a relay before the client returns to the direct connection. Returning often is costly, because
   /// a broken connection can look healthy: with a wrong MTU, the small hello message arrives but large packets are
-  /// lost. Each return to such a connection can delay a write by half a second.
+  /// lost. Each return to such a connection can delay a write by up to half a second.
   private static let shortestUse: Interval = .seconds(30)
 
   /// Returns the index in `nodes` of the connection to the leader `name`: the relayed one while in use, or else the
@@ -79,7 +79,7 @@ extension ClientMachine {
     // No answer arrives while a large write crosses a slow link, and a second copy would only slow it down. So allow
     // one more second for each MB in flight.
     let upload = Interval.microseconds(Int64(routes.reduce(0) { $0 + $1.bytesOut }))
-    return nodes[node].silence >= configuration.hedgeAfter + upload
+    return now - nodes[node].silentSince >= patience(with: node, at: now) + upload
   }
 
   private mutating func relayedEntry(of direct: Int) -> Int {

@@ -8,7 +8,7 @@ extension ClientMachine {
     if let node = wantedNode(of: call) {
       if nodes[node].isTurningAway { failure.turnedAway = nodes[node].problem }
     } else {
-      appendPermanentCause(to: &failure)
+      appendCertificateRefusal(to: &failure)
     }
     return failure
   }

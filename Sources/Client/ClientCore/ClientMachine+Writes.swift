@@ -11,7 +11,7 @@ extension ClientMachine {
   private static let lastTryAhead = Interval.milliseconds(1_500)
 
   /// A quarter of its life is left for the difference between the client's time and log time.
-  private func isFresh(_ session: Session, at now: Moment) -> Bool {
+  func isFresh(_ session: Session, at now: Moment) -> Bool {
     now - session.lastUsed < configuration.sessionTimeToLive * 3 / 4
   }
 

@@ -65,9 +65,11 @@ public struct ClientMachine: Sendable {
   var pollCursor = 0
   /// The nodes of the last map.
   var listedNodes: [String] = []
+  var listedKeyspaces: [String] = []
   var isReachWatched = false
   /// Second copies of reads that are out on the word of the clock alone.
   var hedges = 0
+  var copyBudget = CopyBudget()
   /// Where ties between nodes are broken: so that not all clients lean on the same one.
   let preference: Int
   var isClosed = false
@@ -82,7 +84,7 @@ public struct ClientMachine: Sendable {
   static let hopsMax = 3
   static let overloadsMax = 4
   static let renamingsMax = 3
-  /// Calls of the machine's own, which open sessions.
+  /// Calls of the machine's own, which open and close sessions.
   static let ownCalls: UInt64 = 1 << 63
 
   public init(_ configuration: ClientConfiguration, seed: UInt64) {
@@ -103,7 +105,7 @@ public struct ClientMachine: Sendable {
     guard !isClosed else {
       if case .call(let id, _) = event {
         let failure = CallFailure(code: .cancelled, outcome: .notApplied, message: "the client is closed")
-        effects.append(.finish(id, .failure(failure)))
+        effects.append(.finish(id, .failure(failure), attempts: 0))
       }
       return
     }
@@ -254,6 +256,7 @@ public struct ClientMachine: Sendable {
       if routes[slot].waitingWrites == 0 { routes[slot].quietSince = now }
       routes[slot].waitingWrites += 1
     }
+    if call.live > 0 { copyBudget.noteCopy() }
     request(body, .call(id), of: node, epoch: epoch, at: now, into: &effects)
     calls[id]!.noteSent(to: node, as: lastNumber, at: now)
   }
@@ -270,7 +273,7 @@ public struct ClientMachine: Sendable {
     effects.append(.send(nodes[node].link, ClientRequest(number: lastNumber, body: body)))
     if !nodes[node].isWatched {
       nodes[node].isWatched = true
-      agenda.add(.watch(node: node), at: now + configuration.pollInterval)
+      agenda.add(.watch(node: node), at: now + min(configuration.pollInterval, patience(with: node, at: now) * 2 / 5))
     }
   }
 
@@ -336,10 +339,14 @@ public struct ClientMachine: Sendable {
     }
     hedges -= call.hedges
     if let slot = call.slot { routes[slot].bytesOut -= call.bytes.count }
-    if id.rawValue >= Self.ownCalls {
-      opened(call.slot!, result, at: now, into: &effects)
+    if id.rawValue < Self.ownCalls {
+      copyBudget.noteCall()
+      effects.append(.finish(id, result, attempts: call.attempts))
+    } else if id == routes[call.slot!].closing {
+      routes[call.slot!].closing = nil
+      if case .success = result { routes[call.slot!].session = nil }
     } else {
-      effects.append(.finish(id, result))
+      opened(call.slot!, result, at: now, into: &effects)
     }
     guard let slot = call.slot, call.isWrite else { return }
     if call.sequence > 0, routes[slot].session?.id == call.session { routes[slot].session!.settle(call.sequence) }
@@ -351,7 +358,7 @@ public struct ClientMachine: Sendable {
     for id in calls.keys.sorted() {
       guard let call = calls.removeValue(forKey: id), id.rawValue < Self.ownCalls else { continue }
       let failure = CallFailure(code: .cancelled, outcome: call.outcome, message: "the client was closed")
-      effects.append(.finish(id, .failure(failure)))
+      effects.append(.finish(id, .failure(failure), attempts: call.attempts))
     }
     for slot in routes.indices { giveBackSession(slot, at: now, into: &effects) }
     for node in nodes.indices where nodes[node].state != .down { effects.append(.disconnect(nodes[node].link)) }

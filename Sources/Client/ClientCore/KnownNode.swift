@@ -56,12 +56,14 @@ struct KnownNode: Sendable {
   var live = 0
   var isWatched = false
   var isAskedForMap = false
+  var askedForMapAt = Moment.zero
+  var latency = RecentLatency()
   /// It has been silent beyond the wait of a watch's question, so others are asked who leads.
   var holdsTooLong = false
   /// It let a request wait too long and has said nothing since: others are tried first.
   var isSuspect = false
-  /// How long it had been silent at the last look.
-  var silence = Interval.zero
+  /// Of a suspect node: since when it has been silent although an answer was due.
+  var silentSince = Moment.zero
   /// It could not answer a read: others are tried first until then. A relayed entry is not dialled until then.
   var avoidUntil = Moment.zero
   var avoidance = Interval.zero
@@ -74,6 +76,10 @@ struct KnownNode: Sendable {
   var wasUnreachable = false
   /// The keyspaces of which its last map names no leader, by position.
   var leaderless: [Int] = []
+  /// Its last map on the present connection names the leader of some keyspace.
+  var namesLeader = false
+  /// Its last map on the present connection shows that it belongs to no cluster.
+  var isBlank = false
   /// The cluster that it named last; zero until it names one.
   var cluster = Identifier.zero
   /// It belongs to another cluster: it gets nothing but questions about itself.

@@ -40,6 +40,8 @@ struct PendingCall: Sendable {
   var live = 0
   /// Requests sent of which nobody said that they did nothing. Invariant: at least ``live`` for a write.
   var open = 0
+  /// All requests that were sent for it.
+  private(set) var attempts = 0
   var hops = 0
   var backOffs = 0
   var overloads = 0
@@ -89,6 +91,7 @@ struct PendingCall: Sendable {
 
   mutating func noteSent(to node: Int, as number: UInt64, at now: Moment) {
     if isWrite, live > 0 { earlier.append(newest) }
+    attempts += 1
     live += 1
     open += 1
     holders |= 1 << node

@@ -27,6 +27,8 @@ struct Route: Sendable {
   var session: Session?
   /// The call that opens one.
   var opening: CallID?
+  /// The call that closes it at a shutdown.
+  var closing: CallID?
   /// The request under which a session is asked for, the same until there is an answer: each name that is given up may
   /// leave a session behind. Zero: none is open.
   var openingRequest = Identifier.zero

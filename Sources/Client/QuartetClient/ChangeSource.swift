@@ -26,10 +26,12 @@ public struct ChangeReply: Sendable {
 
 extension Keyspace: ChangeSource {
   public func changes(_ query: ChangeQuery, options: ReadOptions) async throws(QuartetError) -> ChangeReply {
-    do { try RangeQuery(range: query.range, revision: query.after).validate() } catch { throw QuartetError(error) }
+    let call = Call(.ask(.changes(keyspace: name, query, .linearizable), of: .leader(name)), timeout: options.timeout)
+    do { try RangeQuery(range: query.range, revision: query.after).validate() } catch {
+      throw client.refusing(call, QuartetError(error))
+    }
     let begun = Clock.now()
-    let reply = try await client.perform(
-      Call(.ask(.changes(keyspace: name, query, .linearizable), of: .leader(name)), timeout: options.timeout))
+    let reply = try await client.perform(call)
     guard case .changes(let page, let staleness) = reply.body else { throw .unexpected(reply) }
     return ChangeReply(page, origin: Origin(reply.header), age: page.age(staleness, afterAsking: Clock.now() - begun))
   }

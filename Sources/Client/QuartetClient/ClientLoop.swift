@@ -3,13 +3,15 @@ import QuartetClientCore
 import QuartetNetwork
 import QuartetWire
 
-typealias Waiter = CheckedContinuation<Result<ClientReply, CallFailure>, Never>
+typealias Waiter = CheckedContinuation<(Result<ClientReply, CallFailure>, attempts: Int), Never>
 
 /// What callers tell the client's thread.
 enum LoopMessage: Sendable {
   case call(CallID, Call, Waiter)
   case cancel(CallID)
+  case view(CheckedContinuation<ClientView, Never>)
   case close
+  case shutDown(timeout: Interval)
 }
 
 /// The owner of the client's reactor: carries events to the machine and its effects to sockets and waiting tasks.
@@ -31,13 +33,16 @@ final class ClientLoop: ReactorHandler {
   private var effects: [ClientEffect] = []
   private var scratch = ByteWriter()
   private var hasStarted = false
+  private var isShuttingDown = false
+  private var views: ViewPublisher
 
   private static let options = ConnectionOptions(outputBytesMax: 256 << 20)
 
   init(
     _ reactor: Reactor, _ mailbox: Mailbox<LoopMessage>, _ machine: ClientMachine, _ credentials: TLSCredentials?,
-    reloads: Bool
+    reloads: Bool, reporter: EventReporter?
   ) {
+    views = ViewPublisher(reporter: reporter)
     self.credentials = credentials
     self.reloads = reloads
     if reloads, let credentials { renewals = RenewalNotices(credentials) }
@@ -105,6 +110,7 @@ final class ClientLoop: ReactorHandler {
       guard let link = links[connection] else { continue }
       machine.noteProgress(link, madeAt: moment, isAnswered: isAnswered, at: now, into: &effects)
     }
+    if machine.deadline <= now || !refusals.isEmpty { views.noteChange() } else { views.note(events) }
     for event in events { machine.handle(event, at: now, into: &effects) }
     events.clear()
     for (link, reason) in refusals { machine.refused(link, reason: reason, at: now, into: &effects) }
@@ -118,15 +124,27 @@ final class ClientLoop: ReactorHandler {
         waiters[id] = waiter
         machine.handle(.call(id, call), at: now, into: &effects)
       case .cancel(let id): machine.handle(.cancel(id), at: now, into: &effects)
-      case .close:
-        machine.handle(.closing, at: now, into: &effects)
-        reactor.stop()
+      case .view(let waiter):
+        machine.refreshView(at: now, into: &effects)
+        views.add(waiter, at: now)
+      case .close: close(at: now)
+      case .shutDown(let timeout):
+        machine.closeSessions(within: timeout, at: now, into: &effects)
+        isShuttingDown = true
       }
     }
     messages.clear()
+    if isShuttingDown, !machine.isClosingSessions { close(at: now) }
     carryOut()
+    if views.hasWork { views.publish(from: machine, at: now) }
     renewals?.check(reactor, at: now)
-    return min(machine.deadline, renewals?.nextCheck ?? .never)
+    return min(machine.deadline, renewals?.nextCheck ?? .never, views.deadline)
+  }
+
+  private func close(at now: Moment) {
+    machine.handle(.closing, at: now, into: &effects)
+    views.noteChange()
+    reactor.stop()
   }
 
   private func carryOut() {
@@ -145,8 +163,8 @@ final class ClientLoop: ReactorHandler {
         scratch.removeAll()
         QuartetWire.Frame.append(request, to: &scratch)
         reactor.send(connection, contentsOf: scratch)
-      case .finish(let id, let result):
-        waiters.removeValue(forKey: id)?.resume(returning: result)
+      case .finish(let id, let result, let attempts):
+        waiters.removeValue(forKey: id)?.resume(returning: (result, attempts))
       }
     }
     effects.clear()

@@ -21,12 +21,20 @@ extension ChangeSource {
   /// - Parameters:
   ///   - timeToLive: the lock of a holder that dies passes on after this time.
   ///   - holder: the key's value, which tells others who has the lock.
-  /// - Throws: `lockLost` if the lock may have been lost. `body` is cancelled then, and has ended before this returns.
+  /// - Throws: `lockLost` if the lock may have been lost, or `clusterReplaced`. `body` is cancelled then, and has ended
+  ///   before this returns.
   public func withLock<Result: Sendable>(
     _ key: Key, timeToLive: Interval = .seconds(10), holder: Value = "",
     _ body: @escaping @Sendable (KeyLock) async throws -> Result
   ) async throws -> Result {
-    let (lock, renewed) = try await acquire(key, timeToLive, holder)
+    try await hold(key, timeToLive, holder, waitingUntil: nil, body)
+  }
+
+  func hold<Result: Sendable>(
+    _ key: Key, _ timeToLive: Interval, _ holder: Value, waitingUntil end: Moment?,
+    _ body: @escaping @Sendable (KeyLock) async throws -> Result
+  ) async throws -> Result {
+    let (lock, renewed) = try await acquire(key, timeToLive, holder, until: end)
     let lastRenewal = LastLeaseRenewal(renewed)
     let result: Result
     do {
@@ -67,13 +75,20 @@ extension ChangeSource {
 
   /// Waits for the lock, and returns it with the time at which its lease was requested. The lease is requested only
   /// once the lock is free, so waiting adds nothing to the Raft log.
-  private func acquire(_ key: Key, _ timeToLive: Interval, _ holder: Value) async throws -> (KeyLock, Moment) {
-    while true {
+  private func acquire(_ key: Key, _ timeToLive: Interval, _ holder: Value, until end: Moment?) async throws
+    -> (KeyLock, Moment)
+  {
+    // A request gets at least a second, so that even a short wait can take a lock that is free.
+    func timeLeft() -> Interval? { end.map { max($0 - Clock.now(), .seconds(1)) } }
+    var cause: String = "another holder has it"
+    repeat {
       try Task.checkCancellation()
       var lease: LeaseID?
       do throws(QuartetError) {
-        try await waitUntilAbsent(key)
-        let options = WriteOptions(timeout: timeToLive / 3)
+        let found = try await get(key, options: ReadOptions(timeout: timeLeft()))
+        cause = "another holder has it"
+        if found.value != nil, try await !awaitDeletion(of: key, after: found.revision, until: end) { continue }
+        let options = WriteOptions(timeout: min(timeToLive / 3, timeLeft() ?? timeToLive))
         let (sent, id) = (Clock.now(), try await grantLease(timeToLive, options: options).id)
         lease = id
         var claim = Transaction(
@@ -85,25 +100,46 @@ extension ChangeSource {
           return (KeyLock(key: key, lease: id, token: reply.revision), sent)
         }
       } catch {
-        guard error.code.isPassing || error.code == .leaseNotFound || Task.isCancelled else {
+        guard error.isRetryable || error.code == .leaseNotFound || Task.isCancelled else {
           if let lease { await release(lease) }
           throw error
         }
+        cause = error.message
         try? await Task.sleep(nanoseconds: 100_000_000)
       }
       // Revoke the lease before retrying. The claim may have succeeded although its response was lost.
       if let lease { await release(lease) }
-    }
+    } while Clock.now() < end ?? .never
+    try Task.checkCancellation()
+    throw QuartetError(
+      code: .deadlineExceeded, outcome: .notApplied, message: "the lock was not acquired in time: \(cause)")
   }
 
-  private func waitUntilAbsent(_ key: Key) async throws(QuartetError) {
-    let found = try await get(key)
-    guard found.value != nil else { return }
-    do throws(QuartetError) {
-      for try await update in watch(key, after: found.revision) where update.changes.last?.isDeletion == true { return }
-    } catch {
-      guard error.code == .compacted else { throw error }
+  /// Returns false if `end` comes first, or if the changes are compacted and the key must be read again.
+  private func awaitDeletion(of key: Key, after revision: Revision, until end: Moment?) async throws(QuartetError)
+    -> Bool
+  {
+    let first = await withTaskGroup(of: Swift.Result<Bool, QuartetError>.self) { group in
+      group.addTask {
+        do throws(QuartetError) {
+          for try await update in watch(key, after: revision) where update.changes.last?.isDeletion == true {
+            return .success(true)
+          }
+          return .success(false)
+        } catch {
+          return error.code == .compacted ? .success(false) : .failure(error)
+        }
+      }
+      if let end {
+        group.addTask {
+          try? await Task.sleep(for: Duration(end - Clock.now()))
+          return .success(false)
+        }
+      }
+      defer { group.cancelAll() }
+      return await group.next()
     }
+    return try first?.get() ?? false
   }
 
   /// Returns until when the holder may rely on its lease. A tenth of the time to live is kept as a margin for clock
@@ -123,6 +159,7 @@ extension ChangeSource {
         next = sent + timeToLive / 3
       } catch {
         if error.code == .leaseNotFound { throw QuartetError.lockLost("its lease has ended") }
+        if error.code == .clusterReplaced { throw error }
         next = min(Clock.now() + .milliseconds(100), end)
       }
     }
@@ -144,7 +181,8 @@ extension ChangeSource {
           }
         }
       } catch {
-        // Retry after any error. If the cluster stays unreachable for too long, `keepAlive` reports the loss.
+        if error.code == .clusterReplaced { throw error }
+        // Retry after any other error. If the cluster stays unreachable for too long, `keepAlive` reports the loss.
         try? await Task.sleep(nanoseconds: 500_000_000)
       }
       if isLost { throw QuartetError.lockLost("its key was deleted") }

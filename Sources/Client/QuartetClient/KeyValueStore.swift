@@ -152,7 +152,7 @@ extension KeyValueStore {
   }
 
   /// Rows of a range. At most `Limits.rangeKeysMax` keys and `Limits.rangeBytesMax` bytes in one
-  /// answer; see ``pages(_:size:options:)`` for more.
+  /// answer, so this is one page. ``allRows(in:keysOnly:options:)`` reads a whole range.
   public func range(
     _ query: RangeQuery, options: ReadOptions = .standard
   ) async throws(QuartetError) -> Reply<RangeResult> {

@@ -8,6 +8,7 @@ public struct Keyspace: KeyValueStore {
   public let name: String
   let client: QuartetClient
   package var usesTLS: Bool { client.usesTLS }
+  package var reporter: EventReporter? { client.reporter }
 
   init(client: QuartetClient, name: String) {
     self.client = client
@@ -35,14 +36,14 @@ public struct Keyspace: KeyValueStore {
   private func perform(
     _ query: ReadRequest.Query, _ consistency: ReadConsistency, _ options: ReadOptions
   ) async throws(QuartetError) -> ClientReply {
-    do {
-      try query.validate()
-    } catch {
-      throw QuartetError(error)
-    }
     var request = ReadRequest(consistency: consistency, query: query)
     if query.isWide { request.forwardedFor = options.forwardedFor }
     let call = Call(.read(keyspace: name, request, node: options.node), timeout: options.timeout)
+    do {
+      try query.validate()
+    } catch {
+      throw client.refusing(call, QuartetError(error))
+    }
     return try await client.perform(call)
   }
 
@@ -52,21 +53,16 @@ public struct Keyspace: KeyValueStore {
     let write = Write(
       command, request: options.request, keepFor: options.keepFor, actor: options.actor,
       correlation: options.correlation, resending: options.resending == .once ? .once : .inSession)
+    let call = Call(.write(keyspace: name, write), timeout: options.timeout)
     do {
       try write.validate()
     } catch {
-      throw QuartetError(error)
+      throw client.refusing(call, QuartetError(error))
     }
-    if let problem = command.leaseProblem { throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: problem) }
-    let reply: ClientReply
-    do {
-      reply = try await client.perform(Call(.write(keyspace: name, write), timeout: options.timeout))
-    } catch {
-      var error = error
-      let isEveryCopy = options.request.isZero || options.isNew || error.code.isFinal
-      if !isEveryCopy, error.outcome == .notApplied { error.outcome = .unknown }
-      throw error
+    if let problem = command.leaseProblem {
+      throw client.refusing(call, QuartetError(code: .invalidArgument, outcome: .notApplied, message: problem))
     }
+    let reply = try await client.perform(call, mayBeRepeat: !options.request.isZero && !options.isNew)
     guard case .applied(let bytes, let logTime) = reply.body else {
       throw .malformed("the response type does not match the command", outcome: .unknown, node: reply.header.node)
     }

@@ -32,6 +32,7 @@ public final class QuartetClient: Sendable {
     /// The client's certificate; by default what the environment names. The files are read again for each new connection,
     /// and each second once they are due, so they can be renewed. nil: plaintext, to loopback addresses alone.
     public var tls: TLSFiles?
+    var hook: EventHook?
 
     public init(
       name: String = "client", nation: Nation? = nil, preferredNode: String? = nil, timeout: Interval = .seconds(10),
@@ -52,7 +53,9 @@ public final class QuartetClient: Sendable {
   /// Guards the order of calls and the end: what is put before the end is answered, nothing is put after it.
   private let isClosed = Mutex(false)
   private let thread: WorkerThread
+  private let hasStopped = Latch()
   let usesTLS: Bool
+  let reporter: EventReporter?
 
   /// Starts connecting in the background; calls may be made at once.
   ///
@@ -96,8 +99,12 @@ public final class QuartetClient: Sendable {
     do {
       let reactor = try Reactor()
       mailbox = Mailbox(waking: reactor.waker)
-      let loop = ClientLoop(reactor, mailbox, machine, credentials, reloads: reloads)
-      thread = try WorkerThread(name: "quartet-client") { reactor.run(loop) }
+      reporter = try options.hook.map(EventReporter.init)
+      let loop = ClientLoop(reactor, mailbox, machine, credentials, reloads: reloads, reporter: reporter)
+      thread = try WorkerThread(name: "quartet-client") { [hasStopped] in
+        reactor.run(loop)
+        hasStopped.open()
+      }
     } catch {
       throw QuartetError(code: .internal, outcome: .notApplied, message: "\(error)")
     }
@@ -114,12 +121,46 @@ public final class QuartetClient: Sendable {
   }
 
   /// Ends every call as `cancelled`, gives the sessions back and closes the connections. Calls made later fail. Calls
-  /// after the first do nothing.
-  public func close() {
+  /// after the first do nothing. It does not wait, so a process that is about to exit needs ``shutdown()``.
+  public func close() { stop(with: .close) }
+
+  /// Closes the client, and returns when the cluster has closed its sessions and the hook has had all events. It waits
+  /// at most two seconds for the cluster, and one for the hook. It also works in a cancelled task.
+  ///
+  /// ```swift
+  /// try await keyspace.put("job/last-run", today)
+  /// await quartet.shutdown()
+  /// ```
+  @_disfavoredOverload
+  public func shutdown() async {
+    stop(with: .shutDown(timeout: .seconds(2)))
+    await hasStopped.wait()
+    await reporter?.flush(within: .seconds(1))
+  }
+
+  private func stop(with message: LoopMessage) {
     isClosed.withLock { isClosed in
       guard !isClosed else { return }
       isClosed = true
-      mailbox.put(.close)
+      mailbox.put(message)
+    }
+  }
+
+  /// What the client can reach at present, for a readiness check. Reading it asks each connected node who leads. That
+  /// takes one round trip, or at most a second if nodes do not answer.
+  ///
+  /// ```swift
+  /// let status = await quartet.state.isReady ? 200 : 503
+  /// ```
+  @_disfavoredOverload
+  public var state: State {
+    get async {
+      let view = await withCheckedContinuation { (waiter: CheckedContinuation<ClientView, Never>) in
+        isClosed.withLock { isClosed in
+          if isClosed { waiter.resume(returning: ClientView()) } else { mailbox.put(.view(waiter)) }
+        }
+      }
+      return State(view)
     }
   }
 
@@ -201,27 +242,38 @@ public final class QuartetClient: Sendable {
   // MARK: Calls
 
   /// Hands a call to the client's thread and waits for its end.
-  func perform(_ call: Call) async throws(QuartetError) -> ClientReply {
+  /// - Parameter mayBeRepeat: another call may have sent the same write, which a failure of this one says nothing about.
+  func perform(_ call: Call, mayBeRepeat: Bool = false) async throws(QuartetError) -> ClientReply {
     let id = CallID(nextCall.wrappingAdd(1, ordering: .relaxed).newValue)
     let ticket = Ticket()
-    let result = await withTaskCancellationHandler {
-      await withCheckedContinuation { (waiter: CheckedContinuation<Result<ClientReply, CallFailure>, Never>) in
-        if let failure = submit(id, call, ticket, waiter) { waiter.resume(returning: .failure(failure)) }
+    let begun = reporter == nil ? .zero : Clock.now()
+    let (result, attempts) = await withTaskCancellationHandler {
+      await withCheckedContinuation { (waiter: Waiter) in
+        if let failure = submit(id, call, ticket, waiter) { waiter.resume(returning: (.failure(failure), 0)) }
       }
     } onCancel: {
       if ticket.cancel() { mailbox.put(.cancel(id)) }
     }
     switch result {
-    case .success(let reply): return reply
-    case .failure(let failure): throw QuartetError(failure)
+    case .success(let reply):
+      reporter?.report(call.body, since: begun, attempts: attempts, error: nil)
+      return reply
+    case .failure(let failure):
+      var error = QuartetError(failure)
+      if mayBeRepeat, error.outcome == .notApplied, !error.code.isFinal { error.outcome = .unknown }
+      reporter?.report(call.body, since: begun, attempts: attempts, error: error)
+      throw error
     }
   }
 
+  /// Reports a call that is refused before it is sent, and returns its error.
+  func refusing(_ call: Call, _ error: QuartetError) -> QuartetError {
+    reporter?.report(call.body, since: Clock.now(), attempts: 0, error: error)
+    return error
+  }
+
   /// Returns why the call cannot be made; then the waiter is still the caller's.
-  private func submit(
-    _ id: CallID, _ call: Call, _ ticket: Ticket,
-    _ waiter: CheckedContinuation<Result<ClientReply, CallFailure>, Never>
-  ) -> CallFailure? {
+  private func submit(_ id: CallID, _ call: Call, _ ticket: Ticket, _ waiter: Waiter) -> CallFailure? {
     // The woken thread often takes this one's processor. Under the lock, that would make all other callers spin.
     defer { mailbox.wake() }
     return isClosed.withLock { isClosed in

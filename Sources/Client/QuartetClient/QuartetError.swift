@@ -1,3 +1,4 @@
+public import FoundationEssentials
 public import QuartetBase
 import QuartetClientCore
 import QuartetModel
@@ -50,7 +51,14 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     /// A key or value that was read is not the text or JSON that was asked for.
     public static let undecodable = Code("undecodable")
     /// The encounters library's data keys do not open this keyspace.
-    package static let wrongDataKeys = Code("wrongDataKeys")
+    public static let wrongDataKeys = Code("wrongDataKeys")
+    /// The cluster was restored or replaced: none of its nodes answers, and a quorum of another cluster does. No retry
+    /// with this client helps. Make a new client, and read everything again.
+    ///
+    /// ```swift
+    /// catch let error as QuartetError where error.code == .clusterReplaced { await quartet.shutdown() }
+    /// ```
+    public static let clusterReplaced = Code("clusterReplaced")
 
     /// The name of a node's own reason.
     public init(_ code: FailureCode) { name = "\(code)" }
@@ -69,12 +77,6 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     public var description: String { name }
-
-    /// Whether the same call may succeed in a moment.
-    package var isPassing: Bool {
-      [.deadlineExceeded, .unavailable, .overloaded, .notLeader, .notServing, .connectionLost, .internal, .unknownSession, .diskFull]
-        .contains(self)
-    }
 
     /// Whether a refusal for this reason holds for every copy of a write.
     var isFinal: Bool {
@@ -95,8 +97,6 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
   package var turnedAway: String?
   /// Client and nodes do not accept each other's certificates, so no grant would help.
   package var isOfCertificates = false
-  /// The nodes that answer belong to another cluster than the one that this client has worked with.
-  package var isOfOtherCluster = false
 
   public init(code: Code, outcome: Outcome, message: String, node: String? = nil, revision: Revision? = nil) {
     self.code = code
@@ -106,17 +106,31 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     self.revision = revision
   }
 
+  /// Whether the same call may succeed later, without anybody changing anything. That is separate from whether a retry is
+  /// safe: a write whose ``outcome`` is `unknown` may be applied twice, unless it has an idempotency key.
+  ///
+  /// ```swift
+  /// catch let error as QuartetError where error.isRetryable && error.outcome == .notApplied { … }
+  /// ```
+  @_disfavoredOverload
+  public var isRetryable: Bool { Self.retryableCodes.contains(code) }
+
+  private static let retryableCodes: [Code] = [
+    .deadlineExceeded, .unavailable, .overloaded, .notLeader, .notServing, .connectionLost, .internal, .unknownSession, .diskFull,
+    .tooStale,
+  ]
+
   public var description: String {
     "\(code) (\(outcome))\(node.map { " at \($0)" } ?? ""): \(message)"
   }
 
   init(_ failure: CallFailure) {
     self.init(
-      code: failure.isUndone ? .undone : Code(failure.code), outcome: failure.outcome, message: failure.message,
+      code: failure.isClusterReplaced ? .clusterReplaced : failure.isUndone ? .undone : Code(failure.code),
+      outcome: failure.outcome, message: failure.message,
       node: failure.node.isEmpty ? nil : failure.node)
     turnedAway = failure.turnedAway
     isOfCertificates = failure.isOfCertificates
-    isOfOtherCluster = failure.isOfOtherCluster
   }
 
   init(_ invalid: CommandInvalid) {
@@ -126,4 +140,9 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
   static func malformed(_ what: String, outcome: Outcome, node: String) -> QuartetError {
     QuartetError(code: .malformedAnswer, outcome: outcome, message: what, node: node)
   }
+}
+
+extension QuartetError: LocalizedError {
+  /// The same as ``description``, so that `localizedDescription` gives the code, the outcome and the message.
+  public var errorDescription: String? { description }
 }

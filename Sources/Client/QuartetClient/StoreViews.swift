@@ -111,7 +111,7 @@ public struct Pages<Store: KeyValueStore>: AsyncSequence, Sendable {
 
   public func makeAsyncIterator() -> Iterator { Iterator(store: store, query: query, size: size, options: options) }
 
-  public struct Iterator: AsyncIteratorProtocol {
+  public struct Iterator: AsyncIteratorProtocol, Sendable {
     private let store: Store
     private var query: RangeQuery
     /// How the next page is read.

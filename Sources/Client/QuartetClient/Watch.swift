@@ -24,6 +24,8 @@ public struct WatchOptions: Hashable, Sendable {
   public var wantsPrevious: Bool
   /// An update is marked as behind unless a quorum has confirmed within this time that the watch is up to date.
   public var maxAge: Interval
+  /// Accepts an empty range, and waits for a revision that the keyspace has not reached, as etcd does.
+  package var followsEtcd: Bool = false
 
   public init(wantsPrevious: Bool = false, maxAge: Interval = .seconds(2)) {
     self.wantsPrevious = wantsPrevious
@@ -35,10 +37,11 @@ extension ChangeSource {
   /// Delivers each change of the range once and in order, also across node failures. It ends when its task is
   /// cancelled.
   ///
-  /// Transient errors are retried. Others are thrown, such as `compacted`, `unauthorised`, `unsupported` from a leader
-  /// before 0.3.0, and `memoryFull` if there are too many watchers.
+  /// Errors that are ``QuartetError/isRetryable`` are retried. Others are thrown, such as `compacted`, `unauthorised`,
+  /// `clusterReplaced`, and `futureRevision` if the keyspace has not reached `revision`.
   ///
-  /// - Parameter revision: nil starts now. That needs a read, which throws if the cluster does not answer.
+  /// - Parameter revision: nil starts at the first iteration, with a read that throws if the cluster does not answer.
+  ///   To get the changes from the moment of the call, use `startWatch`.
   public func watch(_ range: KeyRange, after revision: Revision? = nil, options: WatchOptions = WatchOptions())
     -> Watch<Self>
   {
@@ -49,6 +52,49 @@ extension ChangeSource {
   {
     watch(KeyRange(only: key), after: revision, options: options)
   }
+
+  /// Returns a watch that is established: it delivers every change that is made after this returns, however late you
+  /// begin to iterate. Unlike `watch`, it throws if the cluster does not answer.
+  ///
+  /// ```swift
+  /// let watch = try await keyspace.startWatch(KeyRange(prefix: "answers/"))
+  /// try await keyspace.put("questions/7", "who is on call?")
+  /// for try await update in watch { … }
+  /// ```
+  ///
+  /// - Parameter revision: nil starts now.
+  @_disfavoredOverload
+  public func startWatch(_ range: KeyRange, after revision: Revision? = nil, options: WatchOptions = WatchOptions())
+    async throws(QuartetError) -> Watch<Self>
+  {
+    var watch: Watch<Self> = watch(range, after: revision, options: options)
+    watch.present = try await watch.readPresent()
+    return watch
+  }
+
+  /// Returns an established watch of one key.
+  ///
+  /// ```swift
+  /// for try await update in try await keyspace.startWatch("on-call") { … }
+  /// ```
+  @_disfavoredOverload
+  public func startWatch(_ key: Key, after revision: Revision? = nil, options: WatchOptions = WatchOptions())
+    async throws(QuartetError) -> Watch<Self>
+  {
+    try await startWatch(KeyRange(only: key), after: revision, options: options)
+  }
+
+  /// Returns an established watch of one key.
+  ///
+  /// ```swift
+  /// for try await update in try await keyspace.startWatch("on-call/\(station)") { … }
+  /// ```
+  @_disfavoredOverload
+  public func startWatch(_ key: String, after revision: Revision? = nil, options: WatchOptions = WatchOptions())
+    async throws(QuartetError) -> Watch<Self>
+  {
+    try await startWatch(Key(key), after: revision, options: options)
+  }
 }
 
 /// An asynchronous sequence of the changes to a key range. It polls the cluster only when the caller requests the next
@@ -58,11 +104,36 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
   fileprivate let range: KeyRange
   fileprivate let start: Revision?
   fileprivate let options: WatchOptions
+  /// Set if the watch was established before its first iteration.
+  fileprivate var present: (origin: Origin, asked: Moment)?
 
   /// How long a node waits for changes before it answers a long poll. The node notices the timeout only at its next
   /// timer tick, so an idle poll takes about one second.
   private static var wait: Interval { .milliseconds(900) }
   private static var patience: Interval { .milliseconds(1_600) }
+
+  private func checkRange() throws(QuartetError) {
+    guard range.isEmpty, !options.followsEtcd else { return }
+    let message: String = "the range can hold no key: its end must come after its start"
+    throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: message)
+  }
+
+  /// Learns the keyspace's revision by a linearizable read, and throws `futureRevision` if the watch starts beyond it.
+  fileprivate func readPresent(timeout: Interval? = nil) async throws(QuartetError) -> (origin: Origin, asked: Moment) {
+    try checkRange()
+    let asked: Moment = Clock.now()
+    // Read the range's first key, because the caller may lack permission for keys outside the range.
+    let key = range.start.bytes.isEmpty ? [0] : Array(range.start.bytes.prefix(Limits.keyBytesMax))
+    let query = RangeQuery(range: KeyRange(only: Key(key)), countOnly: true)
+    let origin: Origin = try await source.range(query, options: ReadOptions(timeout: timeout)).origin
+    if let start, start > origin.revision {
+      let message: String =
+        "the watch starts after revision \(start), but \(source.name) has reached only \(origin.revision): "
+        + "check that the revision is from this keyspace, or read the keys again"
+      throw QuartetError(code: .futureRevision, outcome: .notApplied, message: message)
+    }
+    return (origin, asked)
+  }
 
   public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(self) }
 
@@ -87,15 +158,15 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
 
     private mutating func advance() async throws(QuartetError) -> WatchUpdate {
       let begun = Clock.now()
-      if cursor == nil, let start = watch.start { cursor = cursor(after: start) }
+      if cursor == nil, let start = watch.start {
+        try watch.checkRange()
+        cursor = cursor(after: start)
+      }
       guard var position = cursor else {
-        // Read one key to learn the current revision. Use the range's first key, because the caller may lack permission
-        // for keys outside the range.
-        let key = watch.range.start.bytes.isEmpty ? [0] : Array(watch.range.start.bytes.prefix(Limits.keyBytesMax))
-        let reply = try await watch.source.range(RangeQuery(range: KeyRange(only: Key(key)), countOnly: true))
-        let first = cursor(after: reply.revision, vouched: begun)
+        let (origin, asked) = if let present = watch.present { present } else { try await watch.readPresent() }
+        let first = cursor(after: origin.revision, vouched: asked)
         cursor = first
-        return update([], first, reply.origin)
+        return update([], first, origin)
       }
       defer { cursor = position }
       while true {
@@ -115,9 +186,14 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
       let end = Clock.now() + Watch.wait
       while true {
         do throws(QuartetError) {
-          return try await watch.source.changes(query, options: ReadOptions(timeout: Watch.patience))
+          let reply = try await watch.source.changes(query, options: ReadOptions(timeout: Watch.patience))
+          // A new or deposed leader may lag behind a revision that exists, so only a linearizable read can refute it.
+          if let start = watch.start, reply.origin.revision < start, !watch.options.followsEtcd {
+            _ = try await watch.readPresent(timeout: Watch.patience)
+          }
+          return reply
         } catch {
-          guard error.code.isPassing, !Task.isCancelled else { throw error }
+          guard error.isRetryable, !Task.isCancelled else { throw error }
         }
         guard Clock.now() < end else { return nil }
         try? await Task.sleep(nanoseconds: 100_000_000)

@@ -19,6 +19,7 @@ public struct Invocation: Sendable {
     self.command = command
     self.console = console
     self.engine = engine
+    self.console.isJSON = isJSON
   }
 
   // MARK: Words

@@ -79,3 +79,9 @@ public struct KeyRange: Hashable, Sendable {
 extension Key: ExpressibleByStringLiteral {
   public init(stringLiteral text: String) { self.init(text) }
 }
+
+// `print` and string interpolation use this too. Unlike `CustomStringConvertible`, it yields to a service's own description.
+extension Key: CustomDebugStringConvertible {
+  /// The key as one line of text, with escapes such as `\n` and `\xff` for what cannot be printed.
+  public var debugDescription: String { TerminalText.escaped(bytes: bytes) }
+}

@@ -14,6 +14,19 @@ package enum TerminalText {
     }
   }
 
+  /// Returns bytes as one line of text. A backslash stands as `\\`. If the bytes are not UTF-8, each one that is not
+  /// ASCII stands as `\xNN`.
+  package static func escaped(bytes: [UInt8]) -> String {
+    let backslash: UInt8 = UInt8(ascii: "\\")
+    let isText: Bool = String(validating: bytes, as: UTF8.self) != nil
+    var text: [UInt8] = []
+    for byte in bytes {
+      if byte == backslash { text.append(backslash) }
+      if isText || byte < 0x80 { text.append(byte) } else { text += "\\x\(hex(Unicode.Scalar(byte), digits: 2))".utf8 }
+    }
+    return escaped(String(decoding: text, as: UTF8.self))
+  }
+
   /// Escapes the control characters in serialised JSON without changing its value. JSON itself only requires escapes
   /// below U+0020.
   package static func escaped(json: [UInt8]) -> [UInt8] {

@@ -1,3 +1,4 @@
+public import FoundationEssentials
 public import QuartetBase
 
 /// Why an operation has no result, and what that means for it.
@@ -42,6 +43,8 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
     public static let unavailable = Code("unavailable")
     /// The deadline passed. The same request may be sent again.
     public static let deadline = Code("deadline")
+    /// The cluster was restored or replaced. No retry with this client helps: make a new client and a new store.
+    public static let clusterReplaced = Code("cluster-replaced")
     /// The index keys are not those that the store's rows were made with, or a keyspace has a false seal.
     public static let wrongIndexKeys = Code("wrong-index-keys")
     /// The caller's roles lack a right to one of the rows, or its certificate is refused.
@@ -79,11 +82,25 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
     self.path = path
   }
 
+  /// Whether the same request may succeed later, without anybody changing anything. Retrying it under the same id is
+  /// safe, whatever the ``outcome``.
+  ///
+  /// ```swift
+  /// catch let error as EncounterError where error.isRetryable { outbox.append(request) }
+  /// ```
+  @_disfavoredOverload
+  public var isRetryable: Bool { code == .unavailable || code == .deadline }
+
   public var description: String {
     let rule = rule.map { " of rule \($0)" } ?? ""
     let path = path.map { " at \($0)" } ?? ""
     return "\(code)\(rule)\(path) (\(outcome)): \(message)" + (about.isEmpty ? "" : " [\(about.joined(separator: ", "))]")
   }
+}
+
+extension EncounterError: LocalizedError {
+  /// The same as ``description``, so that `localizedDescription` gives the code, the outcome and the message.
+  public var errorDescription: String? { description }
 }
 
 extension EncounterError {

@@ -73,7 +73,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
     do throws(EncounterError) {
       done.warnings += try await perform(range, of: batch)
     } catch {
-      if error.isUnavailableOrTimedOut { throw error }
+      if error.isUnanswered { throw error }
       guard range.count > 1 else {
         let item = batch.items[range.lowerBound]
         let isKept = error.code == .duplicate && error.rule == nil
@@ -125,7 +125,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
         try await encounters.completeMerge(of: duplicate, into: survivor, as: request)
       }.map { ImportRefusal.Issue(code: $0.code.name, path: R4.Patient.type, reason: "\($0)") }
     } catch {
-      if error.isUnavailableOrTimedOut { throw error }
+      if error.isUnanswered { throw error }
       let reason = "the patient records were not merged: \(error.message)\(Self.about(error))"
       return [ImportRefusal.Issue(code: error.code.name, path: R4.Patient.type, reason: reason)]
     }
@@ -140,7 +140,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
       _ = try await encounters.perform(operation, as: Request(by: agent, at: clock(), deadline: options.timeout))
       return nil
     } catch {
-      if error.isUnavailableOrTimedOut { throw error }
+      if error.isUnanswered { throw error }
       return ImportRefusal.Issue(code: error.code.name, path: "", reason: error.message + Self.about(error))
     }
   }
@@ -169,15 +169,10 @@ extension ImportOptions {
       do throws(EncounterError) {
         return try await question()
       } catch {
-        guard error.isUnavailableOrTimedOut, ContinuousClock.now < end else { throw error }
+        guard error.isRetryable, ContinuousClock.now < end else { throw error }
         try? await Task.sleep(for: .milliseconds(min(100 << min(attempt, 6), 5_000)))
         attempt += 1
       }
     }
   }
-}
-
-extension EncounterError {
-  /// Whether a retry may succeed.
-  fileprivate var isUnavailableOrTimedOut: Bool { [.unavailable, .deadline].contains(code) }
 }

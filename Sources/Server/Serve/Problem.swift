@@ -75,6 +75,7 @@ struct Problem: Error, Sendable {
         code = "unavailable"
         message = "the cluster refuses this server, which needs a valid certificate with role serve: \(error.message)"
       }
+      if error.code == .clusterReplaced { (code, message) = ("unavailable", RestoreDetector.message) }
     default:
       self.init(.internalServerError, "internal", "the server failed with \(type(of: error))")
       outcome = .unknown
@@ -91,7 +92,7 @@ struct Problem: Error, Sendable {
     case .notFound: .notFound
     case .conflict where error.isWrongVersion: .preconditionFailed
     case .invalid, .aheadOfTime, .tooMuch: .unprocessableContent
-    case .unavailable, .deadline, .unauthorised: .serviceUnavailable
+    case .unavailable, .deadline, .unauthorised, .clusterReplaced: .serviceUnavailable
     case .damaged, .wrongIndexKeys: .internalServerError
     default: .conflict
     }

@@ -7,7 +7,7 @@ import Synchronization
 ///
 /// The client library never switches to another cluster, because the restore may have undone what it has cached.
 final class RestoreDetector: Sendable {
-  private static let message: String =
+  static let message: String =
     "this server needs a restart: the cluster id has changed, as it does in a restore"
 
   private let client: QuartetClient
@@ -25,7 +25,9 @@ final class RestoreDetector: Sendable {
           log(LogLine(.info, "the original cluster is reachable again, so no restart is needed"))
         }
       } catch {
-        if error.isOfOtherCluster, !hasChanged.exchange(true, ordering: .relaxed) { log(LogLine(.error, Self.message)) }
+        if error.code == .clusterReplaced, !hasChanged.exchange(true, ordering: .relaxed) {
+          log(LogLine(.error, Self.message))
+        }
       }
       try? await Task.sleep(for: .seconds(1))
     }

@@ -117,7 +117,12 @@ public struct NodeConfiguration: Hashable, Sendable {
 
   /// Reads a settings file; the error lists all that is wrong with it.
   public init(parsing bytes: [UInt8]) throws(SettingsError) {
-    let settings = try Self.schema.check(SettingsDocument(parsing: bytes))
+    let document = SettingsDocument(parsing: bytes)
+    if document.isOfTopology {
+      let mend = "leave it as it is, and give the node's own settings instead"
+      throw SettingsError([SettingsProblem(line: 0, .relation(what: "this is the topology file of a cluster", mend: mend))])
+    }
+    let settings = try Self.schema.check(document)
     self.init(settings)
     let problems = relationProblems(settings) + nodeProblems(settings)
     guard problems.isEmpty else { throw SettingsError(problems) }

@@ -66,7 +66,12 @@ public struct TopologyFile: Hashable, Sendable {
 
   /// Reads a topology file; the error lists all that is wrong with it.
   public init(parsing bytes: [UInt8]) throws(SettingsError) {
-    let settings = try Self.schema.check(SettingsDocument(parsing: bytes))
+    let document = SettingsDocument(parsing: bytes)
+    if document.isOfNode {
+      let mend = "leave it as it is, and give the cluster's topology file instead"
+      throw SettingsError([SettingsProblem(line: 0, .relation(what: "this file has the settings of one node", mend: mend))])
+    }
+    let settings = try Self.schema.check(document)
     let host = settings[""].text("host")
     let basePort = settings[""].optionalInteger("base-port")
     var problems: [SettingsProblem] = []

@@ -116,7 +116,7 @@ extension World {
       connections[id] = connection
       queue.schedule(.clientRequest(connection: id, request), at: connection.lastToNode)
       breakSometimes(id)
-    case .finish(let id, let result): finished(position, id.rawValue, result)
+    case .finish(let id, let result, _): finished(position, id.rawValue, result)
     }
   }
 

@@ -85,6 +85,7 @@ final class FakeCluster {
   var unfounded: Int?
   var results: [CallID: (result: Result<ClientReply, CallFailure>, at: Moment)] = [:]
   var finishes = 0
+  private(set) var attempts: [CallID: Int] = [:]
   /// Proposals taken on, and how many of them were copies of one before.
   private(set) var proposals = 0
   private(set) var copies = 0
@@ -175,6 +176,12 @@ final class FakeCluster {
     carryOut()
   }
 
+  /// Calls a function of the machine that is no event.
+  func drive(_ step: (inout ClientMachine, Moment, inout [ClientEffect]) -> Void) {
+    step(&machine, now, &effects)
+    carryOut()
+  }
+
   private func carryOut() {
     let batch = effects
     effects = []
@@ -190,8 +197,9 @@ final class FakeCluster {
         after(delay() * 4, .connecting(link))
       case .disconnect(let link): links[link] = nil
       case .send(let link, let request): after(delay(), .toServer(link, request))
-      case .finish(let id, let result):
+      case .finish(let id, let result, let count):
         finishes += 1
+        attempts[id] = count
         results[id] = (result, now)
       }
     }
@@ -470,7 +478,7 @@ final class FakeCluster {
 
   private func map(_ server: Int) -> ClusterMap {
     ClusterMap(
-      cluster: Self.identity,
+      cluster: unfounded == server ? .zero : Self.identity,
       nodes: servers.indices.map {
         ClusterMap.Node(
           name: servers[$0].name, nation: servers[$0].nation, supplier: servers[$0].supplier,

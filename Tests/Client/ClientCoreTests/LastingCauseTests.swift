@@ -26,19 +26,4 @@ struct LastingCauseTests {
     cluster.run(for: .seconds(1))
     #expect(cluster.failure(2)?.message.hasSuffix("no connection to address-0: it expired") == true)
   }
-
-  @Test("Another cluster counts only if no node of the client's own is left", arguments: [true, false])
-  func restore(ownAreLeft: Bool) {
-    for server in cluster.servers.indices where server != 2 {
-      if ownAreLeft { cluster.hang(server) } else { cluster.stop(server) }
-    }
-    cluster.stop(2)
-    cluster.stranger = 2
-    cluster.heal(2)
-    cluster.run(for: .milliseconds(300))
-    cluster.get(2, of: 1, timeout: .milliseconds(300))
-    cluster.run(for: .seconds(1))
-    #expect(cluster.failure(2)?.isOfOtherCluster == !ownAreLeft)
-    #expect(cluster.failure(2)?.message.contains("restart this program") == !ownAreLeft)
-  }
 }

@@ -30,9 +30,9 @@ import Testing
 
   @Test("Bytes on one line lose nothing that tells them apart")
   func oneLine() {
-    #expect(ByteText.oneLine(Array("a\tb\nc\\d é".utf8)) == "a\\tb\\nc\\\\d é")
-    #expect(ByteText.oneLine([0x41, 0xFF, 0x00]) == "A\\xff\\x00")
-    #expect(ByteText.oneLine([0x1B]) == "\\x1b")
+    #expect(TerminalText.escaped(bytes: Array("a\tb\nc\\d é".utf8)) == "a\\tb\\nc\\\\d é")
+    #expect(TerminalText.escaped(bytes: [0x41, 0xFF, 0x00]) == "A\\xff\\x00")
+    #expect(TerminalText.escaped(bytes: [0x1B]) == "\\x1b")
   }
 
   @Test("Of a request that was refused 'kv outcome' says that it changed nothing")

@@ -21,7 +21,7 @@ import Testing
     let heading = "A" + String(repeating: " ", count: Self.escaped.count + 1) + "B"
     #expect(recorder.output == "\(Self.escaped)\n\(Self.escaped)\n\(heading)\n\(Self.escaped)  x\n")
     #expect(recorder.errors == "\(Self.escaped)\n\(Self.escaped)\n")
-    #expect(ByteText.oneLine(Array(Self.hostile.utf8)) == Self.escaped)
+    #expect(TerminalText.escaped(bytes: Array(Self.hostile.utf8)) == Self.escaped)
   }
 
   @Test("JSON has no control characters and keeps its value")

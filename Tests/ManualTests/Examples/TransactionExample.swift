@@ -1,12 +1,10 @@
 import QuartetClient
 
-/// Adds one to a counter, and tries again if another writer was first.
-func increment(_ key: String, in keyspace: Keyspace) async throws -> Int {
-  while true {
-    let row = try await keyspace.get(key).value
-    let next = (try row?.json(as: Int.self) ?? 0) + 1
-    let unchanged = Compare(key: key, relation: .equal, target: .modRevision(row?.modRevision ?? .zero))
-    let swap = Transaction(compares: [unchanged], success: [try .put(key: key, json: next)])
-    if try await keyspace.transaction(swap).value.succeeded { return next }
-  }
+/// Gives a desk to a dispatcher, unless either is taken.
+func seat(_ dispatcher: String, at desk: String, in keyspace: Keyspace) async throws -> Bool {
+  let (deskKey, dispatcherKey) = ("desks/\(desk)", "dispatchers/\(dispatcher)")
+  let seating = Transaction(
+    compares: [deskKey, dispatcherKey].map { Compare(key: $0, relation: .equal, target: .version(0)) },
+    success: [.put(key: deskKey, value: dispatcher), .put(key: dispatcherKey, value: desk)])
+  return try await keyspace.transaction(seating).value.succeeded
 }

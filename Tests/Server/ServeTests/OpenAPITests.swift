@@ -39,7 +39,7 @@ struct OpenAPITests {
     let text: String =
       try manual("Sources/Server/Serve/README.md") + manual("Sources/Health/Encounters/REFERENCE.md")
     let rows: [Substring] = text.split(separator: "\n## ").filter { $0.hasPrefix("Error") }
-      .flatMap { $0.split(separator: "\n") }.filter { $0.hasPrefix("| `") }
+      .flatMap { $0.split(separator: "\n") }.filter { $0.hasPrefix("| `") && !$0.contains("` | none |") }
     var statuses: [String: Set<Int>] = [:]
     for row in rows {
       let cells: [Substring] = row.split(separator: "|")

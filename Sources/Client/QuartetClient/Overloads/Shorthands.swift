@@ -11,6 +11,7 @@ extension QuartetClient {
 
 extension KeyValueStore {
   /// Reads the first page of the keys that begin with `prefix`. The result's `more` is true if there are further ones.
+  /// ``allRows(prefix:keysOnly:options:)`` reads them all.
   @_disfavoredOverload
   public func range(
     prefix: String, limit: Int = 0, options: ReadOptions = .standard

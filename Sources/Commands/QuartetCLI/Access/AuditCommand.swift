@@ -104,7 +104,8 @@ enum AuditCommand {
       let start = "\(entry.stamp.timeText)  \(keyspace)@\(entry.revision)  \(entry.stamp.writerText)  "
       if let target = entry.compactedThrough { invocation.console.line(start + "compact through \(target)") }
       for row in entry.rows {
-        invocation.console.line(start + (row.value == nil ? "delete " : "put ") + ByteText.oneLine(row.key.bytes))
+        invocation.console.line(
+          start + (row.value == nil ? "delete " : "put ") + TerminalText.escaped(bytes: row.key.bytes))
       }
     }
 

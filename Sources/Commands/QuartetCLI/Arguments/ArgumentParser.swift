@@ -157,6 +157,9 @@ public struct ArgumentParser: Sendable {
 
   private func unknownOption(_ name: String, _ line: Line) -> UsageError {
     let shown = ([root.name] + line.path).joined(separator: " ")
+    if line.path.first == "kv", let hint = CommandSearch.leaseHint(for: name, after: line.path) {
+      return line.error("'\(shown)' has no option \(name)", hint: hint)
+    }
     let candidates = line.path.isEmpty ? root.optionsOfTree : line.spec.optionsOfTree
     let nearest = CommandSearch.option(meantBy: name, among: candidates.map(\.name))
     if let nearest, nearest != name { return line.error("'\(shown)' has no option \(name)", hint: "did you mean \(nearest)?") }

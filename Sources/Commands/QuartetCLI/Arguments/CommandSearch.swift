@@ -51,6 +51,8 @@ struct CommandSearch {
     "cluster undrain": ["cluster drain --undo"],
     "cluster unisolate": ["cluster readmit"],
     "compaction": ["kv compact"],
+    "completion": ["help --completions"],
+    "completions": ["help --completions"],
     "defrag": ["kv compact"],
     "del": ["kv delete"],
     "dispatch cancel": ["dispatch stand-down"],
@@ -105,6 +107,15 @@ struct CommandSearch {
     "verify": ["cluster verify", "backup verify", "encounters check"],
   ]
 
+  private static let leaseWords: Set<String> = ["lease", "lock", "elect", "--ttl", "--lease"]
+
+  /// Returns where to find leases and locks, if `word` asks for them at the top level or under `kv`.
+  static func leaseHint(for word: String, after group: [String]) -> String? {
+    guard leaseWords.contains(word.lowercased()), group.isEmpty || group[0] == "kv" else { return nil }
+    return "the command line has no leases, locks or expiring keys: use the Swift client, or a node's etcd HTTP API. "
+      + "For a lock that does not expire, see 'quartet kv txn --help'"
+  }
+
   /// Returns the one of a command's options that an unknown option probably means, or nil.
   static func option(meantBy typed: String, among options: [String]) -> String? {
     if options.contains(typed) { return typed }
@@ -127,7 +138,10 @@ struct CommandSearch {
     let siblings = root.descendant(at: group)?.children.map(\.name) ?? []
     let typed = (group + [word]).joined(separator: " ")
     let meant: [String]? = next.flatMap { Self.synonyms["\(typed) \($0.lowercased())"] } ?? Self.synonyms[typed]
-    if let meant, root.name == CommandTree.root.name { return self.question(about: meant) }
+    if root.name == CommandTree.root.name {
+      if let meant { return self.question(about: meant) }
+      if let hint = Self.leaseHint(for: word, after: group) { return hint }
+    }
 
     let misspelt = Self.closest(to: word, in: siblings)
     if misspelt == word { return "did you mean '\(word)'?" }

@@ -149,7 +149,7 @@ struct EncounterLoader: Sendable {
           continue
         }
         attempts += 1
-        if attempts >= retries || ![.unavailable, .deadline].contains(error.code) { throw error }
+        if attempts >= retries || !error.isRetryable { throw error }
       }
     }
   }

@@ -45,12 +45,7 @@ extension Invocation {
   func store(_ accesses: AccessLog<some KeyValueStore>) async {
     guard recordsReads else { return }
     do { try await accesses.flush(timeout: .seconds(1)) } catch {
-      let message = "this read may be missing from the access log: \(error.message)"
-      if isJSON {
-        console.warn(json: ["warning": "not-recorded", "message": .string(message)])
-      } else {
-        console.warn(message)
-      }
+      console.warn("this read may be missing from the access log: \(error.message)", code: "not-recorded")
     }
   }
 }

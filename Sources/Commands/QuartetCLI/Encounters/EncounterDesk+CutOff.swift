@@ -14,6 +14,7 @@ extension EncounterDesk {
     desk.invocation.console = Console(
       output: { bytes in output.withLock { $0 += bytes } },
       errors: { [console] in console.say(raw: String(decoding: $0, as: UTF8.self)) })
+    desk.invocation.console.isJSON = console.isJSON
     let known = try await store.lastKnown(maxAge: maxAge) { stale in
       desk.store = stale.over { AnyKeyspace($1) }
       return try await work(desk)

@@ -15,9 +15,7 @@ extension EncounterDesk {
   }
 
   func warnOfMore() {
-    let message = "there are more results: raise --limit"
-    guard invocation.isJSON else { return console.warn(message) }
-    console.warn(json: ["warning": "more", "message": .string(message)])
+    console.warn("there are more results: raise --limit", code: "more")
   }
 
   /// The table cell for a value that is not known, such as a time or rank that the record lacks.
@@ -92,14 +90,9 @@ extension Invocation {
   /// Returns a callback that prints one warning for each corrupt row, however often the row is read.
   func damageWarning() -> @Sendable (DamagedRow) -> Void {
     let log = CorruptRowLog()
-    return { [console, isJSON] row in
+    return { [console] row in
       guard log.note(row) else { return }
-      if isJSON {
-        console.warn(json: ["warning": "damaged-row", "message": .string(row.warning)])
-      } else {
-        console.clearProgress()
-        console.warn(row.warning)
-      }
+      console.warn(row.warning, code: "damaged-row")
     }
   }
 }

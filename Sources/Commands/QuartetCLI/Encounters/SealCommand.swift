@@ -52,11 +52,7 @@ enum SealCommand {
       let message =
         "the key file \(cause), so every node's supplier can read what is stored. Enable encryption before storing any "
         + "patient: see 'quartet encounters encrypt --help'"
-      if desk.invocation.isJSON {
-        desk.console.warn(json: ["warning": "not-encrypted", "message": .string(message)])
-      } else {
-        desk.console.warn(message)
-      }
+      desk.console.warn(message, code: "not-encrypted")
     }
     return .ok
   }

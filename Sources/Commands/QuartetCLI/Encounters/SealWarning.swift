@@ -24,11 +24,6 @@ final class SealWarning: Sendable {
     let message =
       "no --index-keys were given, so this command binds the cluster to the development index keys for ever. "
       + "Those keys are public: store no real patients here, and see 'quartet help index-keys'"
-    if invocation.isJSON {
-      invocation.console.warn(json: ["warning": "development-index-keys", "message": .string(message)])
-    } else {
-      invocation.console.clearProgress()
-      invocation.console.warn(message)
-    }
+    invocation.console.warn(message, code: "development-index-keys")
   }
 }

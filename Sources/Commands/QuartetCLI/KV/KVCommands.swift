@@ -1,3 +1,5 @@
+import QuartetEncounters
+
 /// `quartet kv …`: what the commands take. What they do stands in ``KVReads`` and ``KVWrites``.
 enum KVCommands {
   static let spec = CommandSpec(
@@ -8,11 +10,14 @@ enum KVCommands {
 
       Writes are acknowledged when a majority has them on disk. Reads are linearizable unless you ask for stale ones, \
       which come from one node and need no quorum.
+
+      Patients' records share the nations' keyspaces, so keep your own keys away from these prefixes: \
+      \(ReservedPrefixes.all.joined(separator: " ")). A write under one of them gives a warning.
       """,
     examples: [
-      .init("quartet kv put r/Patient/1 --file patient.json --keyspace wales", "Write a file's bytes as they are."),
-      .init("quartet kv get r/Patient/1 --keyspace wales", "Read them back."),
-      .init("quartet kv range r/Patient/ --prefix --limit 10 --keyspace wales", "Ten keys with this prefix."),
+      .init("quartet kv put rota/bangor --file rota.json --keyspace wales", "Write a file's bytes as they are."),
+      .init("quartet kv get rota/bangor --keyspace wales", "Read them back."),
+      .init("quartet kv range rota/ --prefix --limit 10 --keyspace wales", "Ten keys with this prefix."),
     ],
     children: [get, put, delete, range, txn, history, WatchCommand.spec, outcome, RevertCommand.spec, compact])
 
@@ -54,10 +59,10 @@ enum KVCommands {
       """,
     arguments: [keyArgument], options: [revision] + forms + [hexKeys] + reading,
     examples: [
-      .init("quartet kv get r/Patient/1 --keyspace wales > patient.json", "Save a value to a file, byte for byte."),
-      .init("quartet kv get r/Patient/1 --revision 42 --json", "An earlier revision, with metadata."),
+      .init("quartet kv get rota/bangor --keyspace wales > rota.json", "Save a value to a file, byte for byte."),
+      .init("quartet kv get rota/bangor --revision 42 --json", "An earlier revision, with metadata."),
       .init(
-        "quartet kv get r/Patient/1 --consistency stale --max-age 1s --node wales-1",
+        "quartet kv get rota/bangor --consistency stale --max-age 1s --node wales-1",
         "A stale read, at most a second old, even from a partitioned node."),
     ],
     action: .asynchronous { try await KVReads(invocation: $0).get() })
@@ -82,7 +87,7 @@ enum KVCommands {
       revision,
     ] + forms + [hexKeys] + reading,
     examples: [
-      .init("quartet kv range r/Patient/ --prefix --keys-only --keyspace scotland", "List the patients' keys."),
+      .init("quartet kv range rota/ --prefix --keys-only --keyspace scotland", "List the keys with this prefix."),
       .init("quartet kv range --count --keyspace england", "Count the keys in a keyspace."),
     ],
     action: .asynchronous { try await KVReads(invocation: $0).range() })
@@ -95,7 +100,7 @@ enum KVCommands {
       OptionSpec("--limit", "N", "Maximum changes. Default 100.", .wholeNumber),
       OptionSpec("--before", "REVISION", "Only changes below this revision.", .wholeNumber),
     ] + forms + [hexKeys] + reading,
-    examples: [.init("quartet kv history r/Task/7 --limit 5", "The last five changes.")],
+    examples: [.init("quartet kv history desk/7 --limit 5", "The last five changes.")],
     action: .asynchronous { try await KVReads(invocation: $0).history() })
 
   private static let outcome = CommandSpec(
@@ -126,10 +131,10 @@ enum KVCommands {
     ] + writing,
     examples: [
       .init("quartet kv put greeting hello", "Store a text value."),
-      .init("quartet kv put r/Patient/1 --file patient.json --keyspace wales", "Store a file's contents."),
+      .init("quartet kv put rota/bangor --file rota.json --keyspace wales", "Store a file's contents."),
       .init("date | quartet kv put now -", "Store what is read from standard input."),
       .init(
-        "quartet kv put r/Task/7 open --request-id 8f14e45f-ceea-467f-a0d6-6f1a2b3c4d5e --keep-for 1h",
+        "quartet kv put desk/7 open --request-id 8f14e45f-ceea-467f-a0d6-6f1a2b3c4d5e --keep-for 1h",
         "Safe to repeat, from any machine, for an hour."),
     ],
     action: .asynchronous { try await KVWrites(invocation: $0).put() })

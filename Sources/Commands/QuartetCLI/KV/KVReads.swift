@@ -230,7 +230,7 @@ struct KVReads {
   /// What of a value fits in a table.
   private static func glimpse(_ row: KeyValue, _ output: RowOutput) -> String {
     guard let bytes = output.content(of: row) else { return row.value == nil ? "" : RowOutput.encrypted }
-    let text = output.form == .automatic ? ByteText.oneLine(Array(bytes.prefix(256))) : ByteText.hex(bytes)
+    let text = output.form == .automatic ? TerminalText.escaped(bytes: Array(bytes.prefix(256))) : ByteText.hex(bytes)
     return output.mark(of: row) + (text.count > 60 ? text.prefix(59) + "…" : text)
   }
 

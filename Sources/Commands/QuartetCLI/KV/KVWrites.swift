@@ -44,6 +44,11 @@ struct KVWrites {
     console.say("\(what) in \(origin.keyspace) at revision \(origin.revision)")
   }
 
+  private func warnIfReserved(_ ranges: [KeyRange], writtenAt origin: Origin) {
+    let revert: String = invocation.revertCommand(for: origin.revision, in: origin.keyspace)
+    KVPlans(invocation: invocation).warnIfRecords(in: ranges, advice: ". To undo this write: \(revert)")
+  }
+
   func put() async throws -> ExitCode {
     let output = try invocation.rowOutput()
     let key = try invocation.key(invocation.required(0))
@@ -52,13 +57,14 @@ struct KVWrites {
     let reply = try await write(options) { store in
       try await store.put(key, value, wantsPrevious: invocation.has("--prev"), options: options)
     }
+    warnIfReserved([KeyRange(only: key)], writtenAt: reply.origin)
     if invocation.isJSON {
       console.json(.object([header(reply.origin), JSONMember("previous", output.json(reply.value.previous))]))
     } else {
       if let row = reply.value.previous {
         let previous = output.content(of: row) ?? Array(RowOutput.encrypted.utf8)
         if console.outputIsTerminal, output.form == .automatic {
-          console.line(ByteText.oneLine(previous))
+          console.line(TerminalText.escaped(bytes: previous))
         } else {
           console.write(output.bytes(previous))
         }
@@ -100,6 +106,7 @@ struct KVWrites {
     let reply = try await write(options) { store in
       try await store.delete(range, wantsPrevious: invocation.has("--prev"), options: options)
     }
+    if reply.value.count > 0 { warnIfReserved([range], writtenAt: reply.origin) }
     let isRange = range != KeyRange(only: start) && reply.value.count > 0
     let revert = isRange && reply.origin.keyspace != "system" ? invocation.revertCommand(for: reply.revision, in: reply.origin.keyspace) : nil
     if invocation.isJSON {
@@ -115,7 +122,6 @@ struct KVWrites {
       if isRange {
         let extent = invocation.has("--prefix") ? "with that prefix" : "from the first argument up to, but not including, the second"
         console.say("The deletion covered every key \(extent).")
-        KVPlans(invocation: invocation).warnIfRecords(in: range)
       }
       if let revert { console.say("To undo it before the history is compacted: \(revert)") }
     }
@@ -132,6 +138,14 @@ struct KVWrites {
       try await store.transaction(transaction, options: options)
     }
     let result = reply.value
+    let changed: [KeyRange] = zip(result.succeeded ? transaction.success : transaction.failure, result.responses).compactMap {
+      switch $0 {
+      case (.put(let key, _, _), _): KeyRange(only: key)
+      case (.delete(let range, _), .delete(let count, _)) where count > 0: range
+      default: nil
+      }
+    }
+    warnIfReserved(changed, writtenAt: reply.origin)
     if invocation.isJSON {
       console.json(
         .object([

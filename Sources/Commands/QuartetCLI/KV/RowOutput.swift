@@ -92,11 +92,11 @@ struct RowOutput {
 
   /// One line of a range.
   func line(_ row: KeyValue) -> String {
-    let key = ByteText.oneLine(row.key.bytes)
+    let key = TerminalText.escaped(bytes: row.key.bytes)
     guard row.value != nil else { return key }
     guard let content = content(of: row) else { return "\(key)\t\(Self.encrypted)" }
     switch form {
-    case .automatic: return "\(key)\t\(mark(of: row))\(ByteText.oneLine(content))"
+    case .automatic: return "\(key)\t\(mark(of: row))\(TerminalText.escaped(bytes: content))"
     case .base64: return "\(key)\t\(mark(of: row))\(Base64.encode(content))"
     case .hex: return "\(key)\t\(mark(of: row))\(ByteText.hex(content))"
     }

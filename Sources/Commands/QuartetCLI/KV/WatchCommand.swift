@@ -43,15 +43,16 @@ enum WatchCommand {
     let after = try invocation.integer("--after", in: 0...UInt64.max).map { Revision($0) }
     var left = try invocation.integer("--limit", in: 1...Int.max) ?? Int.max
     return try await invocation.withKeyspace { store in
-      // Read the newest revision before watching. This also makes the command fail if the cluster is unreachable,
-      // whereas the watch itself would retry for ever.
-      let newest = try await store.get(start.bytes.isEmpty ? Key([0]) : start).revision
-      if let after, after > newest {
-        throw CommandFailure.usage("--after is beyond the newest revision of \(store.name), which is \(newest)")
+      let watch: Watch<Keyspace>
+      do throws(QuartetError) {
+        let options = WatchOptions(wantsPrevious: invocation.has("--previous"))
+        watch = try await store.startWatch(range, after: after, options: options)
+      } catch {
+        guard error.code == .futureRevision else { throw error }
+        throw CommandFailure.usage("--after is beyond the newest revision: \(error.message)")
       }
       var lag = WatchLagReporter(console)
-      let options = WatchOptions(wantsPrevious: invocation.has("--previous"))
-      for try await var update in store.watch(range, after: after, options: options) {
+      for try await var update in watch {
         if update.changes.count >= left {
           update.through = update.changes[left - 1].item.modRevision
           update.changes.removeAll { [through = update.through] in $0.item.modRevision > through }

@@ -3,18 +3,6 @@ import QuartetJSON
 
 /// Bytes in the forms in which a person or a program can take them.
 enum ByteText {
-  /// On one line, with the escapes of ``TerminalText``. A backslash stands as `\\`, a byte that is no UTF-8 as `\xNN`.
-  static func oneLine(_ bytes: [UInt8]) -> String {
-    let backslash = UInt8(ascii: "\\")
-    let isText = String(validating: bytes, as: UTF8.self) != nil
-    var text: [UInt8] = []
-    for byte in bytes {
-      if byte == backslash { text.append(backslash) }
-      if isText || byte < 0x80 { text.append(byte) } else { text += "\\x\(hex([byte]))".utf8 }
-    }
-    return TerminalText.escaped(String(decoding: text, as: UTF8.self))
-  }
-
   static func hex(_ bytes: [UInt8]) -> String {
     let digits = Array("0123456789abcdef".utf8)
     var text: [UInt8] = []

@@ -19,6 +19,8 @@ public struct Console: Sendable {
   public let outputIsTerminal: Bool
   /// Whether messages go to systemd's journal, which takes a line without a priority for `info`.
   private let isJournal: Bool
+  /// Whether messages are lines of JSON, as under `--json`.
+  var isJSON = false
 
   public init(
     isInteractive: Bool = false, outputIsTerminal: Bool = false, isJournal: Bool = false,
@@ -60,13 +62,17 @@ public struct Console: Sendable {
   /// One JSON document in one line, of many.
   public func jsonLine(_ value: JSONValue) { output(Self.json(value, .compact)) }
   /// A message that is neither a warning nor an error. It is exactly one line.
-  public func say(_ text: String) { errors(Self.line(text) + [0x0A]) }
+  public func say(_ text: String) { if isJSON { say(json: ["message": .string(text)]) } else { errors(Self.line(text) + [0x0A]) } }
   /// A message that brings its own line ends.
   public func say(raw text: String) { errors(Self.lines(text)) }
   /// A message for programs, on one line.
   public func say(json value: JSONValue) { errors(Self.json(value, .compact)) }
-  func warn(_ text: String) { say(Self.line("warning: \(text)") + [0x0A], at: .warning) }
-  func warn(json value: JSONValue) { say(Self.json(value, .compact), at: .warning) }
+  /// - Parameter code: the warning's name for programs.
+  func warn(_ text: String, code: String = "other") {
+    if isJSON { return say(Self.json(["warning": .string(code), "message": .string(text)], .compact), at: .warning) }
+    clearProgress()
+    say(Self.line("warning: \(text)") + [0x0A], at: .warning)
+  }
   /// An error's message, which brings its own line ends.
   public func fail(_ text: String) { say(Self.lines(text), at: .error) }
   func fail(json value: JSONValue) { say(Self.json(value, .compact), at: .error) }

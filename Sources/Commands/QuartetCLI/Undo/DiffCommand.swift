@@ -97,7 +97,7 @@ enum DiffCommand {
   private static func show(_ diff: RevisionDiff, from: KeyspaceAtRevision, on console: Console) {
     for difference in diff.differences {
       let row = difference.last
-      var line = "\(difference.kind)  \(ByteText.oneLine(row.key.bytes))  @\(row.revision)"
+      var line = "\(difference.kind)  \(TerminalText.escaped(bytes: row.key.bytes))  @\(row.revision)"
       if let stamp = row.stamp { line += "  \(stamp.timeText)  \(stamp.writerText)" }
       console.line(line)
     }

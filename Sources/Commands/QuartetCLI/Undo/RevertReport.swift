@@ -124,7 +124,7 @@ struct RevertReport {
   private func skippedTransactionLines(_ revert: TransactionReverter) -> [String] {
     var lines = operationLines(revert.plan.operations, of: revert, heading: "Skipped")
     for conflict in revert.plan.conflicts {
-      let keys = conflict.keys.map { ByteText.oneLine($0.bytes) }.joined(separator: ", ")
+      let keys = conflict.keys.map { TerminalText.escaped(bytes: $0.bytes) }.joined(separator: ", ")
       lines.append("Skipped: \(place(of: conflict.unit, in: revert))changed since: \(keys)")
       lines += remainingEffectLines(conflict, of: revert)
     }
@@ -167,7 +167,7 @@ struct RevertReport {
   }
 
   private func text(of keys: [Key]) -> String {
-    let shown = keys.prefix(Self.keysShown).map { ByteText.oneLine($0.bytes) }.joined(separator: ", ")
+    let shown = keys.prefix(Self.keysShown).map { TerminalText.escaped(bytes: $0.bytes) }.joined(separator: ", ")
     return keys.count > Self.keysShown ? "\(shown) and \(keys.count - Self.keysShown) more" : shown
   }
 

@@ -12,7 +12,7 @@ extension KeyValueStore {
     let probe: Transaction = Transaction(
       success: [], failure: [.delete(KeyRange(prefix: Key("retention/holds/")), wantsPrevious: false)])
     do { _ = try await transaction(probe, options: WriteOptions(timeout: timeout)) } catch {
-      guard error.code == .unauthorised else { throw EncounterError(.unavailable, error.message) }
+      guard error.code == .unauthorised else { throw EncounterError(reading: error) }
       throw EncounterError(.unauthorised, "only an administrator may \(action)")
     }
   }

@@ -40,13 +40,21 @@ extension EncounterStore {
   public func rebook(
     _ rebooking: RebookAppointment, as request: Request
   ) async throws(EncounterError) -> Performed<Written> {
+    try await reporting(RebookAppointment.name, in: rebooking.home) { () async throws(EncounterError) in
+      try await rebookUnreported(rebooking, as: request)
+    }
+  }
+
+  private func rebookUnreported(
+    _ rebooking: RebookAppointment, as request: Request
+  ) async throws(EncounterError) -> Performed<Written> {
     let clock = Deadline(request.deadline)
     var rebooking = rebooking
     rebooking.appointment = try await locate(R4.Appointment.type, rebooking.appointment, for: request, within: clock)
     rebooking.slot = try await locate(R4.Slot.type, rebooking.slot, for: request, within: clock)
     let old = rebooking.appointment
     guard let nation = rebooking.slot.home, nation != old.home else {
-      return try await perform(rebooking, as: request.within(clock))
+      return try await performUnreported(rebooking, as: request.within(clock))
     }
     let done = try await cross(
       .booking(old, to: rebooking.slot, reason: rebooking.reason), R4.Appointment.self, old, as: request, within: clock)

@@ -168,7 +168,7 @@ struct BorderCrossing: Sendable {
       demand = .done(.success(decided))
     // The request has committed even though this step failed. Whoever claims the new task will unlock it.
     case (.freeing(var decided), .failure(let error)):
-      if error.mayPass { decided.warnings.append(.notConfirmed(decided.made.id, by: destination)) }
+      if error.isUnanswered { decided.warnings.append(.notConfirmed(decided.made.id, by: destination)) }
       demand = .done(.success(decided))
 
     case (.givingUp(let refusal), .success):
@@ -233,7 +233,7 @@ struct BorderCrossing: Sendable {
   /// Ends the request with an error. A transient error is reported with an unknown outcome instead of "not applied",
   /// because earlier steps have already changed something.
   private mutating func stop(_ error: EncounterError) {
-    guard error.mayPass else {
+    guard error.isUnanswered else {
       demand = .done(.failure(error))
       return
     }
@@ -250,9 +250,9 @@ struct BorderCrossing: Sendable {
 }
 
 extension EncounterError {
-  /// True if the error is transient, so that an identical retry may succeed.
-  var mayPass: Bool { code == .unavailable || code == .deadline }
+  /// True if the cluster gave no verdict on the request, so that an earlier attempt may have been applied.
+  package var isUnanswered: Bool { isRetryable || code == .clusterReplaced }
 
   /// True if the request was definitely refused, so that a retry fails the same way unless the data changes.
-  var isFinal: Bool { outcome == .notApplied && !mayPass }
+  var isFinal: Bool { outcome == .notApplied && !isUnanswered }
 }

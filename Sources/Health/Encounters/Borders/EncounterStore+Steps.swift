@@ -82,7 +82,7 @@ extension EncounterStore {
 extension EncounterError {
   /// What it means for a request of which copies may have been sent before, from elsewhere.
   func told(of request: Request) -> EncounterError {
-    guard mayPass, !request.isNew, outcome == .notApplied else { return self }
+    guard isUnanswered, !request.isNew, outcome == .notApplied else { return self }
     var told = self
     told.outcome = .unknown
     return told

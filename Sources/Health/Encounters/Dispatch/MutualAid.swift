@@ -24,6 +24,14 @@ extension EncounterStore {
   public func mutualAid(
     _ aid: MutualAid, as request: Request
   ) async throws(EncounterError) -> Performed<VersionedID> {
+    try await reporting("mutualAid", in: aid.task.home) { () async throws(EncounterError) in
+      try await mutualAidUnreported(aid, as: request)
+    }
+  }
+
+  private func mutualAidUnreported(
+    _ aid: MutualAid, as request: Request
+  ) async throws(EncounterError) -> Performed<VersionedID> {
     let clock = Deadline(request.deadline)
     var aid = aid
     aid.task = try await locate(R4.Task.type, aid.task, for: request, within: clock)

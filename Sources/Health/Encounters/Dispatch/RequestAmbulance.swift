@@ -302,10 +302,10 @@ extension RequestAmbulance: FollowedUp, Reducible {
         return performed.warnings.append(warning)
       }
       let queue = waiting?.service.flatMap { Service(performed.nation, $0) }?.description ?? "\(performed.nation)"
-      let cause = error.mayPass ? "did not answer" : "did not receive the task, because the handover was aborted"
+      let cause = error.isUnanswered ? "did not answer" : "did not receive the task, because the handover was aborted"
       let place = waiting?.status?.isOpen == false ? "The original task has ended" : "The task is with \(queue)"
-      var advice = error.mayPass ? ": ring \(service), or move the task to a service that can send a unit" : ""
-      if error.mayPass, waiting == nil || waiting?.intent != nil {
+      var advice = error.isUnanswered ? ": ring \(service), or move the task to a service that can send a unit" : ""
+      if error.isUnanswered, waiting == nil || waiting?.intent != nil {
         advice += ". Unless the task is moved or claimed, it may still be handed over later"
       }
       performed.warnings.append(

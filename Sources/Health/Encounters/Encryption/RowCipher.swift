@@ -51,11 +51,6 @@ package struct RowCipher: Sendable {
     return prefixes.contains { $0[0] == first && key.bytes.starts(with: $0) }
   }
 
-  /// Whether `range` includes any key for which ``covers(_:)`` is true.
-  package static func overlaps(_ range: KeyRange) -> Bool {
-    covers(range.start) || prefixes.contains { range.contains(Key($0)) }
-  }
-
   /// Encodes bytes the way that `other` is stored: with the same key, or as plaintext. Falls back to the newest listed
   /// form.
   package func stored(_ plain: [UInt8], at key: Key, like other: Value?) -> Value {

@@ -113,6 +113,15 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   public func perform<Work: EncounterOperation>(
     _ operation: Work, as request: Request
   ) async throws(EncounterError) -> Performed<Work.Result> {
+    try await reporting(Work.name, in: operation.home) { () async throws(EncounterError) in
+      try await performUnreported(operation, as: request)
+    }
+  }
+
+  /// For a caller that reports the operation to the client's hook itself.
+  func performUnreported<Work: EncounterOperation>(
+    _ operation: Work, as request: Request
+  ) async throws(EncounterError) -> Performed<Work.Result> {
     let clock = Deadline(request.deadline)
     let preparing = request.isMinimal ? nil : operation as? any Prepared
     let operation = await preparing?.prepared(in: self, clock) as? Work ?? operation
@@ -127,16 +136,16 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     } catch {
       // A triage is saved also for a role that may not change the tasks.
       if error.code == .unauthorised, let plain = (operation as? SetDisposition)?.raisingLess as? Work {
-        return try await perform(plain, as: request.within(clock))
+        return try await performUnreported(plain, as: request.within(clock))
       }
       if !request.isMinimal, (operation as? any Reducible)?.isReduced(after: error) == true {
         var minimal = request.within(clock)
         minimal.isMinimal = true
         if error.outcome != .notApplied { minimal.isNew = false }
-        return try await perform(operation, as: minimal)
+        return try await performUnreported(operation, as: minimal)
       }
       if error.code == .unauthorised, let plain = (operation as? CancelEncounter)?.joiningLater as? Work {
-        return try await perform(plain, as: request.within(clock))
+        return try await performUnreported(plain, as: request.within(clock))
       }
       await (operation as? ClaimMessage)?.stopMessage(ifRefusedBy: error, in: self, request.within(clock))
       let error = await mentioningArchive(in: error, timeout: clock.rest / 4)
@@ -193,8 +202,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
         do {
           demand = performance.received(try await answers(to: questions, from: home, asOf: revision, within: left))
         } catch {
-          if error.code == .unauthorised { throw performance.unauthorised(error.message) }
-          if error.code == .wrongDataKeys { throw performance.wrongKeys(error.message) }
+          if error.stopsRequest { throw performance.stopped(by: EncounterError(reading: error)) }
           demand = performance.readFailed(error.message, isDeadline: error.code == .deadlineExceeded)
         }
       case .commit(let nation, let transaction):
@@ -208,8 +216,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
           }
           demand = performance.committed(reply.value, at: reply.revision)
         } catch {
-          if error.code == .unauthorised, error.outcome == .notApplied { throw performance.unauthorised(error.message) }
-          if error.code == .wrongDataKeys { throw performance.wrongKeys(error.message) }
+          if error.stopsRequest, error.outcome == .notApplied { throw performance.stopped(by: EncounterError(reading: error)) }
           demand =
             error.code == .overloaded && error.outcome == .notApplied
             ? performance.commitTurnedAway(error.message)
@@ -302,7 +309,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
           try await store.get(part.keys, options: options)
         }
       } catch {
-        guard error.code != .unauthorised else { throw error }
+        guard error.code != .unauthorised, error.code != .clusterReplaced else { throw error }
         let stale = try? await store(of: part.nation).stale(maxAge: AbsenceWatch.staleAgeMax).get(part.keys, options: options)
         return try Self.answers(to: part, fromStale: stale?.staleValue, orElse: error)
       }
@@ -333,6 +340,10 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     }
     return answers
   }
+}
+
+extension QuartetError {
+  fileprivate var stopsRequest: Bool { [.unauthorised, .wrongDataKeys, .clusterReplaced].contains(code) }
 }
 
 extension EncounterStore where Store == Keyspace {

@@ -183,13 +183,11 @@ struct Performance<Work: EncounterOperation>: Sendable {
       outcome: mayBeApplied ? .unknown : .notApplied)
   }
 
-  /// The caller lacks a right. An earlier try may have been applied all the same.
-  func unauthorised(_ message: String) -> EncounterError {
-    EncounterError(.unauthorised, message, outcome: mayBeApplied ? .unknown : .notApplied)
-  }
-
-  func wrongKeys(_ message: String) -> EncounterError {
-    EncounterError(.wrongIndexKeys, message, outcome: mayBeApplied ? .unknown : .notApplied)
+  /// Ends the request with an error that no retry of this process mends. An earlier try may have been applied all the same.
+  func stopped(by error: EncounterError) -> EncounterError {
+    var error = error
+    error.outcome = mayBeApplied ? .unknown : .notApplied
+    return error
   }
 
   // MARK: Deciding

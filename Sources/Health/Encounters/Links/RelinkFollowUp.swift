@@ -110,7 +110,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
     warn(
       "the pharmacy or clinic was not notified that this order now belongs to another patient: ring them",
       failures.keys.sorted())
-    return failures.filter(\.value.mayPass).map(\.key)
+    return failures.filter(\.value.isUnanswered).map(\.key)
   }
 
   /// Returns the pharmacy or clinic that has the order. If the caller may not read that, it returns only a description,

@@ -159,13 +159,21 @@ extension EncounterStore {
   public func merge(
     _ merging: MergePatients, as request: Request
   ) async throws(EncounterError) -> Performed<VersionedID> {
+    try await reporting(MergePatients.name, in: merging.home) { () async throws(EncounterError) in
+      try await mergeUnreported(merging, as: request)
+    }
+  }
+
+  private func mergeUnreported(
+    _ merging: MergePatients, as request: Request
+  ) async throws(EncounterError) -> Performed<VersionedID> {
     let clock = Deadline(request.deadline)
     var merging = merging
     merging.duplicate = try await locate(R4.Patient.type, merging.duplicate, for: request, within: clock)
     merging.survivor = try await locate(R4.Patient.type, merging.survivor, for: request, within: clock)
     let duplicate = merging.duplicate
     guard let home = duplicate.home, merging.survivor.home != home else {
-      return try await perform(merging, as: request.within(clock))
+      return try await performUnreported(merging, as: request.within(clock))
     }
     let done = try await cross(
       .record(duplicate, into: merging.survivor), R4.Patient.self, duplicate, as: request, within: clock)

@@ -182,7 +182,7 @@ extension EncounterStore {
       case .success(let value): answers.heard.append((result.nation, value))
       case .failure(let error):
         var silence = EncounterError(reading: error)
-        if silence.code == .wrongIndexKeys { throw silence }
+        if silence.code == .wrongIndexKeys || silence.code == .clusterReplaced { throw silence }
         if silence.code != .unauthorised { silence.message = "'\(result.nation)' does not answer: \(silence.message)" }
         answers.silent.append((result.nation, silence))
       }
@@ -236,6 +236,7 @@ extension EncounterError {
   init(reading error: QuartetError) {
     let codes: [QuartetError.Code: Code] = [
       .unauthorised: .unauthorised, .deadlineExceeded: .deadline, .wrongDataKeys: .wrongIndexKeys,
+      .clusterReplaced: .clusterReplaced,
     ]
     self.init(codes[error.code] ?? .unavailable, error.message)
   }

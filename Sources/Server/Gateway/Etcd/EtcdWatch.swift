@@ -88,7 +88,8 @@ struct EtcdWatch: Sendable {
     var delivered = start.after
     var sentAt = Clock.now()
     do {
-      let options = WatchOptions(wantsPrevious: wantsPrevious)
+      var options = WatchOptions(wantsPrevious: wantsPrevious)
+      options.followsEtcd = true
       for try await update in source.watch(range, after: delivered, options: options) {
         try admit()
         let isRevisionWhole = update.through > delivered

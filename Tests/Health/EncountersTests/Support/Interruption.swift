@@ -21,7 +21,7 @@ extension Ward {
     do {
       try await work(store)
       return true
-    } catch let error as EncounterError where error.mayPass {
+    } catch let error as EncounterError where error.isRetryable {
       return false
     }
   }

@@ -59,7 +59,9 @@ extension EncounterDesk {
       }
       return report(silent: parts.silent)
     } catch let failure as CommandFailure where failure.code == EncounterError.Code.notFound.name {
-      console.say(await namingActualType(in: failure).message)
+      var missing: CommandFailure = await namingActualType(in: failure)
+      missing.exit = .no
+      if invocation.isJSON { console.fail(json: missing.json) } else { console.say(missing.message) }
       return .no
     }
   }

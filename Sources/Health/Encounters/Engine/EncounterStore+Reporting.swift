@@ -1,0 +1,28 @@
+import QuartetBase
+import QuartetClient
+
+extension EncounterStore {
+  /// Runs an operation, and reports its end to the client's hook if there is one.
+  func reporting<Result>(
+    _ name: String, in home: Nation?, _ operation: () async throws(EncounterError) -> Result
+  ) async throws(EncounterError) -> Result {
+    guard Store.self == Keyspace.self, let reporter = (stores[0] as? Keyspace)?.reporter else {
+      return try await operation()
+    }
+    let begun: ContinuousClock.Instant = .now
+    func report(_ error: EncounterError?) {
+      let finished = QuartetClient.Event.Operation(
+        name: name, keyspace: home?.description, duration: .now - begun, outcome: error?.outcome ?? .applied,
+        errorCode: error?.code.name)
+      reporter.report(.operation(finished))
+    }
+    do {
+      let result: Result = try await operation()
+      report(nil)
+      return result
+    } catch {
+      report(error)
+      throw error
+    }
+  }
+}

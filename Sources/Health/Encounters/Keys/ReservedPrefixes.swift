@@ -1,0 +1,13 @@
+package import QuartetBase
+
+/// The key prefixes that the encounters use in each nation's keyspace, and that other applications must avoid.
+package enum ReservedPrefixes {
+  package static let all: [String] = (RowCheck.words.sorted() + ["quartet", "quartet-retention"]).map { "\($0)/" }
+
+  /// Returns the prefixes under which any key of `ranges` lies.
+  package static func overlapping(_ ranges: [KeyRange]) -> [String] {
+    all.filter { prefix in
+      ranges.contains { !$0.isEmpty && ($0.start.bytes.starts(with: prefix.utf8) || $0.contains(Key(prefix))) }
+    }
+  }
+}
