@@ -142,7 +142,7 @@ private struct ArchivedCall {
     for path in [
       "MedicationRequest?patient=\(patient)", "Task?encounter=\(call)", "Patient/\(patient)/$everything",
       "Encounter/\(call)/$everything", "Encounter/\(call)/_history", "MedicationRequest?pharmacy=FH123",
-      "MedicationRequest?group-identifier=\(Vocabulary.prescriptionNumber)|\(prescription)",
+      "MedicationRequest?group-identifier=\(Vocabulary.prescriptionNumber)|\(prescription.replacing("+", with: "%2B"))",
       "AuditEvent?patient=\(patient)",
     ] {
       let secret = String((path.hasPrefix("AuditEvent") ? auditor : token).dropLast())

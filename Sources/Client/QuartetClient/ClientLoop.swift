@@ -125,7 +125,8 @@ final class ClientLoop: ReactorHandler {
         machine.handle(.call(id, call), at: now, into: &effects)
       case .cancel(let id): machine.handle(.cancel(id), at: now, into: &effects)
       case .view(let waiter):
-        machine.refreshView(at: now, into: &effects)
+        // A later reader shares the refresh, or frequent readers would keep one going for ever.
+        if views.deadline == .never { machine.refreshView(at: now, into: &effects) }
         views.add(waiter, at: now)
       case .close: close(at: now)
       case .shutDown(let timeout):

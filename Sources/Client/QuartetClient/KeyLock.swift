@@ -35,6 +35,9 @@ extension ChangeSource {
     _ body: @escaping @Sendable (KeyLock) async throws -> Result
   ) async throws -> Result {
     let (lock, renewed) = try await acquire(key, timeToLive, holder, until: end)
+    let locks: HeldLocks? = (self as? Keyspace)?.client.locks
+    locks?.running.begin()
+    defer { locks?.running.end() }
     let lastRenewal = LastLeaseRenewal(renewed)
     let result: Result
     do {
@@ -42,9 +45,12 @@ extension ChangeSource {
         group.addTask { try await body(lock) }
         group.addTask { try await keepAlive(lock, timeToLive, lastRenewal) }
         group.addTask { try await watchForLoss(of: lock) }
+        group.addTask {
+          try await locks?.watchForShutdown()
+          return nil
+        }
         defer { group.cancelAll() }
-        // The renewal and watch tasks return nil only if the caller is cancelled. Skip those, and wait for the body's
-        // result.
+        // Only the body's task returns a result. The others return nil if they have nothing to report.
         for try await case let result? in group { return result }
         throw CancellationError()
       }
@@ -52,7 +58,7 @@ extension ChangeSource {
       _ = await free(lock)
       throw error
     }
-    // The body may end before the other two tasks notice that the lock was lost, as after a pause of the process. So
+    // The body may end before the other tasks notice that the lock was lost, as after a pause of the process. So
     // check again.
     let isInTime = Clock.now() < Self.end(of: timeToLive, since: lastRenewal.moment.withLock { $0 })
     guard await free(lock) ?? isInTime else {

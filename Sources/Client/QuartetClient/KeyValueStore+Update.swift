@@ -13,7 +13,7 @@ extension KeyValueStore {
   /// - Parameters:
   ///   - timeout: limits all attempts together. If it is nil, each read and write has the client's timeout.
   ///   - change: gets the row, or nil if there is none. It returns the new value, or nil to delete the key. It throws
-  ///     to leave the key as it is. As with any put, the new value has no lease.
+  ///     to leave the key as it is. A leased key keeps its lease, which must be the caller's.
   /// - Returns: the new value, and the revision of the write.
   /// - Throws: the error of `change`, or a ``QuartetError``. After the outcome `unknown`, calling this again may apply
   ///   the change twice.
@@ -30,9 +30,10 @@ extension KeyValueStore {
         value.map { .put(key: key, value: $0, wantsPrevious: false) }
         ?? .delete(KeyRange(only: key), wantsPrevious: false)
       let unchanged = Compare(key: key, relation: .equal, target: .modRevision(row?.modRevision ?? .zero))
+      var swap = Transaction(compares: [unchanged], success: [write])
+      if value != nil { swap.leases[key] = row?.lease }
       let reply: Reply<TransactionResult> = try await transaction(
-        Transaction(compares: [unchanged], success: [write]),
-        options: WriteOptions(timeout: end.map { $0 - Clock.now() }))
+        swap, options: WriteOptions(timeout: end.map { $0 - Clock.now() }))
       if reply.value.succeeded { return reply.map { _ in value } }
 
       conflicts += 1

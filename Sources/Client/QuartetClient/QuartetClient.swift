@@ -56,6 +56,7 @@ public final class QuartetClient: Sendable {
   private let hasStopped = Latch()
   let usesTLS: Bool
   let reporter: EventReporter?
+  let locks = HeldLocks()
 
   /// Starts connecting in the background; calls may be made at once.
   ///
@@ -124,8 +125,9 @@ public final class QuartetClient: Sendable {
   /// after the first do nothing. It does not wait, so a process that is about to exit needs ``shutdown()``.
   public func close() { stop(with: .close) }
 
-  /// Closes the client, and returns when the cluster has closed its sessions and the hook has had all events. It waits
-  /// at most two seconds for the cluster, and one for the hook. It also works in a cancelled task.
+  /// Cancels the bodies of the locks that the client holds, frees those locks, and closes the client. It returns when the
+  /// cluster has closed its sessions and the hook has had all events. It waits at most two seconds for the locks, two for
+  /// the sessions, and one for the hook. It also works in a cancelled task.
   ///
   /// ```swift
   /// try await keyspace.put("job/last-run", today)
@@ -133,9 +135,10 @@ public final class QuartetClient: Sendable {
   /// ```
   @_disfavoredOverload
   public func shutdown() async {
+    await locks.freeAll(within: .seconds(2))
     stop(with: .shutDown(timeout: .seconds(2)))
     await hasStopped.wait()
-    await reporter?.flush(within: .seconds(1))
+    await reporter?.unreported.wait(atMost: .seconds(1))
   }
 
   private func stop(with message: LoopMessage) {
@@ -247,6 +250,8 @@ public final class QuartetClient: Sendable {
     let id = CallID(nextCall.wrappingAdd(1, ordering: .relaxed).newValue)
     let ticket = Ticket()
     let begun = reporter == nil ? .zero : Clock.now()
+    reporter?.unreported.begin()
+    defer { reporter?.unreported.end() }
     let (result, attempts) = await withTaskCancellationHandler {
       await withCheckedContinuation { (waiter: Waiter) in
         if let failure = submit(id, call, ticket, waiter) { waiter.resume(returning: (.failure(failure), 0)) }

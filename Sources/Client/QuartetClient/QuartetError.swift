@@ -1,7 +1,7 @@
 public import FoundationEssentials
 public import QuartetBase
 import QuartetClientCore
-import QuartetModel
+package import QuartetModel
 public import QuartetWire
 
 /// Why a call has no answer. `outcome` says which of three holds of a write; of a read it is `notApplied`.
@@ -64,7 +64,7 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     public init(_ code: FailureCode) { name = "\(code)" }
 
     /// As nodes name the state machine's refusals.
-    init(refusal: CommandRefusal) {
+    package init(refusal: CommandRefusal) {
       switch refusal {
       case .unknownSession: self = .unknownSession
       case .acknowledgedBefore: self = .acknowledgedBefore
@@ -133,7 +133,7 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
     isOfCertificates = failure.isOfCertificates
   }
 
-  init(_ invalid: CommandInvalid) {
+  package init(_ invalid: CommandInvalid) {
     self.init(code: invalid.isTooLarge ? .tooLarge : .invalidArgument, outcome: .notApplied, message: "\(invalid)")
   }
 

@@ -112,15 +112,12 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
   private static var wait: Interval { .milliseconds(900) }
   private static var patience: Interval { .milliseconds(1_600) }
 
-  private func checkRange() throws(QuartetError) {
-    guard range.isEmpty, !options.followsEtcd else { return }
-    let message: String = "the range can hold no key: its end must come after its start"
-    throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: message)
-  }
-
   /// Learns the keyspace's revision by a linearizable read, and throws `futureRevision` if the watch starts beyond it.
   fileprivate func readPresent(timeout: Interval? = nil) async throws(QuartetError) -> (origin: Origin, asked: Moment) {
-    try checkRange()
+    guard !range.isEmpty || options.followsEtcd else {
+      let message: String = "the range can hold no key: its end must come after its start"
+      throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: message)
+    }
     let asked: Moment = Clock.now()
     // Read the range's first key, because the caller may lack permission for keys outside the range.
     let key = range.start.bytes.isEmpty ? [0] : Array(range.start.bytes.prefix(Limits.keyBytesMax))
@@ -140,8 +137,12 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
   public struct AsyncIterator: AsyncIteratorProtocol, Sendable {
     private let watch: Watch
     private var cursor: WatchCursor?
+    private var isStartChecked: Bool
 
-    fileprivate init(_ watch: Watch) { self.watch = watch }
+    fileprivate init(_ watch: Watch) {
+      self.watch = watch
+      isStartChecked = watch.start == nil || watch.present != nil || watch.options.followsEtcd
+    }
 
     public mutating func next() async throws(QuartetError) -> WatchUpdate? { try await next(isolation: #isolation) }
 
@@ -158,10 +159,7 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
 
     private mutating func advance() async throws(QuartetError) -> WatchUpdate {
       let begun = Clock.now()
-      if cursor == nil, let start = watch.start {
-        try watch.checkRange()
-        cursor = cursor(after: start)
-      }
+      if cursor == nil, let start = watch.start { cursor = cursor(after: start) }
       guard var position = cursor else {
         let (origin, asked) = if let present = watch.present { present } else { try await watch.readPresent() }
         let first = cursor(after: origin.revision, vouched: asked)
@@ -182,16 +180,14 @@ public struct Watch<Source: ChangeSource>: AsyncSequence, Sendable {
     }
 
     /// Fetches one page, retrying transient errors. Returns nil if they last longer than `Watch.wait`.
-    private func ask(_ query: ChangeQuery) async throws(QuartetError) -> ChangeReply? {
+    private mutating func ask(_ query: ChangeQuery) async throws(QuartetError) -> ChangeReply? {
       let end = Clock.now() + Watch.wait
       while true {
         do throws(QuartetError) {
-          let reply = try await watch.source.changes(query, options: ReadOptions(timeout: Watch.patience))
-          // A new or deposed leader may lag behind a revision that exists, so only a linearizable read can refute it.
-          if let start = watch.start, reply.origin.revision < start, !watch.options.followsEtcd {
-            _ = try await watch.readPresent(timeout: Watch.patience)
-          }
-          return reply
+          // The leader's own answer would not do: a new or deposed leader may lag behind a revision that exists.
+          if !isStartChecked { _ = try await watch.readPresent(timeout: Watch.patience) }
+          isStartChecked = true
+          return try await watch.source.changes(query, options: ReadOptions(timeout: Watch.patience))
         } catch {
           guard error.isRetryable, !Task.isCancelled else { throw error }
         }

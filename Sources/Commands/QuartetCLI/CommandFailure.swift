@@ -65,7 +65,7 @@ public struct CommandFailure: Error, Hashable, Sendable {
     switch (error.outcome, error.code) {
     case (.unknown, _): exit = .unknown
     case (.applied, _): exit = .partly
-    case (.notApplied, .unavailable), (.notApplied, .deadline): exit = .unavailable
+    case (.notApplied, .unavailable), (.notApplied, .deadline), (.notApplied, .clusterReplaced): exit = .unavailable
     case (.notApplied, .damaged): exit = .internal
     case (.notApplied, _): exit = .notApplied
     }
@@ -101,7 +101,7 @@ public struct CommandFailure: Error, Hashable, Sendable {
     case .applied: return .partly
     case .notApplied: break
     }
-    if error.isTemporary { return .unavailable }
+    if error.isTemporary || error.code == .clusterReplaced { return .unavailable }
     switch error.code {
     case .internal, .malformedAnswer: return .internal
     case .cancelled: return .interrupted

@@ -152,7 +152,7 @@ public final class MemoryKeyspace: ChangeSource {
     do {
       try command.validate()
     } catch {
-      throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: "\(error)")
+      throw QuartetError(error)
     }
     let result = state.withLock { memory in
       let index = memory.header.applied + 1
@@ -164,7 +164,7 @@ public final class MemoryKeyspace: ChangeSource {
     let reply = Reply(
       evaluation.result, origin: origin(evaluation.revision.rawValue), logTime: evaluation.logTime)
     guard case .refused(let refusal) = evaluation.result else { return reply }
-    throw QuartetError(code: .invalidArgument, outcome: refusal.outcome, message: "\(refusal)")
+    throw QuartetError(code: QuartetError.Code(refusal: refusal), outcome: refusal.outcome, message: "\(refusal)")
   }
 
   private func answer(_ query: ReadRequest.Query) throws(QuartetError) -> Reply<ReadResult.Value> {
@@ -190,7 +190,7 @@ public final class MemoryKeyspace: ChangeSource {
         found.more = rows.more
         found.count += rows.count
       case .refused(let refusal)?:
-        throw QuartetError(code: .compacted, outcome: .notApplied, message: "\(refusal)")
+        throw QuartetError(code: QuartetError.Code(refusal: refusal), outcome: .notApplied, message: "\(refusal)")
       case nil: preconditionFailure("rows in memory cannot be read")
       }
     }

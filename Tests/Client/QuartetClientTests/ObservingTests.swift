@@ -112,6 +112,27 @@ struct ObservingTests {
     }
   }
 
+  @Test("A shutdown ends a lock's body and frees the lock, and the hook hears of no failure", arguments: [false, true])
+  func heldLock(isCancelledFirst: Bool) async throws {
+    let (node, events) = (try await Quartet.ephemeral(), Events())
+    defer { node.stop() }
+    let client = try client(of: node, events)
+    let (held, signal) = AsyncStream<Never>.makeStream()
+    let holder = Task {
+      try await client.keyspace(.wales).holdingLock("lock", timeToLive: .seconds(600)) { _ in
+        signal.finish()
+        try await Task.sleep(for: .seconds(600))
+      }
+    }
+    for await _ in held {}
+    if isCancelledFirst { holder.cancel() }
+    await client.shutdown()
+    #expect(try await node.keyspace(.wales).get("lock").value == nil)
+    let error = await #expect(throws: (any Error).self) { try await holder.value }
+    #expect(isCancelledFirst || (error as? QuartetError)?.code == .cancelled)
+    #expect(events.calls.allSatisfy { $0.errorCode == nil })
+  }
+
   @Test("An error gives its message through Foundation, and says whether a retry can help")
   func errors() {
     let error = QuartetError(code: .unavailable, outcome: .unknown, message: "no quorum")

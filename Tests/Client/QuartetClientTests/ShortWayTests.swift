@@ -90,6 +90,35 @@ struct ShortWayTests {
     #expect(store.rows.isEmpty)
   }
 
+  @Test("An update keeps the key's lease")
+  func leasedUpdate() async throws {
+    let node = try await Quartet.ephemeral()
+    defer { node.stop() }
+    let wales = node.keyspace(.wales)
+    let lease = try await wales.grantLease(.seconds(600))
+    try await wales.put("desk", json: 1, lease: lease.id)
+    #expect(try await wales.update("desk", as: Int.self) { ($0 ?? 0) + 1 }.value == 2)
+    try await lease.revoke()
+    #expect(try await wales.get("desk").value == nil)
+  }
+
+  @Test("The keyspace in memory refuses with the codes of a real one")
+  func sameCodes() async throws {
+    func codes(in store: some KeyValueStore) async throws -> [QuartetError.Code?] {
+      let once = WriteOptions(request: .random())
+      try await store.put("key", "first", options: once)
+      return [
+        await code { try await store.put("key", "second", options: once) },
+        await code { try await store.put("key", [UInt8](repeating: 0, count: 2 << 20)) },
+        await code { _ = try await store.get("key", asOf: Revision(1_000)) },
+      ]
+    }
+    let node = try await Quartet.ephemeral()
+    defer { node.stop() }
+    #expect(try await codes(in: node.keyspace(.wales)) == [.requestReused, .tooLarge, .futureRevision])
+    #expect(try await codes(in: MemoryKeyspace("wales")) == [.requestReused, .tooLarge, .futureRevision])
+  }
+
   @Test("An update is retried after a conflict, until its timeout, and after nothing else")
   func updateFailures() async throws {
     let store = MemoryKeyspace("wales")

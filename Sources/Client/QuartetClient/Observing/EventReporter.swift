@@ -7,27 +7,24 @@ import Synchronization
 
 /// Passes events to a service's hook through a bounded queue, so that neither callers nor sockets wait for the hook.
 package final class EventReporter: Sendable {
-  private enum Message: Sendable {
-    case event(QuartetClient.Event)
-    case flush(Latch)
-  }
-
   private final class Counter: Sendable {
     let value: Atomic<Int> = Atomic(0)
   }
 
   private static let waitingMax: Int = 16_384
 
-  private let queue: BlockingQueue<Message> = BlockingQueue(capacity: waitingMax)
+  /// The running calls and operations, and the events that the hook has yet to finish.
+  package let unreported: RunningWork = RunningWork()
+  private let queue: BlockingQueue<QuartetClient.Event> = BlockingQueue(capacity: waitingMax)
   private let dropped: Counter = Counter()
 
   init(_ hook: EventHook) throws(NetworkError) {
-    _ = try WorkerThread(name: "quartet-events") { [queue, dropped] in
-      while let message = queue.takeFirst() {
-        if case .event(let event) = message { hook.function(event) }
+    _ = try WorkerThread(name: "quartet-events") { [queue, dropped, unreported] in
+      while let event = queue.takeFirst() {
+        hook.function(event)
         let count: Int = dropped.value.exchange(0, ordering: .relaxed)
         if count > 0 { hook.function(.dropped(count: count)) }
-        if case .flush(let latch) = message { latch.open() }
+        unreported.end()
       }
     }
   }
@@ -35,22 +32,15 @@ package final class EventReporter: Sendable {
   deinit { queue.close() }
 
   package func report(_ event: QuartetClient.Event) {
-    if !queue.put(.event(event)) { dropped.value.wrappingAdd(1, ordering: .relaxed) }
-  }
-
-  /// Waits until the hook has had all events so far, but at most for `timeout`.
-  func flush(within timeout: Duration) async {
-    let latch = Latch()
-    guard queue.put(.flush(latch)) else { return }
-    let timer = Task {
-      try? await Task.sleep(for: timeout)
-      latch.open()
-    }
-    await latch.wait()
-    timer.cancel()
+    unreported.begin()
+    guard !queue.put(event) else { return }
+    dropped.value.wrappingAdd(1, ordering: .relaxed)
+    unreported.end()
   }
 
   func report(_ body: Call.Body, since begun: Moment, attempts: Int, error: QuartetError?) {
+    // Cancelling a read is how every watch and lock ends, so it must not count as a failure.
+    if error?.code == .cancelled, !body.isWrite { return }
     let call = QuartetClient.Event.Call(
       kind: body.kind, keyspace: body.keyspace, duration: Duration(Clock.now() - begun), attempts: attempts,
       outcome: error?.outcome ?? (body.isWrite ? .applied : .notApplied), errorCode: error?.code)

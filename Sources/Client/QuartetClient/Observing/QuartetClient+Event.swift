@@ -10,7 +10,8 @@ extension QuartetClient {
   /// }
   /// ```
   public enum Event: Hashable, Sendable, CustomStringConvertible {
-    /// A call has ended. Pages of a range, polls of a watch and the steps of a lock are calls of their own.
+    /// A call has ended. Pages of a range, polls of a watch and the steps of a lock are calls of their own. A read
+    /// that is cancelled is not reported.
     case call(Call)
     /// An operation of an `EncounterStore` has ended. Its calls are reported too.
     case operation(Operation)

@@ -9,6 +9,8 @@ extension EncounterStore {
     guard Store.self == Keyspace.self, let reporter = (stores[0] as? Keyspace)?.reporter else {
       return try await operation()
     }
+    reporter.unreported.begin()
+    defer { reporter.unreported.end() }
     let begun: ContinuousClock.Instant = .now
     func report(_ error: EncounterError?) {
       let finished = QuartetClient.Event.Operation(
