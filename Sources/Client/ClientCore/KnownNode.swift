@@ -62,7 +62,7 @@ struct KnownNode: Sendable {
   var holdsTooLong = false
   /// It let a request wait too long and has said nothing since: others are tried first.
   var isSuspect = false
-  /// Of a suspect node: since when it has been silent although an answer was due.
+  /// When the node's silence began. It is up to date only while `isSuspect` is true.
   var silentSince = Moment.zero
   /// It could not answer a read: others are tried first until then. A relayed entry is not dialled until then.
   var avoidUntil = Moment.zero

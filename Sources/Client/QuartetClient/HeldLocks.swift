@@ -1,8 +1,8 @@
 import QuartetBase
 import Synchronization
 
-/// The locks that are held through one client. A shutdown ends their bodies, and waits for them to be freed, because a
-/// closed client could no longer free them, and the next holder would have to wait for their time to live.
+/// Tracks the locks that one client holds, so that a shutdown can cancel their bodies and free them first.
+/// A lock that is not freed blocks the next holder until its lease expires.
 final class HeldLocks: Sendable {
   let running: RunningWork = RunningWork()
   /// Nil once a shutdown has begun.
