@@ -98,20 +98,9 @@ extension KeyValueStore {
     _ transaction: Transaction, options: WriteOptions = .standard
   ) async throws(QuartetError) -> Reply<TransactionResult> {
     let reply = try await write(.transaction(transaction), options: options)
-    switch reply.value {
-    case .transaction(let result):
-      guard let missing = result.missingLease else { return reply.map { _ in result } }
-      throw QuartetError(
-        code: .leaseNotFound, outcome: .notApplied, message: "lease \(missing) has expired, was revoked or belongs to another caller: grant a new one",
-        node: reply.origin.node)
-    case .appliedBefore(let revision, let succeeded):
-      let branch = succeeded ? "compares held" : "compares did not hold"
-      throw QuartetError(
-        code: .resultNotKept, outcome: .applied,
-        message: "the request was applied (\(branch)), but its result is too large to be kept, or its history is compacted", node: reply.origin.node,
-        revision: revision)
-    case .compacted, .session, .sessionClosed, .refused: throw .mismatch(reply)
-    }
+    if let error = reply.value.transactionError(at: reply.origin.node) { throw error }
+    guard case .transaction(let result) = reply.value else { throw .mismatch(reply) }
+    return reply.map { _ in result }
   }
 
   /// Forgets what was superseded at or below `revision`; live rows stay. Irreversible.

@@ -259,9 +259,17 @@ public final class QuartetClient: Sendable {
     } onCancel: {
       if ticket.cancel() { mailbox.put(.cancel(id)) }
     }
+    return try conclude(call, result, attempts: attempts, since: begun, mayBeRepeat: mayBeRepeat)
+  }
+
+  /// Not part of `perform`, because the variables of an async function take room on the heap.
+  @inline(never)
+  private func conclude(
+    _ call: Call, _ result: Result<ClientReply, CallFailure>, attempts: Int, since begun: Moment, mayBeRepeat: Bool
+  ) throws(QuartetError) -> ClientReply {
     switch result {
     case .success(let reply):
-      reporter?.report(call.body, since: begun, attempts: attempts, error: nil)
+      reporter?.report(call.body, since: begun, attempts: attempts, error: call.body.error(in: reply))
       return reply
     case .failure(let failure):
       var error = QuartetError(failure)

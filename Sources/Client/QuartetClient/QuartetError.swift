@@ -146,3 +146,22 @@ extension QuartetError: LocalizedError {
   /// The same as ``description``, so that `localizedDescription` gives the code, the outcome and the message.
   public var errorDescription: String? { description }
 }
+
+extension CommandResult {
+  /// The error of a transaction that was committed, but has no result to return.
+  func transactionError(at node: String) -> QuartetError? {
+    switch self {
+    case .transaction(let result):
+      guard let missing = result.missingLease else { return nil }
+      let message: String = "lease \(missing) has expired, was revoked or belongs to another caller: grant a new one"
+      return QuartetError(code: .leaseNotFound, outcome: .notApplied, message: message, node: node)
+    case .appliedBefore(let revision, let succeeded):
+      let branch: String = succeeded ? "compares held" : "compares did not hold"
+      return QuartetError(
+        code: .resultNotKept, outcome: .applied,
+        message: "the request was applied (\(branch)), but its result is too large to be kept, or its history is compacted", node: node,
+        revision: revision)
+    case .compacted, .session, .sessionClosed, .refused: return nil
+    }
+  }
+}

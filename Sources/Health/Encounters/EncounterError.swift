@@ -69,6 +69,8 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
   package var isWrongVersion = false
   /// The row that a ``Code/damaged`` is about, where that is known.
   var row: Key?
+  /// Whether an ``Code/unavailable`` stands for a failure that no retry fixes, such as a closed client.
+  var isPermanent = false
 
   public init(
     _ code: Code, _ message: String, about: [String] = [], rule: Int? = nil, path: String? = nil,
@@ -89,7 +91,7 @@ public struct EncounterError: Error, Hashable, Sendable, CustomStringConvertible
   /// catch let error as EncounterError where error.isRetryable { outbox.append(request) }
   /// ```
   @_disfavoredOverload
-  public var isRetryable: Bool { code == .unavailable || code == .deadline }
+  public var isRetryable: Bool { (code == .unavailable && !isPermanent) || code == .deadline }
 
   public var description: String {
     let rule = rule.map { " of rule \($0)" } ?? ""

@@ -37,7 +37,9 @@ struct ObservingTests {
     _ = try await wales.range(prefix: "secret")
     _ = try await wales.history("secret-key")
     try await wales.update("secret-key") { _ in nil }
-    _ = try await wales.grantLease(.seconds(60))
+    let lease = try await wales.grantLease(.seconds(60))
+    try await lease.revoke()
+    _ = try? await lease.renew()
     _ = try? await wales.get("secret-key", asOf: Revision(revision.rawValue + 1_000))
     _ = try? await wales.put(String(repeating: "secret", count: 200), "too long a key")
     _ = try await client.cluster()
@@ -45,11 +47,12 @@ struct ObservingTests {
 
     let calls = events.calls
     #expect(
-      calls.map(\.kind) == ["put", "get", "range", "history", "get", "transaction", "lease", "get", "put", "cluster"])
-    #expect(calls.map(\.errorCode).suffix(4) == [nil, .futureRevision, .tooLarge, nil])
+      calls.map(\.kind).joined(separator: " ")
+        == "put get range history get transaction lease lease lease get put cluster")
+    #expect(calls.map(\.errorCode).suffix(5) == [nil, .leaseNotFound, .futureRevision, .tooLarge, nil])
     #expect(calls.dropLast().allSatisfy { $0.keyspace == "wales" })
     #expect(calls.map { $0.attempts > 0 } == calls.map { $0.errorCode != .tooLarge })
-    #expect(calls.filter { $0.outcome == .applied }.map(\.kind) == ["put", "transaction", "lease"])
+    #expect(calls.filter { $0.outcome == .applied }.map(\.kind) == ["put", "transaction", "lease", "lease"])
     #expect(calls[0].duration > .zero)
     let all = events.all.withLock { $0 }
     #expect(all.first == .connected(node: "ephemeral", isRelayed: false))

@@ -63,6 +63,13 @@ package final class EventReporter: Sendable {
 extension Call.Body {
   fileprivate var isWrite: Bool { if case .write = self { true } else { false } }
 
+  /// The error that the caller gets although the node sent a result.
+  func error(in reply: ClientReply) -> QuartetError? {
+    guard case .write(_, let write) = self, case .transaction = write.body, case .applied(let bytes, _) = reply.body
+    else { return nil }
+    return (try? CommandResult(bytes: bytes))?.transactionError(at: reply.header.node)
+  }
+
   fileprivate var keyspace: String? {
     switch self {
     case .write(let keyspace, _), .read(let keyspace, _, _), .ask(.changes(let keyspace, _, _), _): keyspace

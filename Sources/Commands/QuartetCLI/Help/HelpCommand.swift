@@ -155,7 +155,8 @@ enum HelpCommand {
     Errors are one line of JSON on standard error:
       {"error", "code", "outcome", "message"}
     "error" is a stable name, "code" the exit code, "outcome" one of notApplied, applied, unknown.
-    A warning there is one line too: {"warning", "message"}. Progress and other notes have only {"message"}.
+    A warning there is one line too: {"warning", "message"}, where "warning" is its code or empty.
+    Progress and other notes have only {"message"}.
 
     """
 

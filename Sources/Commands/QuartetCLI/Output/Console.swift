@@ -67,8 +67,8 @@ public struct Console: Sendable {
   public func say(raw text: String) { errors(Self.lines(text)) }
   /// A message for programs, on one line.
   public func say(json value: JSONValue) { errors(Self.json(value, .compact)) }
-  /// - Parameter code: the warning's name for programs.
-  func warn(_ text: String, code: String = "other") {
+  /// - Parameter code: the warning's name for programs, if it has one.
+  func warn(_ text: String, code: String = "") {
     if isJSON { return say(Self.json(["warning": .string(code), "message": .string(text)], .compact), at: .warning) }
     clearProgress()
     say(Self.line("warning: \(text)") + [0x0A], at: .warning)

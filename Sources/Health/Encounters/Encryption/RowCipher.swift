@@ -35,7 +35,7 @@ package struct RowCipher: Sendable {
   private static let deflateCodec: UInt8 = 1
   /// A format byte that is prepended to every plaintext, because OpenSSL cannot encrypt an empty input.
   private static let textFormat: UInt8 = 1
-  private static let prefixes: [[UInt8]] = (RowCheck.words.sorted() + ["quartet"]).map { Array("\($0)/".utf8) }
+  private static let prefixes: [[UInt8]] = ReservedPrefixes.encrypted.map { Array($0.utf8) }
 
   let keys: DataKeys
   private let keyspace: [UInt8]

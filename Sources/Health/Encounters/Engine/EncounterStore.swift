@@ -343,7 +343,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
 }
 
 extension QuartetError {
-  fileprivate var stopsRequest: Bool { [.unauthorised, .wrongDataKeys, .clusterReplaced].contains(code) }
+  fileprivate var stopsRequest: Bool { [.unauthorised, .wrongDataKeys, .clusterReplaced, .cancelled].contains(code) }
 }
 
 extension EncounterStore where Store == Keyspace {

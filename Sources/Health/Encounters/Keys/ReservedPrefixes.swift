@@ -2,7 +2,8 @@ package import QuartetBase
 
 /// The key prefixes that the encounters use in each nation's keyspace, and that other applications must avoid.
 package enum ReservedPrefixes {
-  package static let all: [String] = (RowCheck.words.sorted() + ["quartet", "quartet-retention"]).map { "\($0)/" }
+  static let encrypted: [String] = (RowCheck.words.sorted() + ["quartet"]).map { "\($0)/" }
+  package static let all: [String] = encrypted + ["quartet-retention/"]
 
   /// Returns the prefixes under which any key of `ranges` lies.
   package static func overlapping(_ ranges: [KeyRange]) -> [String] {

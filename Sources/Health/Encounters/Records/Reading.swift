@@ -239,6 +239,8 @@ extension EncounterError {
       .clusterReplaced: .clusterReplaced,
     ]
     self.init(codes[error.code] ?? .unavailable, error.message)
+    // An operation reads at a revision of its own choice, so a retry gets past a compaction.
+    isPermanent = code == .unavailable && !error.isRetryable && error.code != .compacted
   }
 }
 

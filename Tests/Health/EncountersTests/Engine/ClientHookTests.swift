@@ -31,6 +31,10 @@ struct ClientHookTests {
     let lines = await reports.reduce(into: []) { $0.append($1) }
     #expect(lines.first == "openEncounter england applied ok" && lines.last == "mutualAid england notApplied not-found")
     #expect(lines.count { $0.hasPrefix("openEncounter") } == 1)
+
+    let write = await #expect(throws: EncounterError.self) { try await store.perform(open, as: request()) }
+    let read = await #expect(throws: EncounterError.self) { try await store.holder(of: try PatientNumber("9434765919")) }
+    #expect(write?.isRetryable == false && read?.isRetryable == false, "the client is closed")
   }
 
   /// Fails every call after the first `left`. A write that fails may have been sent.
