@@ -120,7 +120,7 @@ extension EncounterStore {
   }
 }
 
-extension StoreResources: CheckedFirst {
+extension StoreResources: StagedOperation {
   /// Rejects new resources that belong to an archived call or reuse the id of an archived resource. The error names
   /// those calls and ids.
   ///

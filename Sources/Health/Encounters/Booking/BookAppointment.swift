@@ -89,10 +89,10 @@ public struct BookAppointment: EncounterOperation {
   }
 }
 
-extension BookAppointment: Advised {
+extension BookAppointment: StagedOperation {
   /// Warns if the call already has a booking. Only the slot's nation is searched, so that an outage elsewhere cannot
   /// delay the booking.
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice {
+  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? {
     guard let home, let call = encounter ?? appointment.encounter,
       let others = try? await store.resources(R4.Appointment.self, of: call, in: home, Deadline(clock.rest / 2))
     else { return Advice() }

@@ -84,7 +84,7 @@ public struct PublishSlots: EncounterOperation {
   }
 }
 
-extension PublishSlots: CheckedFirst {
+extension PublishSlots: StagedOperation {
   func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
   {
     guard case .existing(let given) = schedule, let id = ResourceID(given.text, at: nation),

@@ -74,11 +74,11 @@ extension DecisionView {
   }
 }
 
-extension RequestCallback: FollowedUp {
+extension RequestCallback: StagedOperation {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
-    await store.warnOfFirstTask(of: provider, clock, &performed)
+    if !performed.result.wasMerged { await store.warnOfFirstTask(of: provider, clock, &performed) }
   }
 }
 
@@ -188,7 +188,7 @@ public struct MoveCallback: EncounterOperation {
   }
 }
 
-extension MoveCallback: FollowedUp {
+extension MoveCallback: StagedOperation {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {

@@ -105,10 +105,14 @@ public struct AmendEncounter: EncounterOperation {
   }
 }
 
-extension AmendEncounter: FollowedUp, Reducible {
+extension AmendEncounter: StagedOperation {
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    minimal(request, if: error.code == .unauthorised)
+  }
+
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
-    await store.syncTasks(namedBy: .notUpdated, in: &performed.warnings, priority: nil, request, clock)
+    await store.updateTasks(of: &performed, priority: nil, request, clock)
   }
 }

@@ -21,8 +21,7 @@ struct CallChange {
 extension DecisionView {
   /// Applies a change to the call's open tasks in this nation.
   ///
-  /// A transaction cannot write to another nation, so each task there gets the warning `not-updated` instead. After the
-  /// commit, the operation's `followUp` updates that task and removes the warning.
+  /// A transaction cannot write to another nation, so each task there is left to the operation's `followUp`.
   ///
   /// The pending change is also saved in this nation, as a ``PendingTaskChange``. For a task that was handed over from
   /// here, it is saved on the original task. If the call belongs to another nation, the changes for the ambulance tasks
@@ -36,13 +35,13 @@ extension DecisionView {
       // Dispatchers lack permission to write the callback queue, so their request is refused if it changes a callback.
       // It is then retried with `isMinimal` set, and that retry warns about each callback instead of changing it.
       let isForbidden = request.isMinimal && entry.value.string == R4.Task.Kind.callback.rawValue
-      if successor != nil || isForbidden { warnOnce(.notUpdated(successor ?? id)) }
+      if successor != nil || isForbidden { postponeOnce(.update(task: successor ?? id)) }
       if !isForbidden { ids.append(id) }
     }
     if let origin = encounter.home, origin != home {
       for entry in try work(of: encounter, in: origin) where change.concerns(entry) {
         guard let id = HandedOver(entry.value)?.successor ?? ResourceID(entry.id) else { continue }
-        warnOnce(.notUpdated(id))
+        postponeOnce(.update(task: id))
         // Save a pending change (`PendingTaskChange`) for ambulance tasks, but not for callbacks. A server later applies
         // pending changes with its own permissions, which would let a dispatcher change a callback without permission.
         guard let own = change.own, entry.value.string != R4.Task.Kind.callback.rawValue else { continue }
@@ -69,10 +68,11 @@ extension DecisionView {
     return changed
   }
 
-  /// Adds a `not-updated` warning for each task that was handed to another nation. The follow-up step after the
-  /// transaction synchronises the tasks in these warnings.
+  /// Leaves it to the follow-up to synchronise each task that was handed to another nation.
   mutating func flagHandedOverTasksForSync(of encounter: ResourceID) throws(DecisionStop) {
-    warnings += try work(of: encounter, in: home).compactMap { HandedOver($0.value) }.map { .notUpdated($0.successor) }
+    for work in try work(of: encounter, in: home).compactMap({ HandedOver($0.value) }) {
+      postpone(.update(task: work.successor))
+    }
   }
 
   mutating func warnOnce(_ warning: EncounterWarning) {
@@ -178,13 +178,5 @@ extension EncounterWarning {
   static func tellCrew(of task: String) -> EncounterWarning {
     EncounterWarning(
       .tellCrew, "a unit has already been sent: make sure that its crew is told of this change", about: [task])
-  }
-
-  fileprivate static func notUpdated(_ task: ResourceID) -> EncounterWarning {
-    EncounterWarning(
-      .notUpdated,
-      "one of the call's tasks may not have been updated, "
-        + "because it is in another nation or you lack permission to change it: ring the service that has the task",
-      about: ["\(R4.Task.type)/\(task)"])
   }
 }

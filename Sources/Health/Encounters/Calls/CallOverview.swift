@@ -16,11 +16,6 @@ package struct CallOverview: Sendable {
   /// The Patient record that was created with the call.
   package var caller: ResourceID?
 
-  /// Warning codes that the overview omits, because they may be outdated. They are stored in the request record when
-  /// the transaction commits, and stay there even if the operation's `followUp` resolves them straight afterwards.
-  fileprivate static let provisional: [EncounterWarning.Code] = [
-    .unfinished, .notUpdated, .notPassedOn, .noAmbulance, .noCallback, .noClinician,
-  ]
   fileprivate static let versionsMax: Int = 100
 }
 
@@ -40,7 +35,7 @@ extension EncounterStore {
     // Skip imports, because their warnings concern the whole batch and not just this call.
     overview.warnings = records.filter { $0.operation != StoreResources.name }.sorted { $0.at < $1.at }.flatMap {
       record in
-      record.warnings.filter { !CallOverview.provisional.contains($0.code) }.map { (record.at, $0) }
+      record.warnings.filter { !PendingStep.provisionalCodes.contains($0.code) }.map { (record.at, $0) }
     }
     return overview
   }

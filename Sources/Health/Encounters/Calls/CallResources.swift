@@ -71,13 +71,11 @@ extension EncounterStore {
     return parts
   }
 
-  /// Warns that a call which has become more urgent still has open bookings. Does nothing unless the operation flagged
-  /// the call by adding an `unfinished` warning. That warning is an internal flag, so it is removed here.
+  /// Warns that a call which has become more urgent still has open bookings, if the decision left that step.
   func warnOfBookings<Result>(_ clock: Deadline, _ performed: inout Performed<Result>) async {
-    let name = performed.warnings.first { $0.code == .unfinished }?.about.first.flatMap { LocalReference($0) }
-    guard performed.takeUnfinished(), let name else { return }
+    guard let call = performed.takeCallToFinish() else { return }
     performed.warnings += await warnings(
-      ofOrdersIn: name.id.home == nil ? ResourceID(name.id.text, at: performed.nation) ?? name.id : name.id,
+      ofOrdersIn: call.home == nil ? ResourceID(call.text, at: performed.nation) ?? call : call,
       types: [R4.Appointment.type], although: CallChange.reason, clock)
   }
 

@@ -167,7 +167,11 @@ struct MergeDuplicateCall: EncounterOperation {
   }
 }
 
-extension MergeDuplicateCall: Prepared, Reducible, FollowedUp {
+extension MergeDuplicateCall: StagedOperation {
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    minimal(request, if: error.code == .unauthorised)
+  }
+
   func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> MergeDuplicateCall {
     let clock = Deadline(clock.rest * 3 / 4)
     var join: MergeDuplicateCall = self
@@ -193,7 +197,7 @@ extension MergeDuplicateCall: Prepared, Reducible, FollowedUp {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Written>
   ) async {
-    await store.syncTasks(namedBy: .notUpdated, in: &performed.warnings, priority: nil, request, clock)
+    await store.updateTasks(of: &performed, priority: nil, request, clock)
   }
 
   /// Returns a warning that the duplicate has a different Patient record. Returns nil if that record is anonymous and
@@ -294,6 +298,7 @@ extension EncounterStore {
 extension RequestRecord {
   /// True if this request cancelled a call, and deferred any merge into the kept call to a second transaction.
   var defersDuplicateMerge: Bool {
-    operation == CancelEncounter.name && !writes.isEmpty && warnings.contains { $0.code == .unfinished }
+    operation == CancelEncounter.name && !writes.isEmpty
+      && pendingSteps.contains { if case .finish = $0 { true } else { false } }
   }
 }

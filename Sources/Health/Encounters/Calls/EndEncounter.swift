@@ -53,7 +53,7 @@ public struct CloseEncounter: EncounterOperation {
   }
 }
 
-extension CloseEncounter: FollowedUp {
+extension CloseEncounter: StagedOperation {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
@@ -92,22 +92,12 @@ public struct CancelEncounter: EncounterOperation {
 
   public var home: Nation? { encounter.home }
 
-  /// A variant of this operation for a user who has permission to cancel a duplicate call, but not to change the tasks
-  /// of the call that is kept. It cancels the duplicate first, and copies its details to the kept call in a second
-  /// transaction. Nil if the operation cannot be split, or is already that variant.
-  var joiningLater: CancelEncounter? {
-    guard duplicateOf != nil, standsDown != true, !joinsLater else { return nil }
-    var plain: CancelEncounter = self
-    plain.joinsLater = true
-    return plain
-  }
-
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)])
     if resumed != nil {
       let loaded = try view.subject(R4.Encounter.self, encounter)
       view.note(encounter: encounter, patient: loaded.resource.patient)
-      view.warnings.append(.unfinished(encounter))
+      view.postpone(.finish(call: encounter))
       return VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version)
     }
     let (loaded, status) = try view.encounter(encounter, .cancel)
@@ -126,11 +116,11 @@ public struct CancelEncounter: EncounterOperation {
       } else {
         try view.require(
           ended.isEmpty, "standDown", "the kept call is in another nation: stand the task down first, then cancel")
-        view.warnings.append(.unfinished(encounter))
+        view.postpone(.finish(call: encounter))
       }
     } else {
       view.warnUnlessAttended(loaded)
-      view.warnings.append(.unfinished(encounter))
+      view.postpone(.finish(call: encounter))
     }
     changed.setReason(reason)
     changed.setStatus(status, at: view.at)
@@ -178,7 +168,7 @@ public struct CancelEncounter: EncounterOperation {
   }
 }
 
-extension CancelEncounter: Prepared, Reducible, FollowedUp {
+extension CancelEncounter: StagedOperation {
   func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> CancelEncounter {
     guard let duplicateOf else { return self }
     let clock = Deadline(clock.rest / 2)
@@ -191,11 +181,22 @@ extension CancelEncounter: Prepared, Reducible, FollowedUp {
     return prepared
   }
 
+  /// A user may have permission to cancel a duplicate, but not to change the kept call's tasks. The first fallback
+  /// leaves the callbacks alone. The second cancels the duplicate, and copies its details in another transaction.
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    guard error.code == .unauthorised else { return nil }
+    guard request.isMinimal else { return minimal(request, if: true) }
+    guard duplicateOf != nil, standsDown != true, !joinsLater else { return nil }
+    var plain: CancelEncounter = self
+    plain.joinsLater = true
+    return (plain, request)
+  }
+
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {
-    let isUnfinished: Bool = performed.takeUnfinished()
-    await store.syncTasks(namedBy: .notUpdated, in: &performed.warnings, priority: nil, request, clock)
+    let isUnfinished: Bool = performed.takeCallToFinish() != nil
+    await store.updateTasks(of: &performed, priority: nil, request, clock)
     if isUnfinished, let duplicateOf {
       var cancelling: Request = request.within(Deadline(clock.rest * 2 / 3))
       cancelling.id = resumed ?? request.id

@@ -30,7 +30,7 @@ public struct MarkEnteredInError: EncounterOperation {
   }
 }
 
-extension MarkEnteredInError: FollowedUp {
+extension MarkEnteredInError: StagedOperation {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {

@@ -21,28 +21,18 @@ extension DecisionView {
     guard let stated = calls.last?.resource.json["priority"],
       let triage = stated.statedPriority ?? stated.priorityCode.flatMap({ Priority(home, $0) })
     else { return }
-    let about: [String] = calls.map(\.reference) + (kept.map { ["\(R4.Encounter.type)/\($0)"] } ?? [])
+    let ids: [ResourceID] = calls.map(\.id) + [kept].compactMap(\.self)
     if triage.isAmbulance {
-      let text =
-        "the call was triaged as needing an ambulance, but no ambulance request was found: "
-        + "check whether one is needed"
-      warnings.append(EncounterWarning(.noAmbulance, text, about: about))
+      postpone(.confirm(.ambulance, calls: ids))
     } else if triage.rank <= Priority.clinicianCallbackRank, !calls.contains(where: \.resource.wasAttended) {
-      let text =
-        "the call was triaged as needing a callback, but no callback of that urgency was found: "
-        + "check whether one is needed"
-      warnings.append(EncounterWarning(.noCallback, text, about: about))
+      postpone(.confirm(.callback, calls: ids))
     }
   }
 
   /// Warns if a repeat caller's encounter ends unattended, because a repeat caller must reach a clinician.
   mutating func warnUnlessAttended(_ encounter: Loaded<R4.Encounter>) {
     guard encounter.resource.repeatCaller == .yes, !encounter.resource.wasAttended else { return }
-    warnings.append(
-      EncounterWarning(
-        .noClinician,
-        "this is a repeat caller, and no clinician is known to have called back or attended: "
-          + "reopen the encounter and ask for a callback", about: [encounter.reference]))
+    postpone(.confirm(.clinician, calls: [encounter.id]))
   }
 }
 
@@ -50,23 +40,23 @@ extension EncounterStore {
   /// Verifies the warnings that a call ended without an ambulance, callback or clinician. The operation added them
   /// without seeing ended tasks, so this reads the tasks, and removes each warning that turns out to be false.
   func confirmMissingHelp<Result>(_ performed: inout Performed<Result>, _ clock: Deadline) async {
-    for warning in performed.warnings where [.noAmbulance, .noCallback, .noClinician].contains(warning.code) {
-      for call in warning.about.compactMap({ LocalReference($0)?.id }) {
-        guard await hasHelp(call, in: call.home ?? performed.nation, against: warning.code, clock) else { continue }
-        performed.warnings.removeAll { $0 == warning }
+    for case .confirm(let help, let calls) in performed.pendingSteps {
+      for call in calls {
+        guard await has(help, call, in: call.home ?? performed.nation, clock) else { continue }
+        performed.complete(.confirm(help, calls: calls))
         break
       }
     }
   }
 
-  private func hasHelp(_ call: ResourceID, in home: Nation, against code: EncounterWarning.Code, _ clock: Deadline)
+  private func has(_ help: PendingStep.Help, _ call: ResourceID, in home: Nation, _ clock: Deadline)
     async -> Bool
   {
     guard let tasks = try? await resources(R4.Task.self, of: call, in: home, clock).map(\.resource) else {
       return false
     }
-    if code == .noAmbulance { return tasks.contains { $0.kind == .dispatch } }
-    guard code == .noCallback else { return await hasReachedClinician(call, in: home, tasks, clock) }
+    if help == .ambulance { return tasks.contains { $0.kind == .dispatch } }
+    guard help == .callback else { return await hasReachedClinician(call, in: home, tasks, clock) }
     // Count a callback only if it is at least as urgent as the latest triage. A triage upgrades the callbacks that are
     // open at the time, so a callback that is still less urgent was not made in response to that triage.
     let stored = try? await read(R4.Encounter.self, call, includingHidden: true, timeout: clock.rest)

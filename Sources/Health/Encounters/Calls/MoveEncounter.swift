@@ -70,7 +70,11 @@ public struct TransferCare: EncounterOperation {
   }
 }
 
-extension TransferCare: FollowedUp, Reducible {
+extension TransferCare: StagedOperation {
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    minimal(request, if: error.code == .unauthorised)
+  }
+
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {

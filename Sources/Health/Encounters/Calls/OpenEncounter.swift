@@ -129,7 +129,7 @@ public struct ReopenEncounter: EncounterOperation {
   }
 }
 
-extension ReopenEncounter: Prepared {
+extension ReopenEncounter: StagedOperation {
   func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> ReopenEncounter {
     var prepared = self
     prepared.requests = await store.requests(of: encounter, clock)

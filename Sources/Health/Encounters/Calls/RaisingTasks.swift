@@ -20,7 +20,7 @@ extension DecisionView {
         continue
       }
       try requestChange(of: successor, to: priority, reason: SetDisposition.raisingReason, on: id)
-      warnings.append(.notPassedOn(to: successor))
+      postpone(.passOn(task: successor))
     }
     let ids = entries.filter { HandedOver($0.value) == nil }.compactMap { ResourceID($0.id, at: home) }
     try need(ids.flatMap { [Keys.head(R4.Task.type, $0), Keys.body(R4.Task.type, $0)] })

@@ -82,11 +82,12 @@ public struct TakeCall: EncounterOperation {
   }
 }
 
-extension TakeCall: Prepared, Reducible {
-  /// Returns true if the call should be retried with a new Patient record, as it is after most errors. The result of
-  /// the patient search may be outdated: the matched record may have been merged since, or the patient's number
-  /// registered.
-  func isReduced(after error: EncounterError) -> Bool { error.code != .deadline && error.code != .requestReused }
+extension TakeCall: StagedOperation {
+  /// Retries with a new Patient record after most errors. The result of the patient search may be outdated: the matched
+  /// record may have been merged since, or the patient's number registered.
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    minimal(request, if: error.code != .deadline && error.code != .requestReused)
+  }
 
   func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> TakeCall {
     var prepared = self

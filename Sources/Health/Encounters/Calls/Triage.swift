@@ -93,25 +93,25 @@ public struct SetDisposition: EncounterOperation {
     } else {
       view.warnings.append(.notRaised("you lack permission to change the task"))
     }
-    if let earlier = loaded.resource.rank, rank < earlier { view.warnings.append(.unfinished(encounter)) }
+    if let earlier = loaded.resource.rank, rank < earlier { view.postpone(.finish(call: encounter)) }
     return disposed
-  }
-
-  /// The operation to try next if this one is refused because the user lacks permission to upgrade tasks. Each fallback
-  /// drops one kind of task: first callbacks, then ambulance tasks too. Nil if no kind is left to drop.
-  var raisingLess: SetDisposition? {
-    guard !kinds.isEmpty else { return nil }
-    var plain = self
-    plain.kinds.removeLast()
-    return plain
   }
 }
 
-extension SetDisposition: FollowedUp {
+extension SetDisposition: StagedOperation {
+  /// A triage is saved also for a user who may not upgrade tasks. Each fallback drops one kind of task: first callbacks,
+  /// then ambulance tasks too.
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    guard error.code == .unauthorised, !kinds.isEmpty else { return nil }
+    var plain = self
+    plain.kinds.removeLast()
+    return (plain, request)
+  }
+
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Disposed>
   ) async {
-    let told = await store.syncTasks(namedBy: .notPassedOn, in: &performed.warnings, priority: priority, request, clock)
+    let told = await store.passOnTasks(of: &performed, priority: priority, request, clock)
     await store.warnOfBookings(clock, &performed)
     let raised = performed.result.raisedTasks
     performed.result.raisedTasks += told.filter(\.wasRaised).map(\.task).filter { task in

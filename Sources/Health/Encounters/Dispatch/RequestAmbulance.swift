@@ -55,7 +55,7 @@ public struct RequestAmbulance: EncounterOperation {
     var arranged = try reconciled.arrange(&view, loaded, &isRaise)
     guard let task = arranged.task else { return arranged }
     let isAboveTriage = loaded.resource.triage != nil && priority.rank < loaded.resource.rank ?? 0
-    if isRaise || isAboveTriage { view.warnings.append(.unfinished(encounter)) }
+    if isRaise || isAboveTriage { view.postpone(.finish(call: encounter)) }
     // Raise the call's callbacks only if an existing task became more urgent, and not because a new task was created.
     var change = CallChange(priority: priority, concernsCallbacks: isRaise, own: (task, need))
     if !location.isEmpty, let place = arranged.made["location"]?.id {
@@ -178,7 +178,7 @@ public struct RequestAmbulance: EncounterOperation {
     }
     warnOfClock(of: task, about, &view)
     if task.lead != nil { view.warnings.append(.alreadyAssigned(about)) }
-    view.warnings.append(.notPassedOn(to: id))
+    view.postpone(.passOn(task: id))
     var made = ["task": VersionedID(type: R4.Task.type, id: id, version: 1)]
     made["location"] = try relocate(&view, ended.resource)
     if made["location"] != nil || priority.rank < task.rank ?? .max || view.isStale(R4.Task.type, id) {
@@ -226,15 +226,13 @@ public struct RequestAmbulance: EncounterOperation {
   }
 }
 
-extension RequestAmbulance: Prepared {
+extension RequestAmbulance: StagedOperation {
   func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> RequestAmbulance {
     var prepared = self
     if location.isEmpty { prepared.earlier = await store.requests(of: encounter, clock) }
     return prepared
   }
-}
 
-extension RequestAmbulance: CheckedFirst {
   /// Fails fast if the call is stored in another nation that is partitioned, so that the user can open a new call
   /// instead of waiting. A transferred call remains in its original nation's keyspace.
   func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
@@ -246,23 +244,25 @@ extension RequestAmbulance: CheckedFirst {
         + "Unless \(service) already has a task for the call, "
         + "open a new call at that service for the same patient, and request the ambulance on the new call")
   }
-}
 
-extension RequestAmbulance: FollowedUp, Reducible {
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    minimal(request, if: error.code == .unauthorised)
+  }
+
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
-    if performed.warnings.contains(where: { $0.code == .notPassedOn }) {
-      let told = await store.syncTasks(
-        namedBy: .notPassedOn, in: &performed.warnings, priority: priority,
-        hasChanged: performed.result.made["location"] != nil, warnsIfEnded: true, request, clock)
+    if !performed.tasksToPassOn.isEmpty {
+      let told = await store.passOnTasks(
+        of: &performed, priority: priority, hasChanged: performed.result.made["location"] != nil, warnsIfEnded: true,
+        request, clock)
       if let news = told.first { performed.result.made["task"] = news.task }
     } else if service.nation != home, !performed.result.wasMerged {
       await handOver(in: store, request, clock, &performed)
-    } else {
+    } else if !performed.result.wasMerged {
       await store.warnOfFirstTask(of: service, clock, &performed)
     }
-    await store.syncTasks(namedBy: .notUpdated, in: &performed.warnings, priority: priority, request, clock)
+    await store.updateTasks(of: &performed, priority: priority, request, clock)
     await store.warnOfBookings(clock, &performed)
   }
 

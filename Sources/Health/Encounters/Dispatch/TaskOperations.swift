@@ -19,13 +19,13 @@ public struct UpgradePriority: EncounterOperation {
     try view.requireAmbulance(priority)
     if let encounter = loaded.resource.encounter {
       try view.spread(CallChange(priority: priority, own: (task, loaded.resource.need)), in: encounter)
-      view.warnings.append(.unfinished(encounter))
+      view.postpone(.finish(call: encounter))
       // Reload the task, because `spread` may have modified it: pending changes for the call's tasks in other nations
       // are saved on this task.
       loaded = try view.require(R4.Task.self, task)
     }
     if let successor = loaded.resource.successor {
-      view.warnings.append(.notPassedOn(to: successor))
+      view.postpone(.passOn(task: successor))
       try view.requestChange(of: successor, to: priority, reason: reason, on: task)
       return VersionedID(type: R4.Task.type, id: task, version: try view.require(R4.Task.self, task).version)
     }
@@ -38,13 +38,16 @@ public struct UpgradePriority: EncounterOperation {
   }
 }
 
-extension UpgradePriority: FollowedUp, Reducible {
+extension UpgradePriority: StagedOperation {
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    minimal(request, if: error.code == .unauthorised)
+  }
+
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {
-    let told = await store.syncTasks(
-      namedBy: .notPassedOn, in: &performed.warnings, priority: priority, warnsIfEnded: true, request, clock)
-    await store.syncTasks(namedBy: .notUpdated, in: &performed.warnings, priority: priority, request, clock)
+    let told = await store.passOnTasks(of: &performed, priority: priority, warnsIfEnded: true, request, clock)
+    await store.updateTasks(of: &performed, priority: priority, request, clock)
     await store.warnOfBookings(clock, &performed)
     guard let news = told.first else { return }
     performed.result = news.task

@@ -52,6 +52,8 @@ public struct Performed<Result: RecordedResult>: Hashable, Sendable {
   /// What is recorded about the patient's allergies, after prescribing or dispensing. Nil after other operations. It is
   /// patient data and so is not in the request's record: a repeat reads it anew.
   public var allergyStatus: PatientRecord.SafetySummary.AllergyStatus?
+  /// What is left to the operation's follow-up. It is empty by the time that the caller gets the answer.
+  var pendingSteps: [PendingStep] = []
 
   public init(_ result: Result, nation: Nation, revision: Revision?, isRepeat: Bool) {
     self.result = result

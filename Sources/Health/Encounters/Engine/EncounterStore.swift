@@ -123,50 +123,44 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     _ operation: Work, as request: Request
   ) async throws(EncounterError) -> Performed<Work.Result> {
     let clock = Deadline(request.deadline)
-    let preparing = request.isMinimal ? nil : operation as? any Prepared
-    let operation = await preparing?.prepared(in: self, clock) as? Work ?? operation
+    var steps = operation as? any StagedOperation<Work.Result>
+    if !request.isMinimal { steps = await steps?.prepared(in: self, clock) }
+    let operation = steps as? Work ?? operation
     do throws(EncounterError) {
-      try await (operation as? any CheckedFirst)?.check(in: self, request, clock)
-      var performed = try await namingBadRows { (store) async throws(EncounterError) in
-        try await store.carryOut(operation, as: request, within: clock)
+      try await steps?.check(in: self, request, clock)
+      var performed = try await namingBadRows { [steps] (store) async throws(EncounterError) in
+        try await store.carryOut(operation, steps, as: request, within: clock)
       }
       await readSubstances(of: &performed.warnings, near: performed.nation, clock)
-      guard let followed = operation as? any FollowedUp else { return performed }
-      return await followed.followingUp(performed, in: self, request, clock)
+      await steps?.followUp(in: self, request, clock, &performed)
+      performed.pendingSteps = []
+      return performed
     } catch {
-      // A triage is saved also for a role that may not change the tasks.
-      if error.code == .unauthorised, let plain = (operation as? SetDisposition)?.raisingLess as? Work {
-        return try await performUnreported(plain, as: request.within(clock))
+      if let fallback = steps?.fallback(after: error, of: request.within(clock)), let lesser = fallback.operation as? Work {
+        var retry = fallback.request
+        if error.outcome != .notApplied { retry.isNew = false }
+        return try await performUnreported(lesser, as: retry)
       }
-      if !request.isMinimal, (operation as? any Reducible)?.isReduced(after: error) == true {
-        var minimal = request.within(clock)
-        minimal.isMinimal = true
-        if error.outcome != .notApplied { minimal.isNew = false }
-        return try await performUnreported(operation, as: minimal)
-      }
-      if error.code == .unauthorised, let plain = (operation as? CancelEncounter)?.joiningLater as? Work {
-        return try await performUnreported(plain, as: request.within(clock))
-      }
-      await (operation as? ClaimMessage)?.stopMessage(ifRefusedBy: error, in: self, request.within(clock))
+      await steps?.followUp(in: self, request.within(clock), after: error)
       let error = await mentioningArchive(in: error, timeout: clock.rest / 4)
-      guard let patient = (operation as? any PatientRecording)?.recorded else { throw error.told(of: request) }
+      guard let patient = steps?.recorded else { throw error.told(of: request) }
       throw await explaining(error, of: patient, clock).told(of: request)
     }
   }
 
   private func carryOut<Work: EncounterOperation>(
-    _ operation: Work, as request: Request, within clock: Deadline
+    _ operation: Work, _ steps: (any StagedOperation)?, as request: Request, within clock: Deadline
   ) async throws(EncounterError) -> Performed<Work.Result> {
     guard let home = operation.home else {
       throw .invalid("id", "the id does not say which nation stores the resource: look it up with 'EncounterStore.locate' first")
     }
     guard !request.id.isZero else { throw .invalid("request.id", "the request id is missing or invalid") }
-    var search = (operation as? any Advised).map { advised in Swift.Task { await advised.advice(from: self, clock) } }
+    var search = steps.map { steps in Swift.Task { await steps.advice(from: self, clock) } }
     defer { search?.cancel() }
     var request = request
     request.clusterTime = try await clusterTime(of: home, timeout: clock.rest)
     try requireHappened(request)
-    var unrecorded = try await checkNumbers(operation, request)
+    var unrecorded = try await checkNumbers(steps, request)
     var performance = Performance(operation, as: request, home: home, secrets: secrets, recent: recent)
     var demand = performance.start()
     var advice: Advice?
@@ -194,7 +188,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
       }
       // If this changes the task, the commit fails and the operation decides again. An expected version would then be
       // refused, so with one the task is synchronised afterwards, unless it will have ended.
-      if performance.isAboutToCommit, request.expectedVersion == nil || operation is StandDown { await syncOnce() }
+      if performance.isAboutToCommit, request.expectedVersion == nil || performance.endsTakenOverTask { await syncOnce() }
       guard let left = clock.left else { throw performance.expired() }
       switch demand {
       case .done(let result): return try result.get().noting(request)

@@ -66,7 +66,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
   private enum Verdict {
     case decided(Decision)
     case repeated(RequestRecord)
-    /// A ``Reconciling`` operation has nothing to write.
+    /// A reconciling operation has nothing to write.
     case unchanged(Work.Result)
   }
 
@@ -77,7 +77,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
     arguments = sent.digest
     sortedArguments = sent.sorted
     recordKey = Keys.request(request.id)
-    isReconciling = work is any Reconciling
+    isReconciling = (Work.self as? any StagedOperation.Type)?.isReconciling ?? false
     // Without a transaction, nothing would reveal an earlier try's record or an outdated row.
     view = DecisionView(request, home: home, secrets: secrets, isFirstTry: !isReconciling || request.isNew)
     // An import fills its transactions, so it has no room for the conditions of a first try that failed.
@@ -129,7 +129,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
       }
       recent?.remember(decision.transaction.success, of: view.home, at: revision)
       return .done(
-        .success(Performed(decision.result, nation: view.home, revision: revision, isRepeat: false).warning(decision.warnings)))
+        .success(Performed(decision.result, nation: view.home, revision: revision, isRepeat: false).resuming(decision.warnings)))
     case .deciding, .checking, .readingClaims, .resolving, .turnedAway: preconditionFailure("an answer to no transaction")
     }
   }
@@ -163,6 +163,11 @@ struct Performance<Work: EncounterOperation>: Sendable {
 
   /// See ``DecisionView/takenOverTask``.
   var takenOverTask: (id: ResourceID, callHome: Nation?)? { view.takenOverTask.map { ($0, view.encounter?.home) } }
+
+  /// Whether the latest decision ends that task.
+  var endsTakenOverTask: Bool {
+    view.staged.contains { $0.id == view.takenOverTask && R4.Task(json: $0.body)?.status?.isOpen == false }
+  }
 
   /// The patient of the latest decision. A repeat may have made none.
   var patient: ResourceID? { view.patient }
@@ -422,7 +427,7 @@ struct Performance<Work: EncounterOperation>: Sendable {
     guard let result = Work.Result(recorded: record.result, home: view.home) else {
       return .done(.failure(.damaged("a request's record cannot be read")))
     }
-    return .done(.success(Performed(result, nation: view.home, revision: nil, isRepeat: isRepeat).warning(record.warnings)))
+    return .done(.success(Performed(result, nation: view.home, revision: nil, isRepeat: isRepeat).resuming(record.warnings)))
   }
 
   private func fail(_ message: String, isDeadline: Bool) -> Demand {

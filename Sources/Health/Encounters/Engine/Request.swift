@@ -31,7 +31,7 @@ public struct Request: Hashable, Sendable {
   package var ownIdentifiers: Set<SourceID> = []
   /// Whether it runs although a restore has undone it. Only the steps that tidy up a request over a border do.
   var replacesUndone = false
-  /// Whether a ``Reducible`` operation leaves out what it can do without.
+  /// Whether the operation leaves out what it can do without. See ``StagedOperation/fallback(after:of:)``.
   var isMinimal = false
   /// The cluster's time when it is decided, as the store learns it; nil where nobody tells it.
   package var clusterTime: Instant?

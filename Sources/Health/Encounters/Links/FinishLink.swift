@@ -26,7 +26,7 @@ public struct FinishLink: EncounterOperation {
   }
 }
 
-extension FinishLink: FollowedUp {
+extension FinishLink: StagedOperation {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Written>
   ) async {
@@ -38,11 +38,11 @@ extension FinishLink: FollowedUp {
   }
 }
 
-extension LinkPatient: FollowedUp {
+extension LinkPatient: StagedOperation {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Opened>
   ) async {
-    guard performed.takeUnfinished() else { return }
+    guard performed.takeCallToFinish() != nil else { return }
     var steps = RelinkFollowUp(store: store, encounter: encounter, request: request, clock: clock)
     await steps.run()
     await steps.recheckPrescriptions()
@@ -51,29 +51,32 @@ extension LinkPatient: FollowedUp {
   }
 }
 
-/// An operation that fulfils a prescription or booking, and then completes any pending patient link of its call. The
-/// user who linked the call may have lacked permission to update the order.
-protocol LinkCompletingOperation: FollowedUp, Reducible {}
+extension MarkAttendance: StagedOperation {
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    minimal(request, if: error.code == .unauthorised)
+  }
 
-extension RecordDispense: LinkCompletingOperation {}
-extension MarkAttendance: LinkCompletingOperation {}
-
-extension LinkCompletingOperation {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Result>
   ) async {
-    let names = performed.warnings.filter { $0.code == .relinked }.flatMap(\.about).compactMap { LocalReference($0) }
-    guard let id = names.first(where: { $0.type == R4.Encounter.type })?.id,
-      let encounter = try? await store.locate(R4.Encounter.type, id, near: performed.nation, timeout: clock.rest)
-    else { return }
-    // Try to update the call's other resources to the new patient, and ignore any warnings, because this user may lack
-    // permission to change them. Until they are updated, reads take the correct patient from the call.
-    var steps = RelinkFollowUp(store: store, encounter: encounter, request: request, clock: clock)
-    await steps.run()
+    await store.finishLink(after: performed, request, clock)
   }
 }
 
 extension EncounterStore {
+  /// Completes the pending patient link of a call whose order was just fulfilled. The user who linked the call may have
+  /// lacked permission to update the order.
+  func finishLink<Result>(after performed: Performed<Result>, _ request: Request, _ clock: Deadline) async {
+    let calls = performed.pendingSteps.compactMap { if case .finishLink(let call, _, _) = $0 { call } else { nil } }
+    guard let id = calls.first,
+      let encounter = try? await locate(R4.Encounter.type, id, near: performed.nation, timeout: clock.rest)
+    else { return }
+    // Try to update the call's other resources to the new patient, and ignore any warnings, because this user may lack
+    // permission to change them. Until they are updated, reads take the correct patient from the call.
+    var steps = RelinkFollowUp(store: self, encounter: encounter, request: request, clock: clock)
+    await steps.run()
+  }
+
   /// Returns the relinked calls that still have a resource referring to the previous patient, or that could not be
   /// checked. Repair each with ``FinishLink``. This scans all request records.
   ///

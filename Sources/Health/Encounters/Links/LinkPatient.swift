@@ -100,7 +100,7 @@ public struct LinkPatient: EncounterOperation {
       }
     }
     view.note(encounter: encounter, patient: patient)
-    view.warnings.append(.unfinished(encounter))
+    view.postpone(.finish(call: encounter))
     return Opened(encounter: version, patient: patient, repeatCaller: verdict)
   }
 

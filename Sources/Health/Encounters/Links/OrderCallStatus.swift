@@ -45,12 +45,8 @@ extension PatientLinkStatus {
         "the call for this order could not be read, and may since have been linked to another patient: "
           + "check who the order is for", about: [name])
     case .linkedAway(let subject, _):
-      let others = [subject["reference"]?.string, resource.encounterReferred.map { "\(R4.Encounter.type)/\($0)" }]
-      return EncounterWarning(
-        .relinked,
-        "this order was created for a different patient record, "
-          + "and its call has since been linked to this patient: check who the order is for",
-        about: [name] + others.compactMap(\.self))
+      let patient: String? = subject["reference"]?.string
+      return PendingStep.finishLink(call: resource.encounterReferred, order: name, patient: patient).stored
     }
   }
 }

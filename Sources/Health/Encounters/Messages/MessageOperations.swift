@@ -47,18 +47,19 @@ public struct ClaimMessage: EncounterOperation {
   }
 }
 
-extension ClaimMessage: Reducible {
+extension ClaimMessage: StagedOperation {
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    minimal(request, if: error.code == .unauthorised)
+  }
+
   /// Removes the message from the outbox if the claim was refused because its call was entered in error. This takes a
   /// second transaction, since a refused request writes nothing. If it fails, the next claim tries again.
-  func stopMessage<Store>(ifRefusedBy error: EncounterError, in store: EncounterStore<Store>, _ request: Request) async
-  {
+  func followUp<Store>(in store: EncounterStore<Store>, _ request: Request, after error: EncounterError) async {
     guard error.rule == 17 else { return }
     let stopping = GiveUpMessage(message, reason: "its encounter was entered in error")
     _ = try? await store.perform(stopping, as: request.step("stop"))
   }
-}
 
-extension ClaimMessage: FollowedUp {
   /// Warns if the message's prescription items were cancelled or dispensed elsewhere. This runs after the transaction,
   /// because a sender may lack permission to read the items.
   func followUp<Store>(

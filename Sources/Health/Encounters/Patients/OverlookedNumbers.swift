@@ -7,31 +7,22 @@ import QuartetModel
 // Older clients do not recognise every code that marks a national number as verified. They index such a number as
 // unverified, and write no claim row to keep it unique. This file searches for such records before a number is stored.
 
-/// An operation that creates or amends a patient record.
-protocol PatientRecording {
-  var recorded: R4.Patient? { get }
-  /// The id of the existing record that the operation amends, or nil if it creates a new one.
-  var amended: ResourceID? { get }
-}
-
-extension RegisterPatient: PatientRecording {
+extension RegisterPatient: StagedOperation {
   var recorded: R4.Patient? { patient }
-  var amended: ResourceID? { nil }
 }
 
-extension AmendPatient: PatientRecording {
+extension AmendPatient: StagedOperation {
   var recorded: R4.Patient? { patient }
   var amended: ResourceID? { id }
 }
 
-extension CorrectNumber: PatientRecording {
+extension CorrectNumber: StagedOperation {
   var recorded: R4.Patient? { (try? PatientNumber(number)).map { R4.Patient($0, isVerified: isVerified) } }
   var amended: ResourceID? { patient }
 }
 
-extension OpenEncounter: PatientRecording {
+extension OpenEncounter: StagedOperation {
   var recorded: R4.Patient? { if case .new(let patient) = subject { patient } else { nil } }
-  var amended: ResourceID? { nil }
 }
 
 extension EncounterStore {
@@ -43,12 +34,10 @@ extension EncounterStore {
   ///
   /// - Returns: a warning for each number that two records will have.
   func checkNumbers(
-    _ operation: some EncounterOperation, _ request: Request
+    _ operation: (any StagedOperation)?, _ request: Request
   ) async throws(EncounterError) -> [EncounterWarning] {
-    guard let recording = operation as? any PatientRecording, let patient = recording.recorded, patient.isActive,
-      let home = operation.home
-    else { return [] }
-    let own = recording.amended ?? ResourceID(home: home, request: request.id, role: "patient")
+    guard let operation, let patient = operation.recorded, patient.isActive, let home = operation.home else { return [] }
+    let own = operation.amended ?? ResourceID(home: home, request: request.id, role: "patient")
     var warnings: [EncounterWarning] = []
     for (number, isVerified) in patient.numbers {
       let clock = Deadline(min(request.deadline / 4, .milliseconds(500)))

@@ -5,8 +5,8 @@ import QuartetJSON
 // is recorded. A check that precedes an operation gets half of the remaining time, so that a slow nation still leaves
 // time for the operation itself.
 
-extension IssuePrescription: Advised {
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice {
+extension IssuePrescription: StagedOperation {
+  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? {
     guard let home else { return Advice() }
     let clock = Deadline(clock.rest / 2)
     let found = await store.safetySummary(about: .call(encounter), adding: [.items], clock)
@@ -15,8 +15,18 @@ extension IssuePrescription: Advised {
   }
 }
 
-extension RecordDispense: Advised {
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice {
+extension RecordDispense: StagedOperation {
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    minimal(request, if: error.code == .unauthorised)
+  }
+
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Written>
+  ) async {
+    await store.finishLink(after: performed, request, clock)
+  }
+
+  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? {
     let (type, clock) = (R4.MedicationRequest.type, Deadline(clock.rest / 2))
     guard let home, let json = try? await store.bodies(type, [item], near: home, clock)[item],
       let resource = R4.MedicationRequest(json: json)
@@ -30,20 +40,20 @@ extension RecordDispense: Advised {
   }
 }
 
-extension RecordAllergy: Advised {
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice {
+extension RecordAllergy: StagedOperation {
+  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? {
     await store.advice(onRecording: [allergy.json], of: patient, near: home, clock)
   }
 }
 
-extension ReviseFinding: Advised {
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice {
+extension ReviseFinding: StagedOperation {
+  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? {
     await store.advice(onRecording: [resolved], of: nil, near: home, clock)
   }
 }
 
-extension SaveResources: Advised {
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice {
+extension SaveResources {
+  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? {
     let patient = entries.compactMap(\.existing).first { $0.type == R4.Patient.type }?.id
     return await store.advice(
       onRecording: entries.filter { $0.existing == nil }.map(\.resolved), of: patient, near: home, clock)

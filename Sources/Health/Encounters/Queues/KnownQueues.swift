@@ -23,8 +23,7 @@ extension EncounterStore {
   /// Warns if the task that was just queued is the service's first. The service code may then be mistyped, and no
   /// dispatcher would be watching that queue.
   func warnOfFirstTask<Result>(of service: Service, _ clock: Deadline, _ performed: inout Performed<Result>) async {
-    let hasJoined = !performed.warnings.contains { $0.code == .inAnotherQueue }
-    guard hasJoined, !knownQueues.contains(service) else { return }
+    guard !knownQueues.contains(service) else { return }
     let (keyspace, key) = (store(of: service.nation), Keys.knownQueue(service.code))
     // Use a short timeout. The task is already committed, so the caller should not wait long for a mere warning.
     let clock = Deadline(min(clock.rest, .seconds(1)))

@@ -3,11 +3,6 @@ import QuartetClient
 
 // Keeps an ambulance task up to date when its call is stored in another nation. Operations run `SyncTask` after
 // changing a call, and before a claim, allocation or stand-down.
-//
-// The transaction that changes a call cannot also write to another nation. Its stored result therefore includes a
-// warning that the task may be out of date. A second step updates the task, and only then removes the warning from the
-// result that is returned. A caller that crashes between the steps and retries gets the stored result with the warning,
-// so it is never told of an update that has not happened.
 extension EncounterStore {
   /// Synchronises a task or, if it was handed over, its latest successor. Returns nil if that task has ended.
   func sync(_ first: ResourceID, as request: Request, _ clock: Deadline) async throws(EncounterError)
@@ -27,43 +22,59 @@ extension EncounterStore {
     throw .damaged("the task's chain of handovers is too long or circular", ["\(R4.Task.type)/\(task)"])
   }
 
-  /// For each warning with this code, synchronises the task that it refers to, and removes the warning on success.
+  /// Completes the steps `passOn`, as far as their tasks can be synchronised.
   ///
   /// - Parameters:
   ///   - priority: the requested priority. The warning is kept if the task is still less urgent. This happens after an
   ///     interrupted request of an earlier release, which stored no ``PendingTaskChange``.
   ///   - hasChanged: whether the request changed something that the crew must be told about.
   ///   - warnsIfEnded: whether the caller relies on the task still being open.
-  @discardableResult
-  func syncTasks(
-    namedBy code: EncounterWarning.Code, in warnings: inout [EncounterWarning], priority: Priority?,
-    hasChanged: Bool = true, warnsIfEnded: Bool = false, _ request: Request, _ clock: Deadline
+  func passOnTasks<Result>(
+    of performed: inout Performed<Result>, priority: Priority?, hasChanged: Bool = true, warnsIfEnded: Bool = false,
+    _ request: Request, _ clock: Deadline
+  ) async -> [SyncTask.Outcome] {
+    let steps: [TaskStep] = performed.tasksToPassOn.map { ($0, .passOn(task: $0)) }
+    return await sync(steps, &performed, priority, hasChanged: hasChanged, warnsIfEnded: warnsIfEnded, request, clock)
+  }
+
+  /// The same for the steps `update`.
+  func updateTasks<Result>(
+    of performed: inout Performed<Result>, priority: Priority?, _ request: Request, _ clock: Deadline
+  ) async {
+    let steps: [TaskStep] = performed.pendingSteps.compactMap { if case .update(let task) = $0 { (task, $0) } else { nil } }
+    _ = await sync(steps, &performed, priority, hasChanged: true, warnsIfEnded: false, request, clock)
+  }
+
+  private typealias TaskStep = (task: ResourceID, step: PendingStep)
+
+  private func sync<Result>(
+    _ steps: [TaskStep], _ performed: inout Performed<Result>, _ priority: Priority?, hasChanged: Bool,
+    warnsIfEnded: Bool, _ request: Request, _ clock: Deadline
   ) async -> [SyncTask.Outcome] {
     var request: Request = request
     request.isNew = false
     var outcomes: [SyncTask.Outcome] = []
-    for warning in warnings where warning.code == code {
-      guard let task = warning.about.first.flatMap({ LocalReference($0) })?.id else { continue }
+    for (task, step) in steps {
       if let nation = task.home, await isAway(nation, before: clock.rest) { continue }
       let synced: Performed<SyncTask.Outcome>?
       do { synced = try await sync(task, as: request, Deadline(clock.rest / 2)) } catch { continue }
       guard let outcome = synced?.result else {
-        warnings.removeAll { $0 == warning }
+        performed.complete(step)
         let text =
           "the task that was handed over to another nation has ended, so no ambulance is coming: "
           + "request a new ambulance"
-        if warnsIfEnded { warnings.append(EncounterWarning(.notPassedOn, text, about: warning.about)) }
+        if warnsIfEnded { performed.warnings.append(EncounterWarning(.notPassedOn, text, about: ["\(R4.Task.type)/\(task)"])) }
         continue
       }
       if let priority, priority.rank < outcome.rank ?? .max { continue }
-      warnings.removeAll { $0 == warning }
+      performed.complete(step)
       outcomes.append(outcome)
       // Decide whether to warn the caller to tell the crew. If `SyncTask` found nothing to write, a server may have
       // updated the task in the background, which notifies nobody. In that case, warn if the caller's own request made
       // a change (`hasChanged`).
       let isNews: Bool = outcome.wasWritten ? outcome.hasNews : hasChanged
       let tellCrew: EncounterWarning = .tellCrew(of: outcome.task.reference)
-      if outcome.hasCrew, isNews, !warnings.contains(tellCrew) { warnings.append(tellCrew) }
+      if outcome.hasCrew, isNews, !performed.warnings.contains(tellCrew) { performed.warnings.append(tellCrew) }
     }
     return outcomes
   }
@@ -98,15 +109,5 @@ extension EncounterStore {
     guard let hasNews else { return [unchecked] }
     let text = "the call was changed in another nation: read the task's address, danger and priority again"
     return hasNews ? [EncounterWarning(.taskChanged, text, about: about)] : []
-  }
-}
-
-extension EncounterWarning {
-  static func notPassedOn(to task: ResourceID) -> EncounterWarning {
-    EncounterWarning(
-      .notPassedOn,
-      "a service in another nation has the task, "
-        + "and may not have received the new priority or location yet: ring that service",
-      about: ["\(R4.Task.type)/\(task)"])
   }
 }

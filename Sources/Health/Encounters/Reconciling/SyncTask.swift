@@ -7,8 +7,9 @@ package import QuartetJSON
 /// The result depends on stored state alone, so any client may run this at any time. It writes nothing if the task is up
 /// to date. Each attempt reads the task before the other nations' rows, and commits only if the task is unchanged. So of
 /// two concurrent runs, the one that read the older state cannot overwrite the other.
-package struct SyncTask: EncounterOperation, Reconciling {
+package struct SyncTask: EncounterOperation, StagedOperation {
   package static let name: String = "syncTask"
+  static let isReconciling: Bool = true
   /// The maximum number of tasks in a chain of handovers.
   static let handOversMax: Int = 32
 

@@ -243,17 +243,16 @@ package struct SaveResources: EncounterOperation {
   }
 }
 
-extension SaveResources: Reducible {
-  func isReduced(after error: EncounterError) -> Bool { [.tooMuch, .unauthorised].contains(error.code) }
-}
+extension SaveResources: StagedOperation {
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    minimal(request, if: [.tooMuch, .unauthorised].contains(error.code))
+  }
 
-extension SaveResources: PatientRecording {
   var recorded: R4.Patient? {
     // A repeat has not looked up its conditions, so it would take the matched record for another with the same number.
     let new: [Entry] = entries.filter { $0.existing == nil && (!isKnownRepeat || $0.condition == nil) }
     return new.lazy.compactMap { R4.Patient(json: $0.json) }.first
   }
-  var amended: ResourceID? { nil }
 }
 
 extension DecisionView {

@@ -3,7 +3,7 @@ package import QuartetJSON
 
 /// Stores a FHIR transaction from a sender (a caller of the FHIR server). The operation uses ``StoreResources``, and
 /// adds the checks that an import skips because it trusts its input.
-package struct ReceiveResources: EncounterOperation, Reducible {
+package struct ReceiveResources: EncounterOperation {
   /// This operation is recorded under the name of `StoreResources`, the import operation, so that older releases also
   /// treat its resources as imported from another system.
   package static let name: String = StoreResources.name
@@ -51,7 +51,9 @@ package struct ReceiveResources: EncounterOperation, Reducible {
     home = nation
   }
 
-  func isReduced(after error: EncounterError) -> Bool { error.code == .tooMuch }
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? {
+    minimal(request, if: error.code == .tooMuch)
+  }
 
   /// Stores the resources, and returns their ids and versions in the order of the entries. See ``OmittedEntries`` for
   /// entries of archived calls.
@@ -200,7 +202,7 @@ package struct ReceiveResources: EncounterOperation, Reducible {
   }
 }
 
-extension ReceiveResources: PatientRecording {
+extension ReceiveResources: StagedOperation {
   /// The patient entry whose national numbers must be checked. Only a replaced patient needs this, because a new
   /// patient's numbers have already been looked up.
   private var replacedPatient: Entry? { entries.first { $0.action == .replace && $0.type == R4.Patient.type } }

@@ -1,0 +1,62 @@
+import QuartetBase
+import QuartetClient
+
+/// The life cycle of an operation: prepare, check, advise, fall back and follow up.
+///
+/// `decide` is pure, and can only read single rows. These steps run around it, and may use the store freely. Each has a
+/// default that does nothing, which is also what an operation gets that does not conform.
+protocol StagedOperation<Result>: EncounterOperation {
+  /// Whether the operation brings a resource up to date with other nations. Their data can change at any time, so each
+  /// attempt reads it again. An attempt that finds nothing to update commits nothing, not even a request record.
+  static var isReconciling: Bool { get }
+
+  /// The patient record that the operation creates or amends. Its national numbers are looked up before the decision.
+  var recorded: R4.Patient? { get }
+  /// The id of that record, or nil if it is new.
+  var amended: ResourceID? { get }
+
+  /// Returns the operation with the data that `decide` cannot look up. That data must be left out of `CodingKeys`, so that
+  /// a retry counts as the same request although it finds other data. A minimal request skips this step.
+  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> Self
+
+  /// Refuses the request before `decide` runs.
+  func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
+
+  /// Looks up warnings while `decide` runs. They are stored in the request record. A failed read becomes a warning.
+  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice?
+
+  /// Returns what to try after `error`, so that an optional write does not block the main one. Each fallback must do
+  /// less than the one before, and warn of what it leaves out.
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)?
+
+  /// Runs after the commit, and again on each repeat of the request. It reports a failure as a warning.
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Result>
+  ) async
+
+  /// Runs instead if the request fails and has no fallback.
+  func followUp<Store>(in store: EncounterStore<Store>, _ request: Request, after error: EncounterError) async
+}
+
+extension StagedOperation {
+  static var isReconciling: Bool { false }
+  var recorded: R4.Patient? { nil }
+  var amended: ResourceID? { nil }
+
+  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> Self { self }
+  func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError) {}
+  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? { nil }
+  func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? { nil }
+  func followUp<Store>(
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Result>
+  ) async {}
+  func followUp<Store>(in store: EncounterStore<Store>, _ request: Request, after error: EncounterError) async {}
+
+  /// The usual fallback: the same operation with ``Request/isMinimal`` set, once.
+  func minimal(_ request: Request, if isWanted: Bool) -> (operation: Self, request: Request)? {
+    guard isWanted, !request.isMinimal else { return nil }
+    var minimal: Request = request
+    minimal.isMinimal = true
+    return (self, minimal)
+  }
+}
