@@ -34,6 +34,9 @@ extension ClientMachine {
     guard isAwaited, isUnresponsive(path, at: now), !isLeaderBusy(slot, at: now) else { return }
     let entry = relayedEntry(of: direct)
     if nodes[entry].state == .ready { drop(entry, "the relay does not respond", at: now, into: &effects) }
+    // A node names its leader until its election timeout, so an early relay may have gone to one that is cut off too.
+    let isHopeless = nodes.contains { $0.address == nodes[entry].relay?.address && $0.leaderless.contains(slot) }
+    if nodes[entry].state != .down, isHopeless { drop(entry, "the relay has lost the leader", at: now, into: &effects) }
     guard nodes[entry].state == .down, now >= nodes[entry].avoidUntil else { return }
     nodes[entry].name = leader
     let unpromising = unpromisingRelays(for: entry, map)

@@ -321,7 +321,7 @@ final class FakeCluster {
 
   private func isBlocked(_ link: LinkID) -> Bool {
     guard let first = relays[link] ?? links[link] else { return false }
-    return servers[first].isFirewalled || deadLinks.contains(link)
+    return servers[first].isFirewalled || deadLinks.contains(link) || relays[link] != nil && servers[first].isCutOff
   }
 
   private func happen(_ what: Happening) {

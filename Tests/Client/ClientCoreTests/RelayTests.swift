@@ -62,6 +62,21 @@ import Testing
     #expect(cluster.reply(2) != nil && cluster.executions(2) == 1)
   }
 
+  @Test("A relay is replaced as soon as its node finds that it has lost the leader too", arguments: [1, 2])
+  func relayLosesLeader(_ besideClient: Int) {
+    let cluster = FakeCluster(seed: 1) { $0.connectTimeout = .seconds(5) }
+    cluster.version = 5
+    cluster.put(1)
+    cluster.run(for: .seconds(1))
+    cluster.servers[0].isFirewalled = true
+    cluster.servers[besideClient].isCutOff = true
+    cluster.put(2)
+    cluster.run(for: .milliseconds(400))
+    cluster.servers[besideClient].leader = nil
+    cluster.run(for: .milliseconds(600))
+    #expect(cluster.reply(2) != nil && cluster.executions(2) == 1)
+  }
+
   @Test("A write that must not be resent does not change path")
   func once() {
     let cluster = working()
