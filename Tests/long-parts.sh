@@ -6,6 +6,8 @@ part mistakes 'every known mistake, planted in a copy of the sources, is found b
   stage mistakes Tests/Mistakes/run
 part seeds 'thousands of simulated clusters and services' \
   run_seeds 'SmokeTests|DiskTests|SeedTests|OracleTests|WalkTests|FamilyTests|NightShiftTests|ProviderTokenTests|FailoverTimeTests'
+part contract 'the clinical contract holds in 2,000 shifts, and its properties find every planted mistake' \
+  run_contract
 part members 'the steps from every configuration of seven nodes to every other' \
   run_matching MembershipTests
 part specification 'the models of eras and the rejoin protocol, with larger bounds' \

@@ -22,6 +22,7 @@ slow_tests=(
   'CLITests\.InflictedLossTests/compare'
   'ClientCoreTests\.PropertyTests/exactlyOnce'
   'EncountersTests\..*/indexes\('
+  'EncountersTests\.ContractTests/'
   'EncountersTests\.SeedTests/seeds'
   '(HTTP|Topology|Wire)Tests\..*/fuzz\('
   'ImportTests\.SourceTests/twoSuppliers\(way'

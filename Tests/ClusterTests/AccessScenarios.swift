@@ -119,6 +119,13 @@ extension ClusterScenarios {
       let first = try await lab.does("token", "create", "due", "--role", "booking", "--expires", "1h")
       let second = try await lab.does("token", "renew", "due")
       #expect(try await working(first, second) == [true, true])
+      let name = "\(try #require(try await lab.does("token", "list").firstMatch(of: /\S+\/token\/due/)).output)"
+      #expect(try await lab.quartet("grant", name, "booking", "--undo").errors.contains("at least one role"))
+      try await lab.does("grant", name, "dispatch")
+      try await lab.does("grant", name, "booking", "--undo")
+      #expect(try await working(first, second) == [false, false])
+      try await lab.does("grant", name, "booking")
+      #expect(try await working(first, second) == [true, true])
       let third = try await lab.does("token", "renew", "due", "--overlap", "0s")
       let fourth = try await lab.does("token", "renew", "due")
       #expect(try await working(first, second, third, fourth) == [false, false, true, true])

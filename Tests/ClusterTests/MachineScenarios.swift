@@ -37,6 +37,7 @@ extension ClusterScenarios {
         // Check that core dumps are disabled: the /proc files of a non-dumpable process belong to root.
         #expect(try await machines.shell("stat -c %u /proc/$(cat england-1/pid)/status") == "0\n")
         try await signInDispatcher(machines)
+        try await machines.manual("Let clinicians read flags and medicines")
         try await checkRefusals(machines)
         try await MachineDesks.working(on: machines) { desks in
           var replacements: [Interval] = []

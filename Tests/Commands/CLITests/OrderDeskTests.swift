@@ -107,9 +107,9 @@ import Testing
     #expect(
       try await shift.failure("prescription", "dispense", standing, "--pharmacy", "FQ111").message.contains("in error"))
     #expect(try await notes().contains("17 true MedicationRequest/\(standing)"))
-    #expect(
-      try await shift.failure("encounter", "entered-in-error", other, "--reason", "test").message.contains(
-        "withdrawn now"))
+    #expect(try await shift.result("encounter", "entered-in-error", other, "--reason", "test").exit == .ok)
+    let messages = try await shift.store.everything(of: #require(ResourceID(other)))
+    #expect(messages.count { $0.json["topic"]?.text().contains("cancel-prescription") == true } == 1)
     #expect(try await notes() == [])
   }
 

@@ -67,6 +67,38 @@ struct BoardTests {
     #expect(try await event()["tasks"]?[0]?["handed_over"] == .bool(age == 0))
   }
 
+  @Test("The first snapshot lists the calls with nothing waiting, a stood-down one first, in pages")
+  func otherCalls() async throws {
+    let own = try #require(Service(.england, "X26"))
+    let (_, stoodDown) = (try await call(), try await call())
+    for _ in 0..<OtherCalls.pageLength { try await handler.does("Encounter/$openEncounter", Sample.opening()) }
+    try await handler.does("Task/\(stoodDown)/$standDown", ["reason": "111 to ring back"])
+    let (reader, (changes, waker)) = (OtherCallsReader(of: own), AsyncStream<Void>.makeStream())
+    let reading = Task { [store] in await reader.keepReading(from: store, waking: waker) { [1, 2] } }
+    defer { reading.cancel() }
+    for await _ in changes { break }
+    let calls = await reader.latest(besides: [])
+    func page(_ number: Int, as role: String = "dispatch", hiding hidden: Set<String> = []) throws -> JSONValue {
+      calls.json(page: number, for: try pass(role), hiding: hidden)
+    }
+    let first = try #require(try page(1)["list"]?[0])
+    #expect(first["state"] == "stood-down" && first["complaint"] == "Chest pain")
+    #expect(try page(2).elements("list").map { $0["state"] } == ["nothing-waiting", "with-service"])
+    #expect(try page(2)["list"]?[1]?["tasks"]?[0]?["service"] == "england/RX6")
+    #expect(try page(9)["page"] == 2 && page(2)["latest_stood_down"] == [.string(stoodDown.text)])
+    #expect(try !page(1, as: "radio").text().contains("Chest") && page(1, as: "booking") == ["missing": "withheld"])
+    let id = try #require(first["encounter"]?.string)
+    #expect(try !page(1, hiding: [id]).text().contains("Chest"))
+
+    let context = RequestContext(
+      request: HTTPRequest(method: .get, path: "/board/call"), pass: try pass("dispatch"), base: "",
+      cluster: store.erased,
+      timeout: .seconds(60))
+    let details = try await CallDetailsBuilder(context).json(
+      of: #require(ResourceID(id)), type: "Encounter", near: .england)
+    #expect(details["complaint"] == ["text": "Chest pain"] && details["place"]?["lines"] == ["by the bandstand"])
+  }
+
   private func allergic(_ patient: JSONValue) async throws -> String {
     let name = try await handler.create(patient)
     _ = try await handler.create([

@@ -292,6 +292,28 @@ struct OversightTests {
     #expect(try await !reads(of: patient).isEmpty)
   }
 
+  @Test("A pharmacy's list shows Flags as the summary does, or says that they are withheld", arguments: [false, true])
+  func pharmacyFlags(isRestricted: Bool) async throws {
+    let (patient, encounter, _, _) = try await call(isRestricted: isRestricted)
+    let flag: JSONValue = [
+      "resourceType": "Flag", "id": "f1", "status": "active", "code": ["text": "Collect in person"],
+      "subject": ["reference": .string(patient)],
+    ]
+    try await store.perform(
+      StoreResources(at: .england, [flag]),
+      as: Request(by: Agent(user: "u", role: "", organisation: "", software: "s"), at: .now))
+    try await caller.does("\(encounter)/$issuePrescription", Sample.prescription(1))
+    let path = "MedicationRequest?pharmacy=FH542"
+    let list = try await caller.send("GET", path).text
+    #expect(list.contains("Collect in person") == !isRestricted && list.contains("Not all alerts") == isRestricted)
+    #expect(try await caller.send("GET", path, nil, "x-break-glass: asked").text.contains("Collect in person"))
+    let pharmacist = try await FHIRCaller.with(role: "prescribing", on: store, oversight: oversight).send("GET", path)
+      .text
+    #expect(!pharmacist.contains("Collect in person") && pharmacist.contains("safety-reader"))
+    try await oversight.log.flush(timeout: .seconds(60))
+    #expect(try await reads(of: patient).contains { $0.subjects.contains("the Flags") })
+  }
+
   @Test("After a call handler's link, a pharmacy is shown the right patient")
   func relinked() async throws {
     let (wrong, encounter, _, _) = try await call(isRestricted: false)

@@ -31,24 +31,24 @@ package struct AccessChangeBuilder {
   }
 
   package func grant(_ pairs: [(grantee: String, role: String)]) throws(OperatingError) -> [ControlRows.Change] {
-    var grants = rows.grants
+    var grants = roleNames
     for (grantee, name) in pairs {
       _ = try role(name)
       grants[grantee] = Set((grants[grantee] ?? []) + [name]).sorted()
     }
-    return changes(to: grants)
+    return try changes(to: grants)
   }
 
   /// Removes grants. Throws if the grantee would keep the role through a grant to a wider prefix, because the caller
   /// would wrongly believe that the access has ended.
   package func takeBack(_ pairs: [(grantee: String, role: String)]) throws(OperatingError) -> [ControlRows.Change] {
-    var grants = rows.grants
+    var grants = roleNames
     for (grantee, name) in pairs {
       let rest = (grants[grantee] ?? []).filter { $0 != name }
       if rest == grants[grantee] ?? [] { _ = try role(name) }
       grants[grantee] = rest.isEmpty ? nil : rest
     }
-    for (grantee, name) in pairs {
+    for (grantee, name) in pairs where !Self.isToken(grantee) {
       guard
         let wider = grants.first(where: {
           $0.key.hasSuffix("/") && grantee.hasPrefix($0.key) && $0.value.contains(name)
@@ -58,13 +58,15 @@ package struct AccessChangeBuilder {
         "\(grantee) would keep the role \(name), which is granted to all of \(wider.key). "
           + "Remove that grant too, or run 'quartet cert revoke \(grantee) --reason TEXT'")
     }
-    return changes(to: grants)
+    return try changes(to: grants)
   }
 
   /// Returns the grants that give a name or prefix its roles: its own, and those to wider prefixes.
   package func grants(covering grantee: String) -> [(grantee: String, role: String)] {
-    rows.grants.filter { $0.key == grantee || $0.key.hasSuffix("/") && grantee.hasPrefix($0.key) }
-      .sorted { $0.key < $1.key }.flatMap { name, roles in roles.map { (name, $0) } }
+    roleNames.filter {
+      $0.key == grantee || $0.key.hasSuffix("/") && grantee.hasPrefix($0.key) && !Self.isToken(grantee)
+    }
+    .sorted { $0.key < $1.key }.flatMap { name, roles in roles.map { (name, $0) } }
   }
 
   /// Whether a grant, a token or a member's row names this supplier.
@@ -86,10 +88,31 @@ package struct AccessChangeBuilder {
     return tokens.map { "quartet token revoke \($0)" }.sorted() + certified.map { "quartet cert revoke \($0)" }.sorted()
   }
 
-  private func changes(to grants: [String: [String]]) -> [ControlRows.Change] {
-    Set(grants.keys).union(rows.grants.keys).filter { grants[$0] != rows.grants[$0] }.map { grantee in
-      grants[grantee].map { .grant(grantee, roles: $0) } ?? .deletion(.grant(grantee))
+  /// A token's roles are stored with each of its secrets, and no grant to a prefix covers it.
+  package static func isToken(_ grantee: String) -> Bool { Principal(grantee)?.kind == .token }
+
+  /// The roles of each grantee and each token.
+  private var roleNames: [String: [String]] {
+    rows.tokens.values.reduce(into: rows.grants) { $0[$1.principal.description] = $1.roles }
+  }
+
+  private func changes(to grants: [String: [String]]) throws(OperatingError) -> [ControlRows.Change] {
+    let before = roleNames
+    var changes: [ControlRows.Change] = []
+    for grantee in Set(grants.keys).union(before.keys) where grants[grantee] != before[grantee] {
+      guard Self.isToken(grantee) else {
+        changes.append(grants[grantee].map { .grant(grantee, roles: $0) } ?? .deletion(.grant(grantee)))
+        continue
+      }
+      guard let roles = grants[grantee] else {
+        throw .refused("a token needs at least one role: grant another first, or run 'quartet token revoke \(grantee)'")
+      }
+      for (hash, var token) in try secrets(ofToken: grantee) {
+        token.roles = roles
+        changes.append(.token(hash, token))
+      }
     }
+    return changes
   }
 
   package func set(_ role: Role) throws(OperatingError) -> [ControlRows.Change] {

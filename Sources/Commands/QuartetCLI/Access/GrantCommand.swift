@@ -11,7 +11,7 @@ enum GrantCommand {
     discussion: """
       A principal is the name in a certificate: SUPPLIER/service/NAME or SUPPLIER/person/NAME. A prefix such as \
       b/service/ or b/ matches all names below it. 'quartet role list' shows the roles. Without arguments it lists the \
-      grants.
+      grants. Give SUPPLIER/token/NAME to change the roles of a token, which keeps its secret.
 
       Until the first grant, every certificate may read, change and erase all data. After it, whatever is not granted \
       is refused. So your first 'quartet grant' must make you an administrator. On a live cluster it should also give \
@@ -45,11 +45,11 @@ enum GrantCommand {
     }
     let pairs = try stride(from: 0, to: words.count, by: 2).map { place in
       let grantee = Invocation.principalText(words[place])
-      guard ControlKey.isGrantee(grantee) else {
+      guard ControlKey.isGrantee(grantee) || AccessChangeBuilder.isToken(grantee) else {
         throw CommandFailure.usage(
           "'\(words[place])' is not a valid principal, which comes before its role: "
-            + "write SUPPLIER/service/NAME, SUPPLIER/person/NAME, or a prefix "
-            + "such as b/service/. Nodes need no grant, and a token has the roles that it was made with")
+            + "write SUPPLIER/service/NAME, SUPPLIER/person/NAME, SUPPLIER/token/NAME, or a prefix "
+            + "such as b/service/. Nodes need no grant")
       }
       return (grantee: grantee, role: invocation.role(words[place + 1]))
     }
@@ -57,7 +57,7 @@ enum GrantCommand {
     var remaining: [(grantee: String, role: String)] = []
     var strangers: [String] = []
     let isChanged = try await invocation.changeAccess { access in
-      isFirst = access.hasNoGrants
+      isFirst = access.hasNoGrants && !pairs.allSatisfy { AccessChangeBuilder.isToken($0.grantee) }
       guard isUndo else { return try access.grant(pairs) }
       for grantee in Set(pairs.map(\.grantee)).sorted() {
         let covering = access.grants(covering: grantee)
@@ -86,7 +86,9 @@ enum GrantCommand {
   /// because a role can be granted before the certificate is issued.
   private static func noteUnseen(_ grantees: [String], _ invocation: Invocation) async {
     guard !invocation.isJSON, let caller = try? invocation.credentials()?.name.principal else { return }
-    let names: [Principal] = Set(grantees).sorted().compactMap { Principal($0) }.filter { $0 != caller }
+    let names: [Principal] = Set(grantees).sorted().compactMap { Principal($0) }.filter {
+      $0 != caller && $0.kind != .token
+    }
     guard !names.isEmpty, let view = try? await invocation.withClient({ await ClusterView.ask($0, $1) }) else { return }
     for name in names where !view.hasSeen(name) {
       invocation.console.say(

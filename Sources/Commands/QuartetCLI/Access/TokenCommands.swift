@@ -24,7 +24,7 @@ enum TokenCommands {
     discussion: """
       The cluster keeps only the token's hash. A token is limited to the roles in --role, even if 'quartet grant' has \
       not yet turned access control on. 'quartet audit' shows it as SUPPLIER/token/NAME, and isolating that supplier \
-      revokes it.
+      revokes it. 'quartet grant' changes its roles later.
       """,
     arguments: [ArgumentSpec("NAME", "The token's name.")],
     options: [

@@ -46,7 +46,13 @@ extension ListedOrder {
   var itemCells: [String] {
     var plain: ListedOrder = self
     for place in warnings.indices where warnings[place].code == .allergyToItem { plain.warnings[place].code = .allergy }
-    return plain.itemColumns.cells + [allergyText]
+    return plain.itemColumns.cells + [allergyText, flagText]
+  }
+
+  private var flagText: String {
+    let unread: [String] = gaps.filter { $0.part == .alerts }.map(\.description)
+    return (flags.map(\.text) + unread).joined(separator: "; ").unlessBlank
+      ?? (allergyStatus == nil ? "not checked" : "none recorded here")
   }
 
   var allergyText: String {
@@ -70,6 +76,8 @@ extension OrderColumns {
     if let order, let status = order.allergyStatus {
       row.setMember("allergy_status", to: .string(status.name))
       row.setMember("allergies", to: .array(order.allergies.map(\.json)))
+      row.setMember("flags", to: .array(order.flags.map(\.json)))
+      row.setMember("unread", to: .array(order.gaps.map(\.json)))
     }
     if let warnings = order?.warnings, !warnings.isEmpty { row.setMember("warnings", to: .array(warnings.map(\.json))) }
     return row
@@ -81,7 +89,9 @@ extension EncounterDesk {
   func orders(_ type: String, _ ids: [ResourceID]) async throws -> [ListedOrder] {
     let orders = try await store.orders(type, ids, timeout: try invocation.timeout())
     try noteList()
-    for patient in Set(orders.compactMap(\.patientID) + orders.flatMap(\.allergies).map(\.record)) {
+    for patient in Set(
+      orders.compactMap(\.patientID) + orders.flatMap { $0.allergies.map(\.record) + $0.flags.map(\.record) })
+    {
       try noteAccess(to: patient)
     }
     return orders

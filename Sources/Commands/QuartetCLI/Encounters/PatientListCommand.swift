@@ -13,14 +13,14 @@ extension PatientCommands {
     "list", "List a patient's allergies, medicines, conditions, observations or appointments",
     discussion: """
       It covers all four nations and all records that are certainly the patient's, and warns of other records that \
-      might be. It leaves out what was entered in error. Medicines are prescription items. Exit code 75 when a nation \
-      did not answer.
+      might be. It leaves out what was entered in error. Medicines are prescription items, medication statements, \
+      administrations and dispenses. Exit code 75 when a nation did not answer.
       """,
     arguments: [
       patient, ArgumentSpec("KIND", kinds.map(\.key).joined(separator: ", ") + ".", .one, .word(kinds.map(\.key))),
     ],
     options: DeskWords.asking,
-    examples: [.init("quartet patient list ID medicines", "Prescribed items and their status.")],
+    examples: [.init("quartet patient list ID medicines", "What was prescribed, stated, given or supplied.")],
     work: { desk in
       guard let type = kinds.first(where: { $0.key == desk.invocation.required(1) })?.value else {
         throw CommandFailure.usage("KIND takes \(kinds.map(\.key).joined(separator: ", "))")
@@ -36,6 +36,7 @@ extension EncounterDesk {
     let found = try await despiteSilence { store in
       // Check that the patient exists. Otherwise a mistyped id would give an empty list, which reads as "no allergies".
       _ = try await store.read(R4.Patient.self, patient, timeout: timeout)
+      if type == R4.MedicationRequest.type { return try await store.medicines(of: patient, timeout: timeout) }
       return try await store.record(of: patient, only: type, timeout: timeout)
     }
     try noteAccess(to: patient)
@@ -56,8 +57,10 @@ extension EncounterDesk {
       table.add([resource.id.text] + cells.map { $0?.shortened(to: TextLimit.name) ?? "-" })
     }
     console.write(table.text)
-    if resources.isEmpty, found.silent.isEmpty {
-      console.say("Nothing of this kind is recorded here: ask the patient.")
+    if resources.isEmpty, found.silent.isEmpty, !warnings.contains(where: { $0.code == .unchecked }) {
+      let ofMedicines = SafetySummary.Part.medicines.nothingRecorded
+      console.say(
+        (type == R4.MedicationRequest.type ? ofMedicines : "No \(type) is recorded here.") + " Ask the patient.")
     }
     show(warnings)
     for name in found.value.doubtful where !warnings.contains(where: { $0.about.first == name }) {
@@ -71,12 +74,15 @@ extension EncounterDesk {
       return resource["criticality"]?.string == "high" ? "active, high risk" : "active"
     }
     let codes = ["clinicalStatus", "verificationStatus"].compactMap { resource[$0]?["coding"]?[0]?["code"]?.string }
-    return resource["status"]?.string ?? (codes.isEmpty ? nil : codes.joined(separator: ", "))
+    guard let status = resource["status"]?.string else { return codes.joined(separator: ", ").unlessBlank }
+    return ([resource.medicineKind, status].compactMap(\.self) + resource.medicineRemarks).joined(separator: ", ")
   }
 
   private static func time(of resource: JSONValue) -> String? {
     let members = ["start", "authoredOn", "effectiveDateTime", "performedDateTime", "recordedDate", "onsetDateTime"]
-    guard let text = members.lazy.compactMap({ resource[$0]?.string }).first else { return nil }
+    guard let text = members.lazy.compactMap({ resource[$0]?.string }).first ?? resource.medicineTime else {
+      return nil
+    }
     return Instant(text)?.shown ?? text
   }
 

@@ -141,7 +141,7 @@ extension EncounterDesk {
       }
       print(warning: warnings, ["items": .array(rows), "silent": silent.json])
     } else {
-      let details = ["NUMBER", "NAME", "BORN", "ALERTS", "MEDICINE", "QUANTITY", "DOSAGE", "PRESCRIBER", "SUPPLIED", "ALLERGIES"]
+      let details = ["NUMBER", "NAME", "BORN", "ALERTS", "MEDICINE", "QUANTITY", "DOSAGE", "PRESCRIBER", "SUPPLIED", "ALLERGIES", "FLAGS"]
       var table = TextTable(["ITEM", "ISSUED", "STATUS"] + details)
       for item in items {
         table.add([item.item.text, item.issued.shown(isKnown: item.isIssueKnown, item.partialIssue), item.status.rawValue]

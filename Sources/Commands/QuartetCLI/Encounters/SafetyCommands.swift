@@ -46,7 +46,7 @@ extension SafetySummary {
   fileprivate var lines: [String] {
     func section(_ title: String, _ part: Part, _ recorded: [String]) -> [String] {
       let all: [String] = recorded + gaps.filter { $0.part == part }.map(\.description)
-      return ["", title] + (all.isEmpty ? ["Nothing is recorded here."] : all).map { "  " + $0 }
+      return ["", title] + (all.isEmpty ? [part.nothingRecorded] : all).map { "  " + $0 }
     }
     let status: [String] = [.active, .possible, .unread].contains(allergyStatus) ? [] : [allergyStatus.text]
     let scene: [String] = danger.map { ["UNSAFE SCENE (\($0))"] } ?? []
@@ -66,7 +66,7 @@ extension SafetySummary {
       "allergies": .array(allergies.map(\.json)), "alerts": alerts.json, "flags": .array(flags.map(\.json)),
       "danger": .text(danger) ?? .null, "medicines": .array(medicines.map(\.json)), "calls": .array(calls.map(\.json)),
       "possible_records": .array(possibleRecords.map { .string("Patient/\($0)") }),
-      "unread": .array(gaps.map { ["part": .string($0.part.name), "reason": .string($0.reason)] }),
+      "unread": .array(gaps.map(\.json)),
     ]
   }
 }
@@ -80,8 +80,12 @@ extension SafetySummary.Allergy {
   }
 }
 
+extension SafetySummary.Gap {
+  var json: JSONValue { ["part": .string(part.name), "reason": .string(reason)] }
+}
+
 extension SafetySummary.Entry {
-  fileprivate var json: JSONValue {
+  var json: JSONValue {
     .object(present: [
       "reference": .string(resource.reference), "text": .string(text), "time": .text(time?.description),
       "danger": .text(danger),

@@ -151,6 +151,7 @@ public struct PutBackCallback: EncounterOperation {
     let due = view.plausible(due, ahead: RequestCallback.dueSecondsMax, called: "due") ?? view.at
     return try view.advance(item, because: reason) {
       $0.endLease()
+      $0.failedAttempts += 1
       $0.setOriginalDeadline($0.originalDeadline ?? $0.deadline ?? start)
       $0.setClock(start: start, deadline: due)
     }

@@ -20,10 +20,13 @@ package struct CallOverview: Sendable {
 }
 
 extension EncounterStore {
-  package func overview(of encounter: ResourceID, task: ResourceID, timeout: Interval) async -> CallOverview {
+  package func overview(of encounter: ResourceID, task: ResourceID?, timeout: Interval) async -> CallOverview {
     let clock = Deadline(timeout)
     async let ofCall = try? records(thatWrote: R4.Encounter.type, encounter, clock)
-    async let ofTask = try? records(thatWrote: R4.Task.type, task, clock)
+    async let ofTask: [RequestRecord]? = {
+      guard let task else { return [] }
+      return try? await self.records(thatWrote: R4.Task.type, task, clock)
+    }()
     let parts = await callParts(of: encounter, clock)
     var overview = CallOverview(parts: parts.read, unreadTypes: Set(parts.unread.map(\.type)), silent: parts.silent)
     guard let own = await ofCall, let others = await ofTask else { return overview }

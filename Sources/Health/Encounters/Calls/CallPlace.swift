@@ -1,4 +1,4 @@
-import QuartetBase
+package import QuartetBase
 package import QuartetJSON
 
 // Determines the current address of a call's patient. There are two sources: each ambulance request (ServiceRequest)
@@ -28,6 +28,19 @@ extension EncounterStore {
     guard let home = encounter.home else { return [] }
     return (try? await resources(R4.ServiceRequest.self, of: encounter, in: home, Deadline(clock.rest / 2)))?.map(
       \.resource.json) ?? []
+  }
+
+  /// Returns each call's address as one line, which is empty if it has none. It leaves out a call if the read fails.
+  package func addresses(of calls: [ResourceID: R4.Encounter], in home: Nation, timeout: Interval) async -> [ResourceID:
+    String]
+  {
+    let clock = Deadline(timeout)
+    let places: [ResourceID: [ResourceID]] = await Set(calls.keys).results { id in
+      guard let requests = try? await resources(R4.ServiceRequest.self, of: id, in: home, clock) else { return nil }
+      return [calls[id]?.latestPlace(among: requests.map(\.resource.json))].compactMap(\.self)
+    }
+    let found = try? await bodies(R4.Location.type, places.values.flatMap(\.self), near: home, Deadline(timeout))
+    return places.compactMapValues { $0.isEmpty ? "" : found?[$0[0]].map { $0.placeText ?? "" } }
   }
 }
 

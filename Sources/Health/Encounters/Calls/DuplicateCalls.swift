@@ -1,7 +1,7 @@
 import QuartetBase
 import QuartetJSON
 
-/// Merges a duplicate call's priority, scene danger, details and patient into the call that is kept.
+/// Merges a duplicate call's priority, waiting time, scene danger, details and patient into the call that is kept.
 ///
 /// If both calls are in one nation, this is normally part of the transaction of ``CancelEncounter``. Otherwise it runs
 /// as a second operation.
@@ -88,7 +88,8 @@ struct MergeDuplicateCall: EncounterOperation {
         \.self)
     var doubts: [String] = []
     if !areTasksComplete {
-      doubts.append("the duplicate may have been more urgent than the call that is kept: compare their priorities")
+      doubts.append(
+        "the duplicate may have been more urgent than the kept call, or have waited longer: compare the two")
     }
     // Propagate the most urgent ambulance priority and the most urgent other priority separately, because a callback's
     // priority cannot raise an ambulance task.
@@ -108,6 +109,8 @@ struct MergeDuplicateCall: EncounterOperation {
       }
       try view.spread(CallChange(priority: priority), in: kept)
     }
+    // A task that was handed over has ended unserved, but its successor may have been served.
+    try view.keepWaitingTimes(of: unserved.filter { $0.successor == nil }, in: kept)
     if unserved.contains(where: { $0.kind == .callback }), !open.contains(.callback) {
       doubts.append("the duplicate had a callback, but the kept call has no open callback: request one if it is needed")
     }
@@ -286,7 +289,9 @@ extension EncounterStore {
       let about: [String] = ["\(R4.Encounter.type)/\(kept)"]
       return [
         EncounterWarning(
-          .belowTriage, "the duplicate's priority may not have been copied to the kept call: \(advice)", about: about),
+          .belowTriage,
+          "the duplicate's priority and waiting time may not have been copied to the kept call: \(advice)", about: about
+        ),
         EncounterWarning(
           .notMoved, "the duplicate's scene danger and details may not have been copied to the kept call: \(advice)",
           about: about),

@@ -50,9 +50,11 @@ extension R4 {
       json.extension(Self.repeatCallerURL)?["valueCode"]?.string.flatMap { RepeatCaller.Answer(rawValue: $0) }
     }
     /// Whether a clinician or a crew was with the patient after the triage.
-    var wasAttended: Bool {
-      let statuses = (json["statusHistory"]?.array ?? []).map { $0["status"]?.string } + [json["status"]?.string]
-      return statuses.drop { $0 != EncounterStatus.triaged.rawValue }.contains(EncounterStatus.inProgress.rawValue)
+    var wasAttended: Bool { statuses.drop { $0 != .triaged }.contains(.inProgress) }
+    /// The same for its latest triage.
+    var isAttendedSinceTriage: Bool { statuses.lastIndex(of: .triaged).map { statuses[$0...].contains(.inProgress) } ?? false }
+    private var statuses: [EncounterStatus?] {
+      json.elements("statusHistory").map { $0["status"]?.string.flatMap { EncounterStatus(rawValue: $0) } } + [status]
     }
 
     /// How it ended.

@@ -69,28 +69,34 @@ extension EncounterStore {
   public func openEncounters(
     at service: Service, limit: Int = 500, timeout: Interval = .seconds(5)
   ) async throws(EncounterError) -> [EncounterFound] {
-    let range = Keys.openEncounters(service.code)
-    async let transferred = withTaskGroup(of: [ListEntry<EncounterFound>].self) { group in
-      for nation in Nation.allCases where nation != service.nation {
-        group.addTask { await staleItems(range, of: nation, limit: limit, timeout: timeout) }
-      }
-      return await group.reduce(into: []) { $0 += $1 }
-    }
-    let own = try await list(EncounterFound.self, range, of: service.nation, timeout, limit: limit)
-    let all = (own + (await transferred)).sorted { ($0.row.place, $0.row.id) < ($1.row.place, $1.row.id) }
-    return all.prefix(limit).map(\.item)
+    try await openEncountersAndSilence(at: service, limit: limit, timeout: timeout).calls
   }
 
-  /// Lists a nation's encounters with a stale read from any node. Returns an empty list if no node answers.
+  /// The same, with the other nations of which no node answered.
+  func openEncountersAndSilence(at service: Service, limit: Int, timeout: Interval) async throws(EncounterError)
+    -> (calls: [EncounterFound], silent: [Nation])
+  {
+    let range = Keys.openEncounters(service.code)
+    let others = Nation.allCases.filter { $0 != service.nation }
+    async let reading = Set(others).results { await staleItems(range, of: $0, limit: limit, timeout: timeout) }
+    let own = try await list(EncounterFound.self, range, of: service.nation, timeout, limit: limit)
+    let transferred = await reading
+    let all = (own + others.flatMap { transferred[$0] ?? [] }).sorted {
+      ($0.row.place, $0.row.id) < ($1.row.place, $1.row.id)
+    }
+    return (all.prefix(limit).map(\.item), others.filter { transferred[$0] == nil })
+  }
+
+  /// Lists a nation's encounters with a stale read from any node. Returns nil if no node answers.
   private func staleItems(
     _ range: KeyRange, of nation: Nation, limit: Int, timeout: Interval
-  ) async -> [ListEntry<EncounterFound>] {
+  ) async -> [ListEntry<EncounterFound>]? {
     let clock = Deadline(timeout)
     for age in [Interval.seconds(1), .seconds(7 * 24 * 3_600)] {
       let reader = listReader(
         of: nation, through: LastKnownKeyspace(store(of: nation), maxAge: age), Deadline(min(clock.rest, .seconds(1))))
       if let items = try? await reader.list(EncounterFound.self, range, limit: limit) { return items }
     }
-    return []
+    return nil
   }
 }

@@ -57,14 +57,14 @@ extension CloseEncounter: StagedOperation {
   func followUp<Store>(
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
   ) async {
-    await store.confirmMissingHelp(&performed, clock)
+    await store.confirmMissingHelp(&performed, request, clock)
   }
 }
 
 /// Cancels an encounter, because the caller hung up or because it duplicates another call about the same incident.
 ///
-/// Its prescriptions and bookings stay open, and a warning lists them. A duplicate's priority, details and any danger
-/// at the scene are copied to the call that is kept. Within one nation that happens in the same transaction. Across
+/// Its prescriptions and bookings stay open, and a warning lists them. A duplicate's priority, waiting time, details
+/// and any danger at the scene are copied to the call that is kept. Within one nation that happens in the same transaction. Across
 /// nations it takes a second transaction, which can be retried by cancelling the same duplicate again.
 public struct CancelEncounter: EncounterOperation {
   public static let name = "cancelEncounter"
@@ -206,6 +206,6 @@ extension CancelEncounter: StagedOperation {
       performed.warnings += await store.warnings(
         ofOrdersIn: encounter, types: CallResources.orderTypes, although: "the call is cancelled", clock)
     }
-    await store.confirmMissingHelp(&performed, clock)
+    await store.confirmMissingHelp(&performed, request, clock)
   }
 }

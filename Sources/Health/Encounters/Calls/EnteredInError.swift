@@ -35,7 +35,7 @@ extension MarkEnteredInError: StagedOperation {
     in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {
     performed.warnings += await store.withdrawParts(of: encounter, as: request.within(clock))
-    await store.confirmMissingHelp(&performed, clock)
+    await store.confirmMissingHelp(&performed, request, clock)
   }
 }
 
@@ -223,9 +223,14 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
     let prescriptions = Dictionary(grouping: items) { $0.item.group?.value ?? $0.id.text }
     var warnings: [EncounterWarning] = []
     var failures: [EncounterWarning] = []
+    // A role that may not change the items has queued the pharmacy's cancellation already.
+    let messages = (try? await store.resources(R4.Communication.self, of: encounter, in: nation, clock)) ?? []
+    let told: [String] = messages.filter { $0.resource.topic == .cancel }.compactMap {
+      $0.resource.json["about"]?[0]?.referenced(R4.MedicationRequest.type)?.text
+    }
     for (_, items) in prescriptions.sorted(by: { $0.key < $1.key }) {
       let open = items.filter { $0.item.status == .active || $0.item.status == .onHold }
-      let givenOut = items.filter { $0.item.status == .completed || $0.item.isPartlyGiven }
+      let givenOut = items.filter { $0.item.isSupplied }
       for (id, _) in givenOut {
         warnings.append(
           EncounterWarning(
@@ -234,7 +239,9 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
       }
       // If possible, cancel the prescription as a whole, so that the pharmacy gets one message instead of one per item.
       if givenOut.isEmpty, let first = open.first, first.item.form != nil {
-        failures += await cancel(CancelPrescription(first.id, reason: Self.reason), R4.MedicationRequest.type, first.id)
+        var cancelling = CancelPrescription(first.id, reason: Self.reason)
+        cancelling.isPharmacyTold = items.contains { told.contains($0.id.text) }
+        failures += await cancel(cancelling, R4.MedicationRequest.type, first.id)
         continue
       }
       for (id, _) in open {

@@ -1,9 +1,10 @@
 import QuartetBase
+import QuartetModel
 
-// Every operation that ends a call warns if the triage called for an ambulance or callback that nobody requested.
+// Every operation that ends a call warns if nothing has answered its latest triage.
 //
 // An operation's `decide` cannot see tasks that have ended, so it adds the warning provisionally. The follow-up step
-// after the transaction reads the tasks, and removes the warning if the help was requested. A failed read can therefore
+// after the transaction reads the tasks, and removes the warning if it finds the help. A failed read can therefore
 // cause a needless warning, but never a missing one.
 extension DecisionView {
   private static let reopeningsMax: Int = 8
@@ -24,7 +25,7 @@ extension DecisionView {
     let ids: [ResourceID] = calls.map(\.id) + [kept].compactMap(\.self)
     if triage.isAmbulance {
       postpone(.confirm(.ambulance, calls: ids))
-    } else if triage.rank <= Priority.clinicianCallbackRank, !calls.contains(where: \.resource.wasAttended) {
+    } else if triage.rank <= Priority.clinicianCallbackRank, calls.last?.resource.isAttendedSinceTriage == false {
       postpone(.confirm(.callback, calls: ids))
     }
   }
@@ -37,50 +38,106 @@ extension DecisionView {
 }
 
 extension EncounterStore {
-  /// Verifies the warnings that a call ended without an ambulance, callback or clinician. The operation added them
-  /// without seeing ended tasks, so this reads the tasks, and removes each warning that turns out to be false.
-  func confirmMissingHelp<Result>(_ performed: inout Performed<Result>, _ clock: Deadline) async {
-    for case .confirm(let help, let calls) in performed.pendingSteps {
-      for call in calls {
-        guard await has(help, call, in: call.home ?? performed.nation, clock) else { continue }
-        performed.complete(.confirm(help, calls: calls))
-        break
+  /// Completes each step `confirm` for which the help is found.
+  func confirmMissingHelp<Result>(_ performed: inout Performed<Result>, _ request: Request, _ clock: Deadline) async {
+    for case .confirm(let help, let named) in performed.pendingSteps {
+      let calls: [ResourceID] = named.map { ResourceID($0.text, at: performed.nation) ?? $0 }
+      let search = HelpSearch(store: self, now: performed.clusterTime ?? request.at, clock: clock)
+      if (try? await search.finds(help, in: calls)) == true { performed.complete(.confirm(help, calls: named)) }
+    }
+  }
+}
+
+/// Looks for the help that a call needed. All times are those of the events, so a paper form's counts.
+private struct HelpSearch<Store: KeyValueStore> {
+  let store: EncounterStore<Store>
+  let now: Instant
+  let clock: Deadline
+
+  private struct LatestTriage {
+    /// Nil if another system set the priority. Any help then counts.
+    var at: Instant?
+    var rank: Int
+
+    func isFollowed(by time: Instant?) -> Bool { at.map { time ?? SharedRow.epoch >= $0 } ?? true }
+  }
+
+  func finds(_ help: PendingStep.Help, in calls: [ResourceID]) async throws(EncounterError) -> Bool {
+    let triage: LatestTriage = help == .clinician ? LatestTriage(rank: .max) : try await latestTriage(of: calls)
+    for call in calls {
+      let tasks: TaskChains = try await store.tasks(of: call, in: call.home ?? .england, clock)
+      for (id, task) in tasks.byID where try await answers(task, id, help, triage) { return true }
+      if help != .ambulance, try await isPrescribed(in: call, since: triage.at) { return true }
+    }
+    return false
+  }
+
+  /// Returns the latest triage of the first call that has one.
+  private func latestTriage(of calls: [ResourceID]) async throws(EncounterError) -> LatestTriage {
+    for id in calls {
+      async let reading = try? store.records(thatWrote: R4.Encounter.type, id, clock)
+      let call = try await store.read(R4.Encounter.self, id, includingHidden: true, timeout: clock.rest)
+      guard call.resource.json["priority"] != nil else { continue }
+      guard let records = await reading else {
+        throw EncounterError(.unavailable, "the call's history could not be read")
+      }
+      // If the history is cut short, the triage was no later than its oldest known change.
+      let bound: Instant? = call.version > records.count ? records.first?.at : nil
+      let time: Instant? = records.filter { $0.operation == SetDisposition.name }.map(\.at).max() ?? bound
+      return LatestTriage(at: time, rank: call.resource.triage?.rank ?? .max)
+    }
+    return LatestTriage(rank: .max)
+  }
+
+  private func answers(_ task: R4.Task, _ id: ResourceID, _ help: PendingStep.Help, _ triage: LatestTriage)
+    async throws(EncounterError) -> Bool
+  {
+    if help == .clinician { return task.kind != nil && task.status == .completed }
+    if task.kind == .dispatch {
+      // A task that was handed over still changes afterwards, so only its successor tells when the help ended.
+      return task.status?.isOpen == true || triage.isFollowed(by: task.json["authoredOn"]?.instant)
+        || task.successor == nil && triage.isFollowed(by: task.changed)
+    }
+    // A triage raises the open callbacks, so one that is still less urgent was not made for it.
+    guard help == .callback, task.kind == .callback, task.rank ?? .max <= triage.rank else { return false }
+    if triage.at == nil || task.status?.isOpen == true && task.lease?.isRunning(at: now) != true { return true }
+    return try await claims(of: id).contains(where: triage.isFollowed)
+  }
+
+  /// Returns when each claim of a callback began. Renewing a claim begins none, because a program may do that unasked.
+  private func claims(of callback: ResourceID) async throws(EncounterError) -> [Instant] {
+    var (begun, heldUntil): ([Instant], Instant) = ([], SharedRow.epoch)
+    for record in try await store.records(thatWrote: R4.Task.type, callback, clock) {
+      if [PutBackCallback.name, MoveCallback.name].contains(record.operation) { heldUntil = SharedRow.epoch }
+      guard record.operation == ClaimCallback.name,
+        let claim = Claimed(recorded: record.result, home: callback.home ?? .england)
+      else { continue }
+      if record.clusterTime ?? record.at >= heldUntil { begun.append(record.at) }
+      heldUntil = claim.until
+    }
+    return begun
+  }
+
+  /// Whether something was prescribed in the call. It reads only indexes and request records, because a call handler may
+  /// not read prescriptions.
+  private func isPrescribed(in call: ResourceID, since time: Instant?) async throws(EncounterError) -> Bool {
+    let home: Nation = call.home ?? .england
+    var hasItem: Bool = false
+    let items = KeyRange(prefix: Keys.ofEncounter(call, R4.MedicationRequest.type))
+    try await store.scan(items, of: home, clock.rest, limit: 1) { _ in hasItem = true }
+    guard hasItem, let time else { return hasItem }
+    var requests: [Identifier] = []
+    for patient in Set(try await store.records(thatWrote: R4.Encounter.type, call, clock).compactMap(\.patient)) {
+      var later: KeyRange = Keys.audit(patient)
+      later.start = Keys.audit(patient, time, .zero)
+      try await store.scan(later, of: home, clock.rest) {
+        requests += [$0.key.lastPart.flatMap { Identifier($0) }].compactMap(\.self)
       }
     }
-  }
-
-  private func has(_ help: PendingStep.Help, _ call: ResourceID, in home: Nation, _ clock: Deadline)
-    async -> Bool
-  {
-    guard let tasks = try? await resources(R4.Task.self, of: call, in: home, clock).map(\.resource) else {
-      return false
+    let rows: [KeyValue?] = try await RecordReader(store) { clock.rest }.rows(requests.map(Keys.request), of: home)
+    return zip(requests, rows).contains { request, row in
+      let record = RequestRecord(row?.value?.bytes ?? [], request: request, home: home)
+      return record?.operation == IssuePrescription.name && record?.encounter?.text == call.text
     }
-    if help == .ambulance { return tasks.contains { $0.kind == .dispatch } }
-    guard help == .callback else { return await hasReachedClinician(call, in: home, tasks, clock) }
-    // Count a callback only if it is at least as urgent as the latest triage. A triage upgrades the callbacks that are
-    // open at the time, so a callback that is still less urgent was not made in response to that triage.
-    let stored = try? await read(R4.Encounter.self, call, includingHidden: true, timeout: clock.rest)
-    let rank: Int = stored?.resource.triage?.rank ?? .max
-    if tasks.contains(where: { $0.kind == .dispatch || $0.kind == .callback && $0.rank ?? .max <= rank }) {
-      return true
-    }
-    return await hasReachedClinician(call, in: home, [], clock)
-  }
-
-  /// Returns true if the patient has reached a clinician: the call has a completed callback or ambulance task, or a
-  /// prescription.
-  private func hasReachedClinician(_ encounter: ResourceID, in home: Nation, _ own: [R4.Task], _ clock: Deadline) async
-    -> Bool
-  {
-    var tasks = own
-    for _ in 0..<SyncTask.handOversMax where !tasks.isEmpty {
-      if tasks.contains(where: { $0.kind != nil && $0.status == .completed }) { return true }
-      let successors = try? await bodies(R4.Task.type, tasks.compactMap(\.successor), near: home, clock)
-      tasks = (successors ?? [:]).values.compactMap { R4.Task(json: $0) }
-    }
-    var hasItem = false
-    let items = KeyRange(prefix: Keys.ofEncounter(encounter, R4.MedicationRequest.type))
-    try? await scan(items, of: home, clock.rest, limit: 1) { _ in hasItem = true }
-    return hasItem
   }
 }

@@ -55,15 +55,16 @@ public struct TransferCare: EncounterOperation {
     request.json.setMember("reasonCode", to: [["text": .string(reason)]])
     var changed = loaded.resource
     changed.setService(service)
-    let work =
-      view.request.isMinimal ? [] : try view.row(Keys.openWork(encounter)).flatMap { SharedRow($0) }?.entries ?? []
+    let work = (view.request.isMinimal ? [] : try view.openTasks(of: encounter)).filter {
+      $0.id.home != service.nation || $0.task?.service != service.code
+    }
     if !work.isEmpty {
       view.warnings.append(
         EncounterWarning(
           .notMoved,
           "the call's tasks were not transferred with it: move any that \(service) should take over. "
             + "Callbacks cannot be moved to another nation",
-          about: work.map { "\(R4.Task.type)/\(HandedOver($0.value)?.successor.text ?? $0.id)" }))
+          about: work.map { "\(R4.Task.type)/\($0.id)" }))
     }
     let made = try view.createInMinute(request, role: "request")
     return Arranged(encounter: try view.update(loaded, changed), made: ["request": made])

@@ -41,7 +41,7 @@ struct CheckedFields {
   var replaced: [ResourceID] = []
   /// MedicationRequest: true if it is an item of an electronic prescription that Quartet issued.
   var isElectronic = false
-  /// The pharmacy of a dispense.
+  /// The pharmacy of a dispense, unless that is a past supply, which any pharmacy may have made.
   var pharmacy: String?
   /// The units that an open task has.
   var units: [Unit] = []
@@ -134,7 +134,7 @@ struct CheckedFields {
       isElectronic = item.item != nil && item.form == .electronic
       encounter = item.encounter
     case R4.MedicationDispense.type where !json.isEnteredInError:
-      pharmacy = json["performer"]?[0]?["actor"]?.organisationCode
+      pharmacy = R4.MedicationDispense(json: json).flatMap { $0.pastSupply == nil ? $0.pharmacy : nil }
     default: break
     }
   }

@@ -90,7 +90,11 @@ extension DecisionView {
     changed.setPriority(priority, rank: priority.rank)
     let deadlines = [target, isUpgrade ? loaded.resource.deadline : nil].compactMap { $0 }
     changed.setClock(start: start, deadline: deadlines.min())
-    if priority.rank != loaded.resource.rank { warnOfCrew(on: loaded) }
+    if priority.rank != loaded.resource.rank {
+      warnOfCrew(on: loaded)
+      if isUpgrade, loaded.resource.isDowngraded { warnOnce(.downgradeUndone(of: loaded.reference)) }
+      changed.isDowngraded = !isUpgrade
+    }
     changed.setReason(reason)
     changed.setStatus(status, at: at)
     return try update(loaded, changed)
@@ -111,5 +115,14 @@ extension DecisionView {
     var changed = request.resource
     changed.setStatus(status)
     try update(request, changed)
+  }
+}
+
+extension EncounterWarning {
+  static func downgradeUndone(of task: String) -> EncounterWarning {
+    let text: String =
+      "the task had been downgraded, and this request has raised its priority again: "
+      + "if the downgrade still holds, downgrade the task again"
+    return EncounterWarning(.downgradeUndone, text, about: [task])
   }
 }

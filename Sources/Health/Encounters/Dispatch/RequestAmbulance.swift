@@ -97,6 +97,7 @@ public struct RequestAmbulance: EncounterOperation {
       isRaise = priority.rank < (try view.evidence(R4.Task.self, work.task).rank ?? .max)
       return try merge(&view, loaded, into: work.task, handedOverFrom: work.origin)
     }
+    try warnOfWaitingTasks(&view)
     let patient = loaded.resource.json["subject"]
     let place = try firstPlace(&view, loaded)
     var request = R4.ServiceRequest(
@@ -130,6 +131,19 @@ public struct RequestAmbulance: EncounterOperation {
     return Arranged(
       encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version),
       made: ["task": made, "request": requested, "location": place])
+  }
+
+  /// Warns if another ambulance of the call still waits for a unit, because a mistyped `need` would queue two.
+  private func warnOfWaitingTasks(_ view: inout DecisionView) throws(DecisionStop) {
+    let entries = try view.row(Keys.openWork(encounter)).flatMap { SharedRow($0) }?.entries ?? []
+    guard entries.contains(where: { $0.value.string != R4.Task.Kind.callback.rawValue }) else { return }
+    let waiting = try view.openTasks(of: encounter).filter {
+      $0.task?.kind == .dispatch && $0.task?.status?.isQueued == true
+    }
+    guard !waiting.isEmpty else { return }
+    let text =
+      "a second ambulance is now queued, beside one that still waits for a unit: stand one down unless both are needed"
+    view.warnings.append(EncounterWarning(.taskStands, text, about: waiting.map { "\(R4.Task.type)/\($0.id)" }))
   }
 
   /// Merges this request into the open task for the same need. That can only raise its priority and update its address.

@@ -14,7 +14,7 @@ extension DecisionView {
       let needed: String = allowed.isEmpty ? "" : ": it must be " + allowed.joined(separator: " or ")
       throw .refused(
         EncounterError(
-          .invalidTransition, "'\(event.rawValue)' is not allowed while the status is '\(state.rawValue)'\(needed)",
+          .invalidTransition, "this request is not allowed while the status is '\(state.rawValue)'\(needed)",
           about: [about]))
     }
     return next

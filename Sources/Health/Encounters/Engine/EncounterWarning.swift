@@ -17,8 +17,13 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let noCallback = Code("no-callback")
     /// The request was merged into a task that a unit or clinician is already handling, so nothing new was queued.
     public static let alreadyAssigned = Code("already-assigned")
-    /// A task was stood down, but the same call has another ambulance task in the same nation.
+    /// A task was stood down, but the call has another ambulance task in the same nation. Or a task was queued beside
+    /// one of the same call that is still waiting.
     public static let taskStands = Code("task-stands")
+    /// The request raised the priority of a task that had been downgraded.
+    public static let downgradeUndone = Code("downgrade-undone")
+    /// A dispense was recorded although the item does not permit it, because it has already happened.
+    public static let pastSupply = Code("past-supply")
     /// A supporting unit has left the task, and nothing is queued in its place.
     public static let notRequeued = Code("not-requeued")
     /// An ambulance request has overwritten an address that was set by amending the call.

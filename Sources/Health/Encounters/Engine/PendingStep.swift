@@ -62,12 +62,12 @@ enum PendingStep: Hashable, Sendable {
       return EncounterWarning(.notUpdated, text, about: ["\(R4.Task.type)/\(task)"])
     case .confirm(.ambulance, let calls):
       let text: String =
-        "the call was triaged as needing an ambulance, but no ambulance request was found: "
+        "the call was triaged as needing an ambulance, but none was open then or requested since: "
         + "check whether one is needed"
       return EncounterWarning(.noAmbulance, text, about: calls.map(call))
     case .confirm(.callback, let calls):
       let text: String =
-        "the call was triaged as needing a callback, but no callback of that urgency was found: "
+        "the call was triaged as needing a callback, but no callback of that urgency was claimed since: "
         + "check whether one is needed"
       return EncounterWarning(.noCallback, text, about: calls.map(call))
     case .confirm(.clinician, let calls):

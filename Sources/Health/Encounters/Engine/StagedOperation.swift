@@ -44,7 +44,8 @@ extension StagedOperation {
   var amended: ResourceID? { nil }
 
   func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> Self { self }
-  func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError) {}
+  func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
+  {}
   func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? { nil }
   func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? { nil }
   func followUp<Store>(

@@ -57,7 +57,7 @@ extension MarkAttendance: StagedOperation {
   }
 
   func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Result>
+    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
   ) async {
     await store.finishLink(after: performed, request, clock)
   }

@@ -134,7 +134,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
   /// queued. Returns false if stopping failed, in which case the resource must not be relinked yet.
   private mutating func recall(_ part: StoredJSON, _ link: PatientLinkChange) async -> Bool {
     if let item = R4.MedicationRequest(json: part.json) {
-      if item.status == .completed || item.isPartlyGiven {
+      if item.isSupplied {
         warn("the item was dispensed in the previous patient's name: check who received it", [part.reference])
       } else if item.form == .paper, part.isOpenOrder {
         warn("the paper prescription shows the previous patient's name: have it replaced", [part.reference])

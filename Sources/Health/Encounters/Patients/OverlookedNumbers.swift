@@ -36,7 +36,9 @@ extension EncounterStore {
   func checkNumbers(
     _ operation: (any StagedOperation)?, _ request: Request
   ) async throws(EncounterError) -> [EncounterWarning] {
-    guard let operation, let patient = operation.recorded, patient.isActive, let home = operation.home else { return [] }
+    guard let operation, let patient = operation.recorded, patient.isActive, let home = operation.home else {
+      return []
+    }
     let own = operation.amended ?? ResourceID(home: home, request: request.id, role: "patient")
     var warnings: [EncounterWarning] = []
     for (number, isVerified) in patient.numbers {

@@ -43,7 +43,7 @@ extension R4.MedicationRequest {
 
   func isOpenOrDispensed(since: Instant) -> Bool {
     if status == .active || status == .onHold { return true }
-    guard status == .completed || isPartlyGiven, let given = lastDispensed ?? toldIssue.latest else { return false }
+    guard isSupplied, let given = lastDispensed ?? toldIssue.latest else { return false }
     return given > since
   }
 

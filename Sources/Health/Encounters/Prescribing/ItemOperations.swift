@@ -4,6 +4,10 @@ public struct CancelPrescription: EncounterOperation {
   /// The id of any item of the prescription.
   public var item: ResourceID
   public var reason: String
+  /// True if the pharmacy's cancellation is in the outbox already.
+  var isPharmacyTold = false
+
+  private enum CodingKeys: CodingKey { case item, reason }
 
   public init(_ item: ResourceID, reason: String) {
     self.item = item
@@ -33,7 +37,7 @@ public struct CancelPrescription: EncounterOperation {
     let left = items.filter { $0.resource.status != .cancelled }
     for item in left.isEmpty ? items : left {
       let status = try view.next(LifeCycles.prescription, item.resource.status, .cancel, of: item.reference)
-      guard !item.resource.isPartlyGiven else {
+      guard !item.resource.isSupplied else {
         throw .refused(
           EncounterError(
             .invalidTransition,
@@ -44,7 +48,7 @@ public struct CancelPrescription: EncounterOperation {
       changed.setStatus(status, reason: reason)
       written.append(try view.update(item, changed))
     }
-    return Written(written + (try view.notifyPharmacy(.cancel, of: loaded)))
+    return Written(written + (isPharmacyTold ? [] : try view.notifyPharmacy(.cancel, of: loaded)))
   }
 }
 
@@ -67,13 +71,16 @@ public struct CancelItem: EncounterOperation {
     let loaded = try view.item(item)
     let cancelled = try view.next(LifeCycles.prescription, loaded.resource.status, .cancel, of: loaded.reference)
     var changed = loaded.resource
-    changed.setStatus(changed.isPartlyGiven ? .stopped : cancelled, reason: reason)
+    changed.setStatus(changed.isSupplied ? .stopped : cancelled, reason: reason)
     return Written([try view.update(loaded, changed)] + (try view.notifyPharmacy(.cancelItem, of: loaded)))
   }
 }
 
 /// Records that an item was dispensed, fully or in part. Any pharmacy may make the first supply, and only that pharmacy
 /// may supply the remainder.
+///
+/// A request from paper records a supply that has happened, so it is accepted whatever the item's state, with the warning
+/// `past-supply`. A completed item also takes one replacement for its voided full supply.
 ///
 /// The operation repeats the safety checks: the patient, allergies, the item's validity, and other items with the same
 /// medicine.
@@ -97,30 +104,33 @@ public struct RecordDispense: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     try view.require(Service.isCode(pharmacy), "pharmacy", "the pharmacy must be a valid ODS code")
     var loaded = try view.item(item)
-    if loaded.resource.status == .completed, loaded.resource.hasVoidedDispense {
-      let text = "the item is completed, and voiding a dispense does not reopen it: ask for a new prescription"
-      throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference]))
+    let isReplacement = try awaitsReplacement(loaded, &view)
+    let refusal = try isReplacement ? bar(on: loaded, &view) : refusal(of: loaded, &view)
+    if let refusal, !view.request.isFromPaper { throw .refused(refusal) }
+    let isPast = isReplacement || refusal != nil
+    if isPast {
+      let causes: [Int?: String] = [16: "another pharmacy holds it", 17: "its call was entered in error"]
+      try warnOfPastSupply(of: loaded, cause: causes[refusal?.rule], &view)
     }
-    if loaded.resource.status == .completed, let other = keyPart(try lastPharmacy(&view)) {
-      throw .refused(
-        EncounterError(
-          .invalidTransition, "pharmacy \(other) has already dispensed this item in full", about: [loaded.reference]))
-    }
-    let event: PrescriptionEvent = isWhole ? .dispense : .dispensePart
-    let status = try view.next(LifeCycles.prescription, loaded.resource.status, event, of: loaded.reference)
-    try requireNoOtherPharmacy(&view, loaded)
-    try requireNotInError(&view, loaded)
     try view.followLink(&loaded)
     if let warning = loaded.resource.validityWarning(at: view.at, about: loaded.reference) {
       view.warnings.append(warning)
     }
     try view.requireAlive(loaded.resource.patient, isOverridden: true)
-    try warnOfImportedDispense(&view, loaded)
+    if !isPast { try warnOfEarlierSupply(&view, loaded) }
     var given = R4.MedicationDispense(of: item, loaded.resource, by: pharmacy, at: view.at)
-    if let stated = try checkedQuantity(against: loaded, &view) { given.json.setMember("quantity", to: stated) }
+    if let stated = try checkedQuantity(against: loaded, completing: isWhole && !isPast, &view) {
+      given.json.setMember("quantity", to: stated)
+    }
     var changed = loaded.resource
-    changed.setStatus(status)
     changed.setLastDispensed(max(view.at, changed.lastDispensed ?? view.at))
+    if isPast {
+      given.pastSupply = !view.request.isFromPaper ? .replacement : isWhole ? .full : .part
+      changed.hasPastSupply = true
+      let isHidden = try view.stored(R4.MedicationRequest.type, item)?.head.isHidden == true
+      return Written([try view.update(loaded, changed, isHidden: isHidden), try view.create(given, role: "dispense")])
+    }
+    changed.setStatus(try view.next(LifeCycles.prescription, changed.status, event, of: loaded.reference))
     if !isWhole { changed.setPartlyGiven() }
     if let first = changed.pharmacy, first != pharmacy {
       view.warnings.append(
@@ -134,36 +144,51 @@ public struct RecordDispense: EncounterOperation {
     return Written([try view.update(loaded, changed), try view.create(given, role: "dispense")])
   }
 
-  private func lastPharmacy(_ view: inout DecisionView) throws(DecisionStop) -> String? {
-    if let latest = try view.dispenses(of: item, limit: 1).first { return latest.pharmacy }
-    // An imported item has no version history in which to find its dispenses, so use the pharmacy on the item itself.
-    let imported = try view.load(R4.MedicationRequest.self, item)?.resource
-    return imported?.lastDispensed == nil ? nil : imported?.pharmacy
-  }
+  private var event: PrescriptionEvent { isWhole ? .dispense : .dispensePart }
 
-  private func requireNoOtherPharmacy(
-    _ view: inout DecisionView, _ loaded: Loaded<R4.MedicationRequest>
-  ) throws(DecisionStop) {
-    guard loaded.resource.isPartlyGiven, let other = try lastPharmacy(&view), other != pharmacy else { return }
-    throw .refused(
-      .broken(
-        rule: 16, "pharmacy \(other) has already dispensed part of this item: send the patient there",
-        [loaded.reference]))
-  }
-
-  /// Refuses to dispense an item whose encounter was entered in error. Such an item can still be open if an older
-  /// release marked the encounter, or if cancelling the item failed. An encounter in another nation is not checked.
-  private func requireNotInError(_ view: inout DecisionView, _ loaded: Loaded<R4.MedicationRequest>)
-    throws(DecisionStop)
+  /// Returns why the item does not permit this dispense, or nil if it does.
+  private func refusal(of loaded: Loaded<R4.MedicationRequest>, _ view: inout DecisionView) throws(DecisionStop)
+    -> EncounterError?
   {
+    if loaded.resource.status == .completed, let other = keyPart(try lastPharmacy(&view)) {
+      return EncounterError(
+        .invalidTransition, "pharmacy \(other) has already dispensed this item in full", about: [loaded.reference])
+    }
+    do { _ = try view.next(LifeCycles.prescription, loaded.resource.status, event, of: loaded.reference) } catch {
+      guard case .refused(let refusal) = error, refusal.code == .invalidTransition else { throw error }
+      return refusal
+    }
+    return try bar(on: loaded, &view)
+  }
+
+  /// Returns what forbids this dispense apart from the item's status: another pharmacy's part supply, or an encounter
+  /// that was entered in error. An item of such an encounter can still be open if an older release marked it, or if
+  /// cancelling the item failed. An encounter in another nation is not checked.
+  private func bar(on loaded: Loaded<R4.MedicationRequest>, _ view: inout DecisionView) throws(DecisionStop)
+    -> EncounterError?
+  {
+    if loaded.resource.isPartlyGiven, let other = try lastPharmacy(&view), other != pharmacy {
+      return .broken(
+        rule: 16, "pharmacy \(other) has already dispensed part of this item: send the patient there",
+        [loaded.reference])
+    }
     guard let id = loaded.resource.encounter, (id.home ?? view.home) == view.home,
-      let encounter = try view.load(R4.Encounter.self, id)
-    else { return }
-    guard encounter.resource.status == .enteredInError else { return }
-    throw .refused(
-      .broken(
-        rule: 17, "the item's encounter was entered in error: do not dispense the item",
-        [loaded.reference, encounter.reference]))
+      let encounter = try view.load(R4.Encounter.self, id), encounter.resource.status == .enteredInError
+    else { return nil }
+    return .broken(
+      rule: 17, "the item's encounter was entered in error: do not dispense the item",
+      [loaded.reference, encounter.reference])
+  }
+
+  /// The pharmacy that holds the item. A past supply makes nobody the holder.
+  private func lastPharmacy(_ view: inout DecisionView) throws(DecisionStop) -> String? {
+    let current = try view.load(R4.MedicationRequest.self, item)?.resource
+    let hasPastSupply = current?.hasPastSupply == true
+    let dispenses = try view.dispenses(of: item, limit: hasPastSupply ? DecisionView.dispensesMax : 1)
+    if let latest = dispenses.first(where: { $0.pastSupply == nil }) { return latest.pharmacy }
+    // An imported item has no version history in which to find its dispenses, so use the pharmacy on the item itself.
+    let imported = hasPastSupply ? try view.firstVersion(of: item) : current
+    return imported?.lastDispensed == nil ? nil : imported?.pharmacy
   }
 }
 
@@ -193,11 +218,17 @@ extension DecisionView {
 }
 
 extension RecordDispense {
-  /// Warns if an import has already recorded a dispense of this item. This is not an error, because other systems leave
-  /// an item active after a dispense, for example for a repeat prescription.
-  fileprivate func warnOfImportedDispense(_ view: inout DecisionView, _ item: Loaded<R4.MedicationRequest>)
+  /// Warns of a past supply of this item, or of a dispense that an import has recorded. That is not an error, because
+  /// other systems leave an item active after a dispense, for example for a repeat prescription.
+  fileprivate func warnOfEarlierSupply(_ view: inout DecisionView, _ item: Loaded<R4.MedicationRequest>)
     throws(DecisionStop)
   {
+    if item.resource.hasPastSupply {
+      let past = try view.dispenses(of: item.id).filter { $0.pastSupply != nil }.compactMap(\.id)
+      let text = "a supply of this item was entered from paper: check it before dispensing more"
+      view.warnings.append(
+        EncounterWarning(.givenOutBefore, text, about: past.map { "\(R4.MedicationDispense.type)/\($0)" }))
+    }
     guard try view.stored(R4.MedicationRequest.type, item.id)?.head.isImported == true, !item.resource.isPartlyGiven,
       let dispense = try view.row(Keys.importedDispense(of: item.id))
     else { return }

@@ -21,7 +21,7 @@ extension RecordDispense {
   ///
   /// This dispense and the earlier ones are added up, where they use the prescribed unit, and compared with the
   /// prescribed quantity. An excess causes a warning. A final dispense that is known to leave a remainder is refused.
-  func checkedQuantity(against item: Loaded<R4.MedicationRequest>, _ view: inout DecisionView)
+  func checkedQuantity(against item: Loaded<R4.MedicationRequest>, completing: Bool, _ view: inout DecisionView)
     throws(DecisionStop) -> JSONValue?
   {
     let prescribed: JSONValue? = item.resource.json["dispenseRequest"]?["quantity"]
@@ -34,7 +34,7 @@ extension RecordDispense {
     }
     if let unit = prescribed?["unit"] { stated?.fillMember("unit", with: unit) }
     guard let whole = prescribed?.amount else { return stated }
-    let earlier: [R4.MedicationDispense] = item.resource.isPartlyGiven ? try view.dispenses(of: item.id) : []
+    let earlier: [R4.MedicationDispense] = item.resource.isSupplied ? try view.dispenses(of: item.id) : []
     let amounts: [Double] = (earlier.map { $0.json["quantity"] } + [stated]).compactMap {
       $0?.amount(inUnitOf: prescribed)
     }
@@ -50,7 +50,8 @@ extension RecordDispense {
     }
     // Refuse to complete an item that has a remainder. The caller may have forgotten to mark a part supply, and a
     // completed item cannot be reopened.
-    guard isWhole, areAllKnown, share < 1 - tolerance, try view.knowsAllDispenses(of: item.id, having: earlier) else {
+    guard completing, areAllKnown, share < 1 - tolerance, try view.knowsAllDispenses(of: item.id, having: earlier)
+    else {
       return stated
     }
     throw .refused(
@@ -84,20 +85,23 @@ extension R4.MedicationDispense {
 extension DecisionView {
   /// The maximum number of dispenses, not counting voided ones, to read for one item. Each adds two conditions to the
   /// transaction.
-  private static let dispensesMax: Int = 32
+  static let dispensesMax: Int = 32
 
-  /// Returns the most recent dispenses of an item, latest first, without voided ones.
+  /// Returns the most recent dispenses of an item, latest first.
   ///
   /// They are found through the item's version history: each dispense creates a version of the item, and the dispense's
   /// id is derived from that version's request id.
-  mutating func dispenses(of item: ResourceID, limit: Int = dispensesMax) throws(DecisionStop) -> [R4
-    .MedicationDispense]
+  mutating func dispenses(of item: ResourceID, limit: Int = dispensesMax, includingVoided: Bool = false)
+    throws(DecisionStop)
+    -> [R4.MedicationDispense]
   {
     var found: [R4.MedicationDispense] = []
     var next: ResourceHead? = try stored(R4.MedicationRequest.type, item)?.head
     while let head = next {
       let id = ResourceID(home: home, request: head.request, role: "dispense")
-      if let dispense = try load(R4.MedicationDispense.self, id)?.resource, !dispense.json.isEnteredInError {
+      if let dispense = try load(R4.MedicationDispense.self, id)?.resource,
+        includingVoided || !dispense.json.isEnteredInError
+      {
         found.append(dispense)
       }
       guard found.count < limit, head.version > 1 else { break }
@@ -152,19 +156,23 @@ extension EncounterStore {
     return dispenses.sorted { $0.handedOver ?? SharedRow.epoch < $1.handedOver ?? SharedRow.epoch }
   }
 
-  /// Describes an item's part supplies and voided dispenses, for ``ListedOrder/supplied``.
+  /// Describes an item's part supplies, past supplies and voided dispenses, for ``ListedOrder/supplied``.
   func supplyText(of item: R4.MedicationRequest, _ id: ResourceID, _ clock: Deadline) async -> String? {
-    guard item.hasVoidedDispense || item.isPartlyGiven && item.status != .completed else { return nil }
+    let isPartial: Bool = item.isPartlyGiven && item.status != .completed
+    guard item.hasVoidedDispense || item.hasPastSupply || isPartial else { return nil }
     let voiding: [String] = item.hasVoidedDispense ? ["a dispense was voided"] : []
-    guard let all = try? await dispenses(of: id, timeout: clock.rest) else {
-      return ((item.isPartlyGiven ? ["part"] : []) + voiding + ["the dispenses could not be read"]).joined(
-        separator: "; ")
+    guard let all = try? await dispenses(of: id, timeout: clock.rest).filter({ !$0.json.isEnteredInError }) else {
+      let known: [String] = (item.isPartlyGiven ? ["part"] : []) + (item.hasPastSupply ? ["past supply"] : [])
+      return (known + voiding + ["the dispenses could not be read"]).joined(separator: "; ")
     }
     let unstated = "an unstated quantity"
-    let amounts: [String] = all.filter { !$0.json.isEnteredInError }.map {
-      $0.json["quantity"]?.quantityText ?? unstated
+    func amount(_ dispense: R4.MedicationDispense) -> String { dispense.json["quantity"]?.quantityText ?? unstated }
+    let ordinary: String? = all.filter { $0.pastSupply == nil }.map(amount).joined(separator: " + ").unlessBlank
+    let sum: String? = ordinary ?? (item.isPartlyGiven ? unstated : nil)
+    let past: [String] = all.filter { $0.pastSupply != nil }.map {
+      "past supply: \(amount($0)) by \($0.pharmacy ?? "a pharmacy")"
     }
-    let sum: String? = amounts.joined(separator: " + ").unlessBlank ?? (item.isPartlyGiven ? unstated : nil)
-    return ([sum.map { "part: \($0)" }].compactMap(\.self) + voiding).joined(separator: "; ")
+    return ([sum.map { "\(item.isPartlyGiven ? "part" : "full"): \($0)" }].compactMap(\.self) + past + voiding).joined(
+      separator: "; ")
   }
 }

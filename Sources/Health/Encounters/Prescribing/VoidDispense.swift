@@ -46,13 +46,14 @@ extension RecordDispense {
       if !isOpen {
         let text =
           "the dispense was voided, but the item is not reopened: "
-          + "ask for a new prescription if the patient still needs the medicine"
+          + "record the supply that happened instead, or ask for a new prescription if none did"
         view.warnings.append(EncounterWarning(.notReopened, text, about: [item.reference]))
       }
-      if let latest = try view.dispenses(of: item.id, limit: 1).first {
-        changed.setLastDispensed(latest.handedOver)
-      } else if let first = try view.firstVersion(of: item.id) {
-        changed.setLastDispensed(first.lastDispensed)
+      let left: [R4.MedicationDispense] = try view.dispenses(of: item.id)
+      changed.hasPastSupply = left.contains { $0.pastSupply != nil }
+      if let latest = left.compactMap(\.handedOver).max() { changed.setLastDispensed(latest) }
+      if left.allSatisfy({ $0.pastSupply != nil }), let first = try view.firstVersion(of: item.id) {
+        if left.isEmpty { changed.setLastDispensed(first.lastDispensed) }
         changed.setPartlyGiven(first.isPartlyGiven)
         if isOpen, let pharmacy = first.pharmacy, pharmacy != changed.pharmacy { changed.setPharmacy(pharmacy) }
       }

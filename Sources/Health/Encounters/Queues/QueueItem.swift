@@ -27,6 +27,8 @@ public struct QueueItem: Hashable, Sendable {
   public var isStartKnown = true
   /// Whether the task cannot be read. The item then has only what the key of its row tells. Somebody may still wait.
   public var isDamaged = false
+  /// How often a callback was put back unanswered.
+  package var failedAttempts = 0
   /// When its row was last written.
   package var written = Uncompared<Revision>()
 
@@ -55,6 +57,7 @@ public struct QueueItem: Hashable, Sendable {
     clockStart = task.clockStart ?? task.toldStart.earliest ?? SharedRow.epoch
     deadline = task.deadline
     originalDeadline = task.originalDeadline
+    failedAttempts = task.failedAttempts
     lease = task.lease
     movedTo = task.movedTo
     isRankKnown = task.rank != nil

@@ -86,7 +86,24 @@ extension R4 {
 
     mutating func setDanger(_ scene: SceneSafety?) {
       if let scene, !scene.isSafe { return setInput("danger", "valueCodeableConcept", scene.concept) }
-      if let old = input("danger") { json.setMember("input", to: .array(json.elements("input").filter { $0 != old })) }
+      removeInput("danger")
+    }
+
+    /// Whether its present priority comes from a downgrade. The input holds the rank, because a release that does not know
+    /// it leaves it in place when it raises the task.
+    var isDowngraded: Bool {
+      get { rank.map { input("downgraded-to")?["valueInteger"]?.int64 == Int64($0) } ?? false }
+      set { if newValue, let rank { setInput("downgraded-to", "valueInteger", .integer(rank)) } else { removeInput("downgraded-to") } }
+    }
+
+    /// How often a callback was put back. It is at least one for a callback that an earlier release put back.
+    var failedAttempts: Int {
+      get { input("failed-attempts")?["valueInteger"]?.int64.map { Int(clamping: min($0, 9_999)) } ?? (originalDeadline == nil ? 0 : 1) }
+      set { setInput("failed-attempts", "valueInteger", .integer(newValue)) }
+    }
+
+    private mutating func removeInput(_ name: String) {
+      if let old = input(name) { json.setMember("input", to: .array(json.elements("input").filter { $0 != old })) }
     }
 
     mutating func setNeed(_ need: String) { setInput("need", "valueCode", .string(need)) }
@@ -136,6 +153,7 @@ extension R4 {
     mutating func catchUp(with origin: Task) {
       if let place = origin.movedTo { setInput("moved-to", "valueReference", .reference(Location.type, place)) }
       setDanger(origin.danger)
+      takeWaitingTime(of: [origin])
       if let patient = origin.patient, patient.isMadeHere { json.setMember("for", to: origin.json["for"]) }
       guard let urgency = origin.input("priority"), (origin.rank ?? 9) < (rank ?? 9) else { return }
       setInput("priority", "valueCodeableConcept", urgency["valueCodeableConcept"] ?? .null)

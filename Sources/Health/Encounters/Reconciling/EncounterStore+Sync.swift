@@ -41,7 +41,9 @@ extension EncounterStore {
   func updateTasks<Result>(
     of performed: inout Performed<Result>, priority: Priority?, _ request: Request, _ clock: Deadline
   ) async {
-    let steps: [TaskStep] = performed.pendingSteps.compactMap { if case .update(let task) = $0 { (task, $0) } else { nil } }
+    let steps: [TaskStep] = performed.pendingSteps.compactMap {
+      if case .update(let task) = $0 { (task, $0) } else { nil }
+    }
     _ = await sync(steps, &performed, priority, hasChanged: true, warnsIfEnded: false, request, clock)
   }
 
@@ -63,9 +65,12 @@ extension EncounterStore {
         let text =
           "the task that was handed over to another nation has ended, so no ambulance is coming: "
           + "request a new ambulance"
-        if warnsIfEnded { performed.warnings.append(EncounterWarning(.notPassedOn, text, about: ["\(R4.Task.type)/\(task)"])) }
+        if warnsIfEnded {
+          performed.warnings.append(EncounterWarning(.notPassedOn, text, about: ["\(R4.Task.type)/\(task)"]))
+        }
         continue
       }
+      if outcome.undidDowngrade { performed.warnings.append(.downgradeUndone(of: outcome.task.reference)) }
       if let priority, priority.rank < outcome.rank ?? .max { continue }
       performed.complete(step)
       outcomes.append(outcome)

@@ -1,8 +1,8 @@
 package import QuartetBase
 package import QuartetJSON
 
-/// Brings an ambulance task up to date with what other nations have stored for it: the call's address and danger, and
-/// each ``PendingTaskChange``.
+/// Brings an ambulance task up to date with what other nations have stored for it: the call's address and danger, an
+/// earlier waiting time, and each ``PendingTaskChange``.
 ///
 /// The result depends on stored state alone, so any client may run this at any time. It writes nothing if the task is up
 /// to date. Each attempt reads the task before the other nations' rows, and commits only if the task is unchanged. So of
@@ -45,6 +45,7 @@ package struct SyncTask: EncounterOperation, StagedOperation {
     // Copy the address and danger to any task that was handed over. Even one that is back in its call's nation may have
     // missed changes while another nation had it.
     if chain.count > 1 { try copyAddressAndDanger(of: call, in: callHome, to: &loaded.resource, after: changes, &view) }
+    loaded.resource.takeWaitingTime(of: chain.map(\.task))
     guard loaded.resource != before else { return outcome }
 
     view.correlation = changes.last?.request
@@ -57,6 +58,7 @@ package struct SyncTask: EncounterOperation, StagedOperation {
       outcome.task = try view.reprioritise(loaded, to: priority, reason: upgrade?.reason)
       outcome.rank = priority.rank
       outcome.wasRaised = true
+      outcome.undidDowngrade = before.isDowngraded
       outcome.hasNews = true
     } else {
       outcome.task = try view.update(loaded, loaded.resource)
@@ -174,6 +176,7 @@ extension SyncTask {
     var successor: ResourceID?
     var wasWritten: Bool = false
     var wasRaised: Bool = false
+    var undidDowngrade: Bool = false
     /// True if the task received a change that a dispatcher must read: an amendment, or a new address, danger or
     /// priority.
     var hasNews: Bool = false
@@ -185,6 +188,7 @@ extension SyncTask {
       .object(present: [
         "task": task.recorded, "rank": rank.map { .integer($0) }, "crew": .bool(hasCrew), "raised": .bool(wasRaised),
         "news": .bool(hasNews), "others": .array(otherTargets.map { .string($0.text) }),
+        "undid": undidDowngrade ? true : nil,
       ])
     }
   }
@@ -197,7 +201,8 @@ extension SyncTask.Outcome {
     guard let task = recorded["task"].flatMap({ VersionedID(recorded: $0, home: home) }) else { return nil }
     self.init(
       task: task, rank: recorded["rank"]?.int64.map { Int($0) }, hasCrew: recorded["crew"] == true, wasWritten: true,
-      wasRaised: recorded["raised"] == true, hasNews: recorded["news"] == true,
+      wasRaised: recorded["raised"] == true, undidDowngrade: recorded["undid"] == true,
+      hasNews: recorded["news"] == true,
       otherTargets: recorded.elements("others").compactMap(\.string).compactMap { ResourceID($0) })
   }
 }

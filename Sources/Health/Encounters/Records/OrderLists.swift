@@ -13,12 +13,16 @@ public struct ListedOrder: Hashable, Sendable {
   /// Warnings to show to the user. For example, the order was made for another patient record, its call was withdrawn,
   /// an item has expired, or the patient has an allergy or has died. They do not include an allergy's substance.
   public var warnings: [EncounterWarning]
-  /// The allergies from the patient's ``PatientRecord/SafetySummary``. Set only for an active prescription item.
+  /// The allergies from the patient's ``PatientRecord/SafetySummary``. Set only for an open prescription item.
   public var allergies: [PatientRecord.SafetySummary.Allergy] = []
-  /// The patient's overall allergy status. Nil unless this is an active prescription item.
+  /// The patient's overall allergy status. Nil unless this is an open prescription item.
   public var allergyStatus: PatientRecord.SafetySummary.AllergyStatus?
-  /// A description of what has been supplied. Set only when the item's status is not enough: after a part supply or a
-  /// voided dispense.
+  /// The patient's active Flags. Set only for an open prescription item.
+  public var flags: [PatientRecord.SafetySummary.Entry] = []
+  /// What could not be read of the allergies and Flags. Show these as prominently as an allergy.
+  public var gaps: [PatientRecord.SafetySummary.Gap] = []
+  /// A description of what has been supplied. Set only when the item's status is not enough: after a part supply, a
+  /// past supply or a voided dispense.
   public var supplied: String?
 
   /// ``warnings``, with the substance added to each warning about an allergy.
@@ -31,6 +35,11 @@ public struct ListedOrder: Hashable, Sendable {
       named.name(substanceOf: allergy.resource.json, on: allergy.record)
       return named
     }
+  }
+
+  package mutating func withholdFlags(because reason: String) {
+    flags = []
+    gaps.append(SafetySummary.Gap(part: .alerts, reason: reason))
   }
 
   package init(id: ResourceID, json: JSONValue, warnings: [EncounterWarning] = []) {
@@ -82,7 +91,7 @@ extension EncounterStore {
     return await addingSafetyFacts(to: orders, timeout: clock.rest)
   }
 
-  /// Adds what a pharmacy must read before it dispenses: the patient's allergies, and what was supplied already.
+  /// Adds what a pharmacy must read before it dispenses: the patient's allergies and Flags, and what was supplied already.
   ///
   /// - Parameter orders: orders whose patient references have already been corrected for relinked calls.
   package func addingSafetyFacts(to orders: [ListedOrder], timeout: Interval) async -> [ListedOrder] {
@@ -90,14 +99,17 @@ extension EncounterStore {
     let clock = Deadline(timeout)
     let items: [R4.MedicationRequest?] = orders.map { R4.MedicationRequest(json: $0.json) }
     let subjects: [SafetySummarySubject?] = zip(orders, items).map { order, item in
-      item?.status == .active ? SafetySummarySubject(ofOrder: order.json, in: order.id.home ?? .england) : nil
+      item != nil && order.json.isOpenOrder
+        ? SafetySummarySubject(ofOrder: order.json, in: order.id.home ?? .england) : nil
     }
     async let supplies: [Int: String] = Set(orders.indices).results { place in
       guard let item = items[place] else { return nil }
       return await supplyText(of: item, orders[place].id, clock)
     }
     let time: Instant = await now(orElse: self.clock(), of: home, within: Deadline(clock.rest / 4)) ?? self.clock()
-    let summaries = await Set(subjects.compactMap(\.self)).results { await safetySummary(about: $0, adding: [], clock) }
+    let summaries = await Set(subjects.compactMap(\.self)).results {
+      await safetySummary(about: $0, adding: [.flags], clock)
+    }
     var completed: [ListedOrder] = orders
     for (place, text) in await supplies { completed[place].supplied = text }
     for place in orders.indices {
@@ -114,6 +126,8 @@ extension EncounterStore {
       if let warning = item.validityWarning(at: time, about: name) { completed[place].warnings.append(warning) }
       completed[place].warnings += warnings.map { EncounterWarning($0.code, $0.message, about: [name] + $0.about) }
       completed[place].allergies = summary.allergies
+      completed[place].flags = summary.flags
+      completed[place].gaps = summary.gaps
       completed[place].allergyStatus = summary.allergyStatus
     }
     return completed

@@ -40,6 +40,7 @@ extension JSONValue {
   /// placeholder, because rendering only part of it could mislead.
   package var dosageText: String? {
     let dosages: [JSONValue] = elements("dosageInstruction") + elements("dosage")
+    if let text = self["dosage"]?["text"]?.string { return text }
     return dosages.map { $0["text"]?.string ?? "structured dosage: read the resource" }.joined(separator: "; ")
       .unlessBlank
   }

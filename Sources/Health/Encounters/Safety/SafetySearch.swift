@@ -13,7 +13,7 @@ extension EncounterStore {
   {
     let clock = Deadline(timeout)
     let call = try await read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
-    return await safetySummary(about: .call(call.id), adding: SafetySearch<Store>.ExtraResourceType.allCases, clock)
+    return await safetySummary(about: .call(call.id), adding: SafetySummary.Source.allCases, clock)
   }
 
   /// Returns the safety summary for the call of a prescription item, or for the item's patient if it has no call.
@@ -23,13 +23,13 @@ extension EncounterStore {
     let clock = Deadline(timeout)
     let found = try await read(R4.MedicationRequest.self, item, includingHidden: true, timeout: clock.rest)
     let subject: SafetySummarySubject = await subject(ofOrder: found.resource.json, in: found.nation, clock)
-    return await safetySummary(about: subject, adding: SafetySearch<Store>.ExtraResourceType.allCases, clock)
+    return await safetySummary(about: subject, adding: SafetySummary.Source.allCases, clock)
   }
 
   /// Runs the search that safety summaries, pharmacy lists and the operations' allergy warnings all share. Failures
   /// become gaps in the summary. The search uses only the indexes, so it never waits for a full scan.
   func safetySummary(
-    about subject: SafetySummarySubject, adding extras: [SafetySearch<Store>.ExtraResourceType], _ clock: Deadline
+    about subject: SafetySummarySubject, adding extras: [SafetySummary.Source], _ clock: Deadline
   ) async
     -> SafetySummary
   {
@@ -72,31 +72,15 @@ extension SafetySummarySubject {
 /// Builds a ``SafetySummary``. The search first reads the patient's related records and their allergies. It then reads
 /// each further resource type separately, so that a failure leaves a gap in that part only.
 struct SafetySearch<Store: KeyValueStore> {
-  /// The resource types that can be read in addition to allergies.
-  enum ExtraResourceType: String, CaseIterable {
-    case flags = "Flag"
-    case calls = "Encounter"
-    case items = "MedicationRequest"
-    case statements = "MedicationStatement"
-
-    fileprivate var part: SafetySummary.Part {
-      switch self {
-      case .flags: .alerts
-      case .calls: .calls
-      case .items, .statements: .medicines
-      }
-    }
-  }
-
   private typealias Records = RecordSearch<AnsweringKeyspace<Store>>
 
   let store: EncounterStore<Store>
   let subject: SafetySummarySubject
-  let extras: [ExtraResourceType]
+  let extras: [SafetySummary.Source]
   private(set) var summary: SafetySummary = SafetySummary()
   private var call: R4.Encounter?
 
-  init(store: EncounterStore<Store>, subject: SafetySummarySubject, extras: [ExtraResourceType]) {
+  init(store: EncounterStore<Store>, subject: SafetySummarySubject, extras: [SafetySummary.Source]) {
     self.store = store
     self.subject = subject
     self.extras = extras
@@ -190,6 +174,7 @@ struct SafetySearch<Store: KeyValueStore> {
       source, patient, only: R4.AllergyIntolerance.type, withRelated: true, suspected: call?.duplicatePatients ?? [],
       scanning: []
     ) { clock.rest }
+    if !extras.isEmpty { await records.prefetchIndexes(of: [R4.AllergyIntolerance.type] + extras.map(\.rawValue)) }
     var allergies = PatientRecord(patient: patient, resources: [], doubtful: [])
     do throws(EncounterError) {
       allergies = try await records.record()
@@ -215,24 +200,26 @@ struct SafetySearch<Store: KeyValueStore> {
     if let row = damage.rows.first { noteGap("the row \(row) is corrupt") }
   }
 
-  private mutating func read(_ extra: ExtraResourceType, from records: inout Records, _ clock: Deadline) async {
+  private mutating func read(_ extra: SafetySummary.Source, from records: inout Records, _ clock: Deadline) async {
     do throws(EncounterError) {
       let found: PatientRecord = try await records.record(only: extra.rawValue)
       let entries: [RecordEntry] = found.entries.filter { !$0.resource.json.isEnteredInError }
       if !found.doubtful.isEmpty {
         noteGap("some records could not be confirmed as this patient's", in: extra.part)
       }
+      if extra == .flags { return summary.take(flags: entries, of: call) }
+      guard !entries.isEmpty else { return }
       let now: Instant = await store.now(orElse: store.clock(), of: subject.home, within: clock) ?? store.clock()
       let since: Instant = now.adding(seconds: -SafetySummary.recentDays * 86_400)
-      switch extra {
-      case .flags: summary.take(flags: entries, of: call)
-      case .calls:
+      if extra == .calls {
         summary.take(calls: entries.filter { $0.resource.id != subject.call }, since: since)
         guard summary.calls.contains(where: { !$0.resource.json.archiveTags.isEmpty }) else { return }
         for part in [SafetySummary.Part.calls, .medicines] { noteGap("some recent calls are archived", in: part) }
-      case .items, .statements:
+      } else {
         if extra == .items { summary.items = entries }
-        let recent: [RecordEntry] = entries.filter { $0.isCertain && $0.resource.json.isMedicine(takenSince: since) }
+        let recent: [RecordEntry] = entries.filter {
+          $0.isCertain && $0.resource.json.isMedicine(takenSince: since) && !summary.isToldByItem($0.resource.json)
+        }
         let ids: [ResourceID] = recent.compactMap { $0.resource.json["medicationReference"]?.referenced("Medication") }
         let source: EncounterStore<AnsweringKeyspace<Store>> = store.without(summary.silent)
         let named = try? await source.bodies("Medication", ids, near: subject.home, clock)
@@ -240,7 +227,8 @@ struct SafetySearch<Store: KeyValueStore> {
         summary.take(medicines: recent, standings, medications: named ?? [:], at: now)
       }
     } catch {
-      noteGap(Self.reason(for: error), in: extra.part)
+      let lacksRole: Bool = error.code == .unauthorised && extra != .calls
+      noteGap(lacksRole ? SafetySummary.lackOfRole : Self.reason(for: error), in: extra.part)
       guard extra == .items else { return }
       // A caller without permission to read the items can still list their ids, because every role may read the index.
       if error.code == .unauthorised, let names = try? await records.candidates() {

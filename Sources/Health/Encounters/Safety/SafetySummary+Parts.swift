@@ -53,6 +53,15 @@ extension SafetySummary {
     calls.sort(by: Entry.isLater)
   }
 
+  /// Whether this is an ordinary dispense of a listed item. A line of its own would read as a second supply.
+  func isToldByItem(_ json: JSONValue) -> Bool {
+    guard let dispense = R4.MedicationDispense(json: json), dispense.pastSupply == nil else { return false }
+    return medicines.contains { entry in
+      entry.resource.id.text == dispense.item?.text
+        && R4.MedicationRequest(json: entry.resource.json)?.isSupplied == true
+    }
+  }
+
   /// - Parameter medications: the stored Medications that the entries refer to.
   mutating func take(
     medicines found: [RecordEntry], _ standings: [OrderCallStatus], medications: [ResourceID: JSONValue],
@@ -66,18 +75,16 @@ extension SafetySummary {
         json.medicine ?? reference?.referenced("Medication").flatMap { medications[$0]?["code"] }
       let name: String =
         concept?.conceptText ?? reference?["display"]?.string ?? "a medicine whose name could not be read"
-      let details: [String] = [name, json["dispenseRequest"]?["quantity"]?.quantityText, json.dosageText].compactMap(
-        \.self)
-      let states: [String?] = [
-        json["status"]?.string, json["doNotPerform"] == true ? "must not be given" : nil,
-        item?.isPartlyGiven == true && item?.status != .completed ? "part supplied" : nil,
-        item?.hasVoidedDispense == true ? "a dispense was voided" : nil,
-        item?.status == .active && item?.validityWarning(at: now, about: entry.reference) != nil
-          ? "not valid now" : nil,
-        standing.callStatus == .enteredInError ? "its call was entered in error" : nil,
-      ]
+      let quantity: JSONValue? = json["dispenseRequest"]?["quantity"] ?? json["quantity"] ?? json["dosage"]?["dose"]
+      let details: [String] = [name, quantity?.quantityText, json.dosageText].compactMap(\.self)
+      let states: [String?] =
+        [json.medicineKind, json["status"]?.string] + json.medicineRemarks + [
+          item?.status == .active && item?.validityWarning(at: now, about: entry.reference) != nil
+            ? "not valid now" : nil,
+          standing.callStatus == .enteredInError ? "its call was entered in error" : nil,
+        ]
       let text = "\(details.joined(separator: ", ")) [\(states.compactMap(\.self).joined(separator: ", "))]"
-      return Entry(entry, text: text, time: item?.issued)
+      return Entry(entry, text: text, time: json.medicineTime.flatMap { Instant($0) })
     }
     medicines.sort(by: Entry.isLater)
   }
@@ -100,13 +107,6 @@ extension SceneSafety {
 }
 
 extension JSONValue {
-  /// Returns true for a current medication statement, and for a prescription item that is open or was dispensed after
-  /// `since`.
-  func isMedicine(takenSince since: Instant) -> Bool {
-    R4.MedicationRequest(json: self)?.isOpenOrDispensed(since: since)
-      ?? ["active", "intended", "on-hold", "unknown"].contains(self["status"]?.string)
-  }
-
   /// Returns a Flag as text, or nil if it should not be shown.
   ///
   /// An imported flag about scene safety describes one location during one call. For another call, or once the patient

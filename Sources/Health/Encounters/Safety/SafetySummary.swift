@@ -22,7 +22,7 @@ extension PatientRecord {
     public internal(set) var alerts: [PatientAlert] = []
     /// The patient's active Flag resources.
     public package(set) var flags: [Entry] = []
-    /// Prescription items that are open or were dispensed recently, and current medication statements. Latest first.
+    /// Current and recent prescription items, medication statements, administrations and dispenses. Latest first.
     public package(set) var medicines: [Entry] = []
     /// The patient's other recent calls, latest first.
     public package(set) var calls: [Entry] = []
@@ -140,7 +140,7 @@ extension PatientRecord.SafetySummary {
     public var record: ResourceID
     /// A flag's text, a medicine with its dosage and status, or a call's complaint and whether it is still open.
     public var text: String
-    /// When an item was prescribed or a call began, if the exact time is recorded.
+    /// When a medicine was prescribed, given or supplied, or a call began, if the exact time is recorded.
     public var time: Instant?
     /// The danger at the scene of a call.
     public var danger: String?

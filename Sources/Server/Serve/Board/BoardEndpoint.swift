@@ -15,6 +15,8 @@ final class BoardEndpoint: Sendable {
   private struct Viewer {
     let service: Service
     let caller: Principal?
+    /// The page of the service's other open calls that the viewer is shown.
+    let page: Int
     let views: AsyncStream<BoardSnapshot>.Continuation
   }
 
@@ -59,11 +61,13 @@ final class BoardEndpoint: Sendable {
   }
 
   static func details(_ call: RequestContext) async throws -> JSONValue {
-    guard let task = try call.query().first(where: { $0.name == "task" }).flatMap({ ResourceID($0.value) }) else {
-      throw Problem.badRequest("'task' must be the id of a task")
-    }
+    guard
+      let (name, id) = try call.query().first(where: { ["task", "encounter"].contains($0.name) })
+        .flatMap({ given in ResourceID(given.value).map { (given.name, $0) } })
+    else { throw Problem.badRequest("'task' must be the id of a task, or 'encounter' that of a call") }
+    let type: String = name == "task" ? R4.Task.type : R4.Encounter.type
     let nation = try call.query().first { $0.name == "nation" }.flatMap { Nation($0.value) }
-    do { return try await CallDetailsBuilder(call).json(of: task, near: nation) } catch {
+    do { return try await CallDetailsBuilder(call).json(of: id, type: type, near: nation) } catch {
       guard Problem(error).status == .serviceUnavailable else { throw error }
     }
     // No quorum answered, so fall back to a stale read. Dispatchers then work by radio and telephone, and still need
@@ -71,7 +75,7 @@ final class BoardEndpoint: Sendable {
     var known: LastKnown<JSONValue> = try await call.cluster.lastKnown(maxAge: AbsenceWatch.staleAgeMax) { copies in
       var stale: RequestContext = call
       stale.cluster = copies.erased
-      return try await CallDetailsBuilder(stale).json(of: task, near: nation)
+      return try await CallDetailsBuilder(stale).json(of: id, type: type, near: nation)
     }
     known.staleValue.setMember("age_ms", to: .integer(known.age.milliseconds))
     known.staleValue.setMember("age_is_least", to: .bool(known.isAgeLeast))
@@ -132,11 +136,14 @@ final class BoardEndpoint: Sendable {
         ReferenceParser.service($0.value)
       })
     else { throw Problem.badRequest("'service' must be NATION/ODS, such as england/RX6") }
+    guard let page = Int(try call.query().first { $0.name == "page" }?.value ?? "1"), page > 0 else {
+      throw Problem.badRequest("'page' must be a number from 1")
+    }
     let access = try call.access(to: .everybody(service.nation), shown: "the board of \(service)")
-    return try stream(of: service, for: call.pass?.caller.principal) { [self] views, stream in
+    return try stream(of: service, page: page, for: call.pass?.caller.principal) { [self] views, stream in
       do {
         for await view in views {
-          let event = try view.event(for: try admit(), isolated: isolatedSuppliers())
+          let event = try view.event(for: try admit(), page: page, isolated: isolatedSuppliers())
           await call.oversight?.record([access])
           guard await stream.send(event) else { return }
         }
@@ -150,12 +157,12 @@ final class BoardEndpoint: Sendable {
   }
 
   private func stream(
-    of service: Service, for caller: Principal?,
+    of service: Service, page: Int = 1, for caller: Principal?,
     _ send: @escaping @Sendable (AsyncStream<BoardSnapshot>, HTTPStream) async -> Void
   ) throws -> HTTPResponse {
     let (views, sink) = AsyncStream<BoardSnapshot>.makeStream(bufferingPolicy: .bufferingNewest(1))
     let id = Identifier.random()
-    try join(Viewer(service: service, caller: caller, views: sink), as: id)
+    try join(Viewer(service: service, caller: caller, page: page, views: sink), as: id)
     let stream = HTTPStream()
     stream.run { [self] in
       defer { leave(id) }
@@ -215,10 +222,17 @@ final class BoardEndpoint: Sendable {
       }
       let unrestricted = isGuarded ? CallRestrictionCache(in: service.nation) : nil
       if let unrestricted { group.addTask { await unrestricted.keepChecking(in: self.cluster) } }
+      let others = OtherCallsReader(of: service)
+      group.addTask {
+        await others.keepReading(from: self.cluster, waking: waker) {
+          self.state.withLock { Set($0.viewers.values.filter { $0.service == service }.map(\.page)) }
+        }
+      }
       var view = BoardSnapshot()
       for await _ in wakings {
         let begun = Clock.now()
         await view.refresh(service, from: cluster)
+        view.others = await others.latest(besides: view.queuedCalls)
         view.guarded = unrestricted?.tasks(among: view.calls)
         await view.addTrouble(of: service.nation, from: troubles)
         state.withLock { [view] state in

@@ -17,6 +17,8 @@ struct BoardSnapshot: Sendable {
   private var queues: Queues?
   /// The tasks whose patients may be restricted, or nil if this server does not guard restricted records.
   var guarded: CallRestrictionCache.PossiblyRestrictedTasks?
+  /// The service's open calls that its queues and units do not show.
+  var others: OtherCalls?
 
   /// The dispatch and callback queues at one revision of the nation's keyspace. A truncated queue has `rowsMax + 1`
   /// items, which shows that more are waiting.
@@ -30,8 +32,12 @@ struct BoardSnapshot: Sendable {
 
   var problem: String? { json["problem"]?.string }
 
-  /// The encounter of each task.
-  var calls: [String: ResourceID] {
+  /// The encounter of each task, and each of the other calls that a viewer sees, by its own id.
+  var calls: [String: ResourceID] { callsOfTasks.merging(others?.viewed ?? [:]) { first, _ in first } }
+
+  var queuedCalls: Set<String> { Set(callsOfTasks.values.map(\.text)) }
+
+  private var callsOfTasks: [String: ResourceID] {
     ["tasks", "callbacks", "units"].flatMap(json.elements).reduce(into: [:]) { calls, row in
       calls[row["task"]?.string ?? ""] = row["encounter"]?.string.flatMap { ResourceID($0) }
     }
@@ -46,7 +52,7 @@ struct BoardSnapshot: Sendable {
   ]
 
   /// Returns the server-sent event for one viewer, without the locations and other texts that the viewer may not read.
-  func event(for pass: AuthenticatedCaller?, isolated: [String] = []) throws(Problem) -> [UInt8] {
+  func event(for pass: AuthenticatedCaller?, page: Int = 1, isolated: [String] = []) throws(Problem) -> [UInt8] {
     if let refusal = pass?.refusal(of: reads) { throw refusal }
     var json = json
     json.setMember("isolated", to: .array(isolated.map { .string($0) }))
@@ -55,6 +61,8 @@ struct BoardSnapshot: Sendable {
     json.setMember("telephones", to: texts.particulars(\.telephone, for: pass, hiding: guarded?.ids ?? []))
     json.setMember("notes", to: texts.particulars(\.notes, for: pass, hiding: guarded?.ids ?? []))
     json.setMember("latest_notes", to: texts.particulars(\.latestNote, for: pass, hiding: guarded?.ids ?? []))
+    json.setMember("addresses", to: texts.particulars(\.address, for: pass, hiding: guarded?.ids ?? []))
+    json.setMember("other_calls", to: others?.json(page: page, for: pass, hiding: guarded?.ids ?? []))
     let withheld = texts.withheldPlaces(from: pass).union(hidden)
     for list in ["tasks", "units"] where !withheld.isEmpty {
       let rows = json.elements(list).map { row -> JSONValue in
@@ -113,7 +121,9 @@ struct BoardSnapshot: Sendable {
     let (waiting, due) = (tasks.prefix(rowsMax), callbacks.prefix(rowsMax))
     var texts = texts
     try await texts.readPlaces(of: waiting, units, in: service.nation, from: cluster, ledger, timeout: patience)
-    await texts.readComplaints(of: waiting + due, units, in: service.nation, from: cluster)
+    let crewed = units.map { (task: $0.task, encounter: $0.encounter) }
+    await texts.readComplaints(
+      of: waiting + due, crewed, withAddressesOf: Set(due.map(\.task)), in: service.nation, from: cluster)
     let categories = Self.categories.compactMap { Priority(service.nation, $0) }
     let now = ledger.facts.withLock { $0.clusterTime } ?? Clock.wall()
     var json: JSONValue = [
@@ -160,6 +170,7 @@ struct BoardSnapshot: Sendable {
       "need": .text(texts.need(of: item.task)),
       "original_deadline": item.originalDeadline.map { .integer($0.milliseconds) },
       "is_due_again": item.originalDeadline.map { _ in .bool(item.isDueAgain) },
+      "failed_attempts": item.failedAttempts > 0 ? .integer(item.failedAttempts) : nil,
       "handed_over": .bool(isHandedOver), "damaged": item.isDamaged ? true : nil,
     ])
   }

@@ -15,17 +15,20 @@ struct CallDetailsBuilder: Sendable {
   private static let versionsMax: UInt64 = 100
   private static let mergesMax: Int = 8
   private static let restricted: JSONValue = ["missing": "restricted"]
+  private static let noHistory: JSONValue = ["versions": [], "is_whole": true]
   private static let unchecked: JSONValue = ["missing": "unchecked"]
 
   init(_ call: RequestContext) { self.call = call }
 
-  /// - Parameter nation: where to look for a task whose id names no nation.
-  func json(of id: ResourceID, near nation: Nation?) async throws -> JSONValue {
-    let current = try await read { try await stored(R4.Task.type, id, near: nation, in: $0) }
-    guard let task = R4.Task(json: current.json) else { throw Problem.notFound("there is no such Task") }
-    let home = current.name.id.home
-    async let place = self.place(of: task, near: home)
-    async let versions = part { try await self.history(upTo: current, in: $0) }
+  /// - Parameters:
+  ///   - type: `Task`, or `Encounter` for a call that has no task to show.
+  ///   - nation: where to look for an id that names no nation.
+  func json(of id: ResourceID, type: String = R4.Task.type, near nation: Nation?) async throws -> JSONValue {
+    let current = try await read { try await stored(type, id, near: nation, in: $0) }
+    guard current.json["resourceType"]?.string == type else { throw Problem.notFound("there is no such \(type)") }
+    let (task, home) = (R4.Task(json: current.json), current.name.id.home)
+    async let place = self.place(ofTask: current, near: home)
+    async let versions = task == nil ? Self.noHistory : part { try await self.history(upTo: current, in: $0) }
     var json: JSONValue = ["complaint": Self.unchecked, "patient": Self.unchecked, "allergies": Self.unchecked]
     var subjects = Access.Subject.all(of: current)
     let clearance = await RestrictedAccessCheck(
@@ -33,11 +36,14 @@ struct CallDetailsBuilder: Sendable {
     let restriction = clearance.restriction(of: subjects)
     let mask = clearance.refusal(restriction).map { _ in restriction.isRestricted ? Self.restricted : Self.unchecked }
     do {
-      guard let id = task.encounter else { throw Problem.notFound("the task does not refer to an encounter") }
+      guard let id = task == nil ? current.name.id : task?.encounter else {
+        throw Problem.notFound("the task does not refer to an encounter")
+      }
       let encounter = try await read { try await stored(R4.Encounter.type, id, near: home, in: $0) }
       let store = ReadTracker(call.pass, pins: nil).guarding(call.cluster)
-      async let reading = store.overview(of: encounter.name.id, task: current.name.id, timeout: Self.patience)
-      json = await person(in: encounter, hasMoved: task.movedTo != nil, mask: mask, shown: &subjects)
+      async let reading = store.overview(
+        of: encounter.name.id, task: task == nil ? nil : current.name.id, timeout: Self.patience)
+      json = await person(in: encounter, hasMoved: task?.movedTo != nil, mask: mask, shown: &subjects)
       let overview = await reading
       json.setMember("call", to: Self.describe(encounter, overview))
       let isHidden = json["patient"]?["missing"] != nil
@@ -57,7 +63,7 @@ struct CallDetailsBuilder: Sendable {
       json.setMember("warnings", to: warnings.map { ["list": .array($0)] } ?? Self.unchecked)
       // A callback task has no location, so use the encounter's. Hide it if the patient is hidden, because only a crew
       // needs a restricted patient's location.
-      if task.kind == .callback {
+      if task == nil || task?.kind == .callback {
         let id = R4.Encounter(json: encounter.json)?.latestPlace(among: overview.parts.map(\.json))
         json.setMember(
           "place",
@@ -78,10 +84,10 @@ struct CallDetailsBuilder: Sendable {
     for member in ["medicines", "recent_calls"] where json[member] == nil {
       json.setMember(member, to: json["patient"])
     }
-    if json["place"] == nil { json.setMember("place", to: await place) }
+    if json["place"] == nil { json.setMember("place", to: await place ?? Self.unchecked) }
     var history = await versions
     var state = Self.state(of: current)
-    let isWork = task.status?.isOpen == true && call.pass?.works(on: R4.Task.type, in: home ?? .england) != false
+    let isWork = task?.status?.isOpen == true && call.pass?.works(on: R4.Task.type, in: home ?? .england) != false
     if let mask, !isWork {
       for member in ["place", "complaint"] { json.setMember(member, to: mask) }
       json.setMember("scene", to: nil)
@@ -155,7 +161,8 @@ struct CallDetailsBuilder: Sendable {
 
   // MARK: The location
 
-  private func place(of task: R4.Task, near nation: Nation?) async -> JSONValue {
+  private func place(ofTask stored: StoredVersion, near nation: Nation?) async -> JSONValue? {
+    guard let task = R4.Task(json: stored.json) else { return nil }
     let place = await part { ["lines": .array(try await address(of: task, near: nation, in: $0).map { .string($0) })] }
     guard place == Self.unchecked else { return place }
     let copies = call.cluster.withStaleReads(outside: nation)

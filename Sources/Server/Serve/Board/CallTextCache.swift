@@ -25,6 +25,8 @@ struct CallTextCache: Sendable {
     let telephone: String
     let notes: String
     let latestNote: String
+    /// The call's address if the task is a callback, which has none of its own.
+    let address: String
     /// The keyspace that holds the patient's record.
     let keyspace: String
   }
@@ -122,17 +124,17 @@ struct CallTextCache: Sendable {
 
   /// Refreshes the complaints, notes and telephone numbers. Amending a complaint also changes the waiting task, so
   /// unchanged waiting tasks are skipped. Failed reads are ignored, so that they do not hold up the board.
+  /// - Parameter units: the rows that are not in a queue. They are read each time.
   mutating func readComplaints(
-    of items: ArraySlice<QueueItem>, _ units: [BusyUnit], in nation: Nation,
-    from cluster: EncounterStore<some KeyValueStore>
+    of items: ArraySlice<QueueItem>, _ units: [(task: ResourceID, encounter: ResourceID?)],
+    withAddressesOf callbacks: Set<ResourceID> = [], in nation: Nation, from cluster: EncounterStore<some KeyValueStore>
   ) async {
     let shown = Set(items.map(\.task) + units.map(\.task))
     complaints = complaints.filter { shown.contains($0.key) }
     particulars = particulars.filter { shown.contains($0.key) }
     let ledger = ReadTracker(nil, pins: [:])
     let store = ledger.guarding(cluster.erased)
-    let calls =
-      items.map { (task: $0.task, encounter: $0.encounter) } + units.map { (task: $0.task, encounter: $0.encounter) }
+    let calls = items.map { (task: $0.task, encounter: $0.encounter) } + units
     let waiting = Dictionary(items.map { ($0.task, $0) }) { first, _ in first }
     itemsRead = itemsRead.filter { waiting[$0.key]?.hasChanged(since: $0.value) == false }
     for call in items where call.encounter == nil { complaints[call.task] = ("", "", 0, nil) }
@@ -151,16 +153,21 @@ struct CallTextCache: Sendable {
       if found?.isEmpty == false { keyspacesRead.insert("\(home)") }
       let encounters = Dictionary((found ?? []).map { ($0.name.id, R4.Encounter(json: $0.json)) }) { first, _ in first }
         .compactMapValues(\.self)
+      let calledBack = Set(calls.filter { callbacks.contains($0.task) }.compactMap(\.encounter))
+      async let reading = store.addresses(
+        of: encounters.filter { calledBack.contains($0.key) }, in: home, timeout: Self.patience)
       let patients = await readPatients(of: Array(encounters.values), near: home, from: cluster)
+      let addresses = await reading
       for call in calls {
         guard let encounter = call.encounter.flatMap({ encounters[$0] }) else { continue }
         complaints[call.task] = (
           encounter.json.complaint.cut(to: Self.complaintLengthMax), "\(home)", encounter.notes.count, encounter.patient
         )
+        let address = callbacks.contains(call.task) ? call.encounter.flatMap { addresses[$0] } : ""
         particulars[call.task] = encounter.patient.flatMap { patients[$0] }.flatMap {
-          Self.particulars(for: encounter, of: $0)
+          Self.particulars(for: encounter, at: address ?? "the address could not be read", of: $0)
         }
-        if isCurrent { itemsRead[call.task] = waiting[call.task] }
+        if isCurrent, address != nil { itemsRead[call.task] = waiting[call.task] }
       }
     }
     for (keyspace, reads) in ledger.readsByKeyspace where keyspacesRead.contains(keyspace) {
@@ -187,7 +194,9 @@ struct CallTextCache: Sendable {
 
   /// Returns the call's telephone numbers and notes, or nil if the patient is restricted. Also returns nil if the
   /// record was merged into another, because that other record might be restricted.
-  private static func particulars(for call: R4.Encounter, of patient: StoredVersion) -> ContactAndNotes? {
+  private static func particulars(for call: R4.Encounter, at address: String, of patient: StoredVersion)
+    -> ContactAndNotes?
+  {
     guard let alerts = R4.Patient(json: patient.json)?.alerts, !alerts.contains(.restricted), !alerts.contains(.merged),
       let home = patient.name.id.home
     else { return nil }
@@ -195,7 +204,7 @@ struct CallTextCache: Sendable {
     return ContactAndNotes(
       telephone: (call.telephone ?? known.joined(separator: ", ")).shortened(to: TextLimit.code),
       notes: call.notes.reversed().map(\.text).joined(separator: "; ").cut(to: complaintLengthMax),
-      latestNote: call.notes.last?.text.cut(to: complaintLengthMax) ?? "", keyspace: "\(home)")
+      latestNote: call.notes.last?.text.cut(to: complaintLengthMax) ?? "", address: address, keyspace: "\(home)")
   }
 }
 

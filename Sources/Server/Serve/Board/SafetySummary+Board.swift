@@ -17,7 +17,7 @@ extension SafetySummary {
     let list: [JSONValue] = medicines.map { medicine in
       .object(present: ["at": medicine.time.map { .integer($0.milliseconds) }, "text": .string(medicine.text)])
     }
-    return ["list": .array(list), "gaps": gaps(in: .medicines)]
+    return ["list": .array(list), "gaps": gaps(in: .medicines), "nothing": .string(Part.medicines.nothingRecorded)]
   }
 
   var boardCalls: JSONValue {
@@ -27,7 +27,7 @@ extension SafetySummary {
         "danger": .text(call.danger),
       ])
     }
-    return ["list": .array(list), "gaps": gaps(in: .calls)]
+    return ["list": .array(list), "gaps": gaps(in: .calls), "nothing": .string(Part.calls.nothingRecorded)]
   }
 
   private func gaps(in parts: Part...) -> JSONValue {

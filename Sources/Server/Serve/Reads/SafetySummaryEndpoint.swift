@@ -24,7 +24,7 @@ enum SafetySummaryEndpoint {
       0, .max),
     list("flag", "An active Flag."),
     OperationParameter("danger", "string", "The danger at the scene of this call.").optional,
-    list("medicine", "An open or recently dispensed prescription item, or an active medication statement."),
+    list("medicine", "A current or recent prescription item, medication statement, administration or dispense."),
     list("recentCall", "Another recent call, with its complaint and any danger at its scene."),
     list("possibleRecord", "Another patient record that might belong to the same person."),
     OperationParameter(
@@ -90,7 +90,7 @@ enum SafetySummaryEndpoint {
       allergies(.active), allergies(.possible), allergies(.noKnownAllergy, .ended),
       summary.alerts.map { .string($0.name) }, entries(summary.flags), [.text(summary.danger)].compactMap(\.self),
       entries(summary.medicines), entries(summary.calls), patients(summary.possibleRecords),
-      summary.gaps.map { .coding("safety-part", $0.part.name, display: "\($0)") },
+      summary.gaps.map(\.coding),
     ]
   }
 }
@@ -99,20 +99,24 @@ extension SafetySummary.AllergyStatus {
   var coding: JSONValue { .coding("allergy-status", name, display: text) }
 }
 
+extension SafetySummary.Gap {
+  fileprivate var coding: JSONValue { .coding("safety-part", part.name, display: description) }
+}
+
 extension RequestContext {
   /// True if the caller needs the patient's allergies for current care, so that they are shown even for a restricted
   /// record. The call or prescription item must be open, and the caller must work with allergies.
   func needsAllergies(for work: StoredVersion) -> Bool {
     let isOpen: Bool =
       R4.Encounter(json: work.json)?.status?.isTerminal == false
-      || R4.MedicationRequest(json: work.json)?.status == .active
+      || [.active, .onHold].contains(R4.MedicationRequest(json: work.json)?.status)
     return isOpen && pass?.works(on: R4.AllergyIntolerance.type, in: work.name.id.home ?? .england) != false
   }
 }
 
 extension FHIRReader {
-  /// Returns the Bundle entries for a pharmacy's prescription items. Each states the patient's allergy status, and
-  /// whether part of the item has already been dispensed. Also adds a warning for each allergy.
+  /// Returns the Bundle entries for a pharmacy's prescription items. Each states the patient's allergy status and
+  /// Flags, and whether part of the item has already been dispensed. Also adds a warning for each allergy.
   func pharmacyEntries(_ items: [StoredVersion]) async -> [JSONValue] {
     // If the server guards restricted records, omit the allergy and dispensing details for a caller who only audits.
     // Such a caller gets restricted patients' entries masked, and the details would leak data about them.
@@ -120,8 +124,9 @@ extension FHIRReader {
       call.pass?.works(on: $0.name.type, in: $0.name.id.home ?? .england) != false
     }
     guard isForCare || !call.isGuarded else { return items.map { entry($0) } }
-    let orders: [ListedOrder] = await ReadTracker(call.pass, pins: nil).guarding(unpinned).addingSafetyFacts(
+    var orders: [ListedOrder] = await ReadTracker(call.pass, pins: nil).guarding(unpinned).addingSafetyFacts(
       to: items.map { ListedOrder(id: $0.name.id, json: $0.json) }, timeout: timeout / 2)
+    await guardFlags(of: &orders)
     let warnings = await call.disclosing(orders.flatMap(\.warningsWithSubstances), isForCare: true)
     ledger.facts.withLock { $0.warnings += warnings }
     let base = "https://quartet.example/StructureDefinition/"
@@ -130,6 +135,11 @@ extension FHIRReader {
       if let status = order.allergyStatus {
         facts.append(["url": .string(base + "allergy-status"), "valueCoding": status.coding])
       }
+      for flag in order.flags {
+        let reference: JSONValue = ["reference": .string(flag.resource.reference), "display": .string(flag.text)]
+        facts.append(["url": .string(base + "flag"), "valueReference": reference])
+      }
+      facts += order.gaps.map { ["url": .string(base + "unread"), "valueCoding": $0.coding] }
       if let supplied = order.supplied {
         facts.append(["url": .string(base + "supplied"), "valueString": .string(supplied)])
       }
@@ -137,5 +147,26 @@ extension FHIRReader {
       entry.setMember("search", to: .object(present: ["extension": .list(facts), "mode": "match"]))
       return entry
     }
+  }
+
+  /// Withholds a restricted patient's Flags as the safety summary does, and records the access to the others.
+  private func guardFlags(of orders: inout [ListedOrder]) async {
+    func subjects(_ order: ListedOrder) -> [Access.Subject] {
+      order.flags.map { .patient($0.record, near: $0.record.home ?? .england) }
+    }
+    let all: Set<Access.Subject> = Set(orders.flatMap(subjects))
+    guard !all.isEmpty else { return }
+    let clearance = await RestrictedAccessCheck(for: call, about: all, in: unpinned, timeout: timeout / 4)
+    var accesses: [Access] = []
+    for (place, order) in orders.enumerated() where !order.flags.isEmpty {
+      let restriction: RestrictionStatus = clearance.restriction(of: subjects(order))
+      do throws(Problem) {
+        if let refusal = clearance.refusal(restriction) { throw refusal }
+        accesses += try clearance.accesses(to: subjects(order), restriction, shown: "the Flags", types: ["Flag"])
+      } catch {
+        orders[place].withholdFlags(because: error.message)
+      }
+    }
+    await call.oversight?.record(accesses)
   }
 }

@@ -33,7 +33,9 @@ struct ClientHookTests {
     #expect(lines.count { $0.hasPrefix("openEncounter") } == 1)
 
     let write = await #expect(throws: EncounterError.self) { try await store.perform(open, as: request()) }
-    let read = await #expect(throws: EncounterError.self) { try await store.holder(of: try PatientNumber("9434765919")) }
+    let read = await #expect(throws: EncounterError.self) {
+      try await store.holder(of: try PatientNumber("9434765919"))
+    }
     #expect(write?.isRetryable == false && read?.isRetryable == false, "the client is closed")
   }
 

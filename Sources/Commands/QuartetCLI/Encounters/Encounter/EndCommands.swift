@@ -131,14 +131,13 @@ extension EncounterDesk {
         return try await store.perform(marking, as: request)
       } catch {
         guard error.code == .invalidTransition else { throw error }
-        let left = await store.withdrawParts(of: marking.encounter, as: request)
-        for warning in left where !invocation.isJSON { console.warn("\(warning)") }
-        var refusal = error
-        refusal.message =
-          "the encounter is already marked as entered in error, and "
-          + (left.isEmpty ? "all its resources are withdrawn now" : "some of its resources still have warnings")
-        refusal.about += left.flatMap(\.about)
-        throw refusal
+        // It is marked already, so only its resources may be left to withdraw.
+        let call = try await store.read(
+          R4.Encounter.self, marking.encounter, includingHidden: true, timeout: request.deadline)
+        let version = VersionedID(type: R4.Encounter.type, id: call.id, version: call.version)
+        var repeated = Performed(version, nation: call.nation, revision: nil, isRepeat: true)
+        repeated.warnings = await store.withdrawParts(of: marking.encounter, as: request)
+        return repeated
       }
     }
     report(done, DeskAnswer("encounter", done.result, "marked as entered in error; the encounter is kept but hidden"))

@@ -169,6 +169,17 @@ struct RecordSearch<Store: KeyValueStore> {
 
   // MARK: Results
 
+  /// Reads the index ranges of several types in one round, instead of two rounds for each. It does nothing for a patient
+  /// with so many calls that the first type would have to wait for the others.
+  mutating func prefetchIndexes(of types: [String]) async {
+    let (rangesMax, prefixes) = (64, prefixes)
+    guard let calls = try? await listedEncounters(), (calls.count + prefixes.count) * (types.count + 1) <= rangesMax
+    else { return }
+    let filings = (types + [R4.Encounter.type]).flatMap { type in prefixes.map { Key("\($0)\(type)/") } }
+    let parts = types.filter { $0 != R4.Encounter.type }.flatMap { type in calls.map { Keys.ofEncounter($0, type) } }
+    _ = try? await reader.rows((filings + parts).map { KeyRange(prefix: $0) })
+  }
+
   /// Searches the same records for another type.
   mutating func record(only type: String) async throws(EncounterError) -> PatientRecord {
     self.type = type

@@ -1,0 +1,48 @@
+import Glibc
+import QuartetSystem
+import QuartetTestSupport
+import Testing
+
+/// `CONTRACT_SEEDS=FIRST..LAST` plays other shifts than the usual ones.
+@Suite("The clinical contract holds after every step of a shift")
+struct ContractTests {
+  private static let length = 60
+
+  private static var chosenSeeds: ClosedRange<UInt64>? {
+    let ends = (getenv("CONTRACT_SEEDS").map { String(cString: $0) } ?? "").split(separator: "..").compactMap {
+      UInt64($0)
+    }
+    return ends.count == 2 ? ends[0]...ends[1] : nil
+  }
+
+  private static let isLong = getenv("QUARTET_LONG").map { String(cString: $0) } == "1"
+
+  /// The names of the public operations, from the sources.
+  private func publicOperations(under path: String) throws -> [String] {
+    if LocalFiles.isDirectory(path) {
+      return try LocalFiles.names(in: path).flatMap { try publicOperations(under: "\(path)/\($0)") }
+    }
+    guard path.hasSuffix(".swift") else { return [] }
+    return try LocalFiles.text(of: path).split(separator: "\n")
+      .filter { $0.replacing(": String", with: "").contains("public static let name = \"") }
+      .map { String($0.split(separator: "\"")[1]) }
+  }
+
+  @Test("The four properties hold, and the shifts carry out every public operation")
+  func properties() async throws {
+    var performed: Set<String> = []
+    for seed in Self.chosenSeeds ?? 1...(Self.isLong ? 2_000 : 20) {
+      let (shift, moves) = (ContractShift(), ContractMove.shift(seed: seed, length: Self.length))
+      do { try await shift.run(moves) } catch let first as ContractShift.Violation {
+        let (log, violation) = await ContractShift.shrink(moves, failing: first)
+        Issue.record("seed \(seed): \(violation)\n\(log.joined(separator: "\n"))")
+        return
+      }
+      performed.formUnion(shift.performed)
+    }
+    guard Self.chosenSeeds == nil else { return }
+    let operations = try publicOperations(under: ProjectFiles.root + "/Sources/Health/Encounters")
+    #expect(operations.count > 40)
+    #expect(operations.filter { !performed.contains($0) } == [], "give these operations a move")
+  }
+}
