@@ -109,7 +109,8 @@ import Testing
     #expect(try await notes().contains("17 true MedicationRequest/\(standing)"))
     #expect(try await shift.result("encounter", "entered-in-error", other, "--reason", "test").exit == .ok)
     let messages = try await shift.store.everything(of: #require(ResourceID(other)))
-    #expect(messages.count { $0.json["topic"]?.text().contains("cancel-prescription") == true } == 1)
+    let cancellations = messages.filter { $0.json["topic"]?.text().contains("cancel-prescription") == true }
+    #expect(cancellations.count { $0.json["status"] == "preparation" } == 1)
     #expect(try await notes() == [])
   }
 

@@ -48,7 +48,7 @@ public struct CancelPrescription: EncounterOperation {
       changed.setStatus(status, reason: reason)
       written.append(try view.update(item, changed))
     }
-    return Written(written + (isPharmacyTold ? [] : try view.notifyPharmacy(.cancel, of: loaded)))
+    return Written(written + (try view.notifyPharmacy(.cancel, of: loaded, isTold: isPharmacyTold)))
   }
 }
 
@@ -196,7 +196,7 @@ extension DecisionView {
   /// Queues a message that notifies the pharmacy of a cancellation, and returns its id. Paper prescriptions need no
   /// message.
   fileprivate mutating func notifyPharmacy(
-    _ topic: R4.Communication.RequestedAction, of item: Loaded<R4.MedicationRequest>
+    _ topic: R4.Communication.RequestedAction, of item: Loaded<R4.MedicationRequest>, isTold: Bool = false
   )
     throws(DecisionStop)
     -> [VersionedID]
@@ -206,6 +206,8 @@ extension DecisionView {
       .prescriptions, about: .reference(R4.MedicationRequest.type, item.id), encounter: item.resource.encounter,
       patient: item.resource.json["subject"], recipients: item.resource.pharmacy.map { [$0] } ?? [], at: at)
     message.setTopic(topic)
+    // Rule 12 requires a message for each cancellation, so a needless one is stored but not queued.
+    if isTold { message.setStatus(.notDone, reason: "an earlier message has the cancellation") }
     return [try create(message, role: "message")]
   }
 

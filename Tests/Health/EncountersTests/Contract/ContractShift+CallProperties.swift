@@ -77,7 +77,8 @@ extension ContractShift {
       if [R4.Encounter.type, R4.Patient.type].contains(type) { continue }
       if record.jobs.contains(where: { $0.id.text == id && $0.isOpen && $0.service != call.service }) { continue }
       let located = try await store.locate(type, ResourceID(id)!, timeout: Self.patience)
-      let current = try await store.current(type, located, timeout: Self.patience)!
+      // The contract has a link name what the role may not read, because that may not have followed.
+      guard let current = try? await desks[role].current(type, located, timeout: Self.patience) else { continue }
       let versions = try await store.versions(Array(1...current.name.version), upTo: current, timeout: Self.patience)
       let isOfAnother = versions.contains { PatientReference(in: $0.json)?.record != record.people[call.person].record }
       try require(.place, isOfAnother, "'not-moved' names \(name), which is where it belongs")

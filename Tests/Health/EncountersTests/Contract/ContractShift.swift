@@ -42,6 +42,8 @@ final class ContractShift {
   private(set) var at = instant("2026-01-10T22:00:00Z")
   /// The warnings of the present move.
   private(set) var warnings: [EncounterWarning] = []
+  /// The role that got them.
+  private(set) var role = ShiftDesks.Role.records
   /// The call that the present move is about.
   var subject: Call?
   /// The downgraded tasks whose priority the present move has raised.
@@ -156,6 +158,7 @@ final class ContractShift {
     repeats.append { [desk = desks[role], request] in _ = try await work(desk, request) }
     performed.insert(name)
     warnings += done.warnings
+    self.role = role
     note("\(name): \(done.result.recorded.text())")
     for warning in done.warnings { note("  \(warning.code) \(warning.about)") }
     return done.result

@@ -93,8 +93,8 @@ struct SupplyTests {
     #expect(try await ward.perform(RecordDispense.Voiding(whole, reason: "allergic")).codes == [.notReopened])
     let order = try await listed()
     #expect(order.json["status"] == "completed" && order.supplied == "a dispense was voided")
-    #expect(try await ward.perform(dispense(7, by: "FA002", isWhole: true)).codes == [.pastSupply])
-    #expect(try await listed().supplied == "past supply: 7 by FA002; a dispense was voided")
+    #expect(try await ward.perform(dispense(7, isWhole: true, by: "FA002")).codes == [.pastSupply])
+    #expect(try await listed().supplied == "past supply: 7 tablets by FA002; a dispense was voided")
     #expect(try await ward.refusal(of: dispense(nil)).code == .invalidTransition)
     #expect(try await ward.store.check().faults.isEmpty)
   }
