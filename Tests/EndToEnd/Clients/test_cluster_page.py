@@ -86,6 +86,19 @@ class FiveNodes(ClusterPageTest):
         self.assertAlmostEqual(page.evaluate(WRITTEN, "wales"), revisions[-1] - revisions[0], delta=6)
         self.assertLess(page.evaluate(WRITTEN, "scotland"), 6)
 
+    def test_warnings_come_first_and_wrap(self):
+        page = self.open_page()
+        answer = page.wait_for_event("response", lambda response: response.url.endswith("board/cluster"))
+        warnings = [f"Warning {number}: {'a long sentence ' * 15}{'x' * 200}" for number in range(4)]
+        status = {**answer.json(), "warnings": warnings}
+        page.route("**/board/cluster", lambda route: route.fulfill(json=status))
+        last = page.get_by_text("Warning 3")
+        for width in (1366, 700):
+            page.set_viewport_size({"width": width, "height": 768})
+            expect(last).to_be_in_viewport(ratio=0.99)
+            self.assertTrue(last.evaluate("line => line.scrollWidth <= line.clientWidth"))
+            self.assertLess(last.bounding_box()["y"], page.locator("#nodes table").bounding_box()["y"])
+
     def test_a_revoked_token_ends_the_view(self):
         name, token = self.token("booking")
         page = self.open_page(token)

@@ -1,4 +1,4 @@
-// Draws the verdict, the table of nations against suppliers, and the events.
+// Draws the verdict, the warnings, the table of nations against suppliers, and the events.
 import { chart } from "./cluster-chart.js";
 import { problemOf, seen } from "./cluster-history.js";
 import { byID, dateAndTime, dayOf, element, setChildren, setText, span, timeOfDay, words } from "./elements.js";
@@ -10,12 +10,12 @@ const nextStep = element("p");
 const headline = element("section", { id: "verdict" }, verdict, nextStep);
 const suppliers = element("tbody");
 const writes = element("tfoot");
-const remarks = element("div");
+const remarks = element("section", { id: "warnings", ariaLabel: "Warnings" });
 const events = element("ol", { id: "events", tabIndex: 0, ariaLabel: "Events" });
 const titles = element("tr", {}, element("td"), ...NATIONS.map((nation) => element("th", { scope: "col" }, words(nation))));
 const table = element("table", { ariaLabel: "Nodes by supplier and nation" }, element("thead", {}, titles), suppliers, writes);
-const picture = element("section", { id: "nodes", tabIndex: 0, ariaLabel: "Nodes" }, table, remarks);
-byID("cluster").append(headline, picture, element("section", { id: "history" }, element("h2", {}, "Events"), events));
+const picture = element("section", { id: "nodes", tabIndex: 0, ariaLabel: "Nodes" }, table);
+byID("cluster").append(headline, remarks, picture, element("section", { id: "history" }, element("h2", {}, "Events"), events));
 
 // Removes "(errno N)" from a message. The number means nothing to a reader, and its description is already there.
 const plain = (text) => text.replaceAll(/ \(errno \d+\)/g, "");
@@ -77,7 +77,7 @@ function drawEvents() {
 export function drawCluster() {
   const { status } = seen;
   headline.className = severity(status);
-  picture.className = "";
+  picture.className = remarks.className = "";
   setText(verdict, plain(status.verdict ?? status.summary));
   setText(nextStep, status.next_step ?? "");
   setChildren(suppliers, supplierRows(status));
@@ -88,7 +88,7 @@ export function drawCluster() {
 
 // Marks the view as not live. The last status stays on screen in grey, because it may show how the outage began.
 export function drawNotLive(cause) {
-  headline.className = picture.className = "stale";
+  headline.className = remarks.className = picture.className = "stale";
   setText(verdict, `Not live: ${plain(cause)}.`);
   setText(nextStep, seen.status ? `The picture below is from ${timeOf(seen.at)}.` : "");
   drawEvents();
