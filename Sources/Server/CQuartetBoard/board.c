@@ -55,6 +55,9 @@ static const struct {
   {"cluster.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/cluster.js" suffix(, 0)
   }},
+  {"details.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/details.js" suffix(, 0)
+  }},
   {"dialogs.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/dialogs.js" suffix(, 0)
   }},
@@ -67,17 +70,35 @@ static const struct {
   {"facts.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/facts.js" suffix(, 0)
   }},
+  {"gaps.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/gaps.js" suffix(, 0)
+  }},
   {"history.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/history.js" suffix(, 0)
   }},
   {"lists.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/lists.js" suffix(, 0)
   }},
+  {"other-calls.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/other-calls.js" suffix(, 0)
+  }},
+  {"other-list.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/other-list.js" suffix(, 0)
+  }},
+  {"own-changes.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/own-changes.js" suffix(, 0)
+  }},
+  {"panel.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/panel.js" suffix(, 0)
+  }},
   {"paper.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/paper.js" suffix(, 0)
   }},
   {"patients.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/patients.js" suffix(, 0)
+  }},
+  {"row-texts.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/row-texts.js" suffix(, 0)
   }},
   {"servers.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/servers.js" suffix(, 0)
@@ -90,6 +111,9 @@ static const struct {
   }},
   {"signed-in.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/signed-in.js" suffix(, 0)
+  }},
+  {"stand-downs.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/stand-downs.js" suffix(, 0)
   }},
   {"state.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/state.js" suffix(, 0)

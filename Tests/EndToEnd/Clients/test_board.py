@@ -176,12 +176,14 @@ class Board(DeskTest):
         for change, title, text in [
             (lambda: self.call("Canal Walk", "C2", encounter), "New address", "New address for A1: C2 .* at Canal Walk"),
             (lambda: self.post(f"{task}/$upgradePriority", priority="C1", reason="worse"), "Category 1", "Upgraded: C1"),
-            (lambda: self.post(f"{task}/$standDown", reason="a hoax"), "Stand-down", "Tell A1 not to go on: .* is stood down"),
         ]:
             change()
             expect(page.locator("#alert-text")).to_contain_text(re.compile(text))
             self.assertEqual(page.title(), f"(1) {title} – Quartet dispatch board")
             page.get_by_role("button", name="Seen").click()
+        self.post(f"{task}/$standDown", reason="a hoax")
+        expect(page).to_have_title("(2) Stand-down, Call left open – Quartet dispatch board")
+        expect(page.locator("#alert-text")).to_contain_text(re.compile("Tell A1 not to go on: .* is stood down"))
 
     def test_an_old_paper_date_is_asked_about(self):
         page = self.open()

@@ -43,7 +43,7 @@ class Attention(DeskTest):
         self.call("Mill Lane")
         page = self.open()
         details = self.open_with_own_details(page, "Mill Lane")
-        codes = ["allergy", "allergy-to-item", "already-assigned", "no-callback", "address-changed", "address-kept", "of-a-later-release", None]
+        codes = ["allergy", "allergy-to-item", "already-assigned", "no-callback", "address-changed", "address-kept", "downgrade-undone", "past-supply", "task-stands", "of-a-later-release", None]
         details["warnings"] = {"list": [{"at": 1, "code": code, "text": f"about {code}"} for code in [*codes, "also-changed"]]}
         expect(row(page, "Warnings").locator("p")).to_have_class(["doubt"] * len(codes))
         expect(row(page, "Remarks")).to_contain_text("also-changed")
@@ -73,7 +73,7 @@ class Attention(DeskTest):
         self.take(page, "C2", place="Canal Walk", number="9434765919")
         expect(row(page, "Allergies").locator(".bad", has_text="Latex")).to_be_in_viewport()
         expect(row(page, "Past calls").locator(".bad", has_text="a loose dog")).to_be_in_viewport()
-        expect(row(page, "Medicines")).to_contain_text("lack permission to read")
+        expect(row(page, "Not read")).to_contain_text(re.compile("medicines.*lack permission to read"))
         page = self.open(self.token("records")[1])
         self.open_call(page, "Canal Walk")
         expect(row(page, "Medicines")).to_contain_text("Codeine 30mg")
@@ -99,7 +99,7 @@ class Attention(DeskTest):
         self.call("Mill Lane")
         page = self.open()
         expect(page.locator("#tasks tr")).to_have_css("background-color", PURPLE)
-        expect(page.locator("#alert")).to_have_css("color", PURPLE)
+        expect(page.locator("#reminder")).to_have_css("color", PURPLE)
         self.open_call(page, "Mill Lane")
         primary = page.locator("#call .main")
         amend = page.get_by_role("button", name="Amend")
@@ -209,8 +209,9 @@ class Attention(DeskTest):
             details.update(whole)
             expect(row(page, "Allergies")).to_contain_text(re.compile("^⚠ Latex"))
             details.update(patient=UNCHECKED, allergies={"active": [], "unchecked": ["Wales does not answer."]})
-            expect(row(page, "Patient")).to_contain_text(re.compile("could not be checked.*As it was .* ago:Shown"))
-            expect(row(page, "Allergies")).to_contain_text(re.compile("Wales does not answer.*As it was .* ago:⚠ Latex"))
+            expect(row(page, "Patient")).to_contain_text(re.compile("As it was .* ago:Shown.*May be incomplete"))
+            expect(row(page, "Allergies")).to_contain_text(re.compile("As it was .* ago:⚠ Latex"))
+            expect(row(page, "Not read")).to_contain_text(re.compile("patient.*Wales does not answer"))
             details.update(change)
             expect(page.locator("#call-facts")).not_to_contain_text(re.compile("Shown|Latex"))
 

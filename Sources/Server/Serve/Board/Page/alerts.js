@@ -1,11 +1,14 @@
-// Raises alerts for changes that a dispatcher must not miss. An alert stays until it is dismissed.
+// Raises alerts for changes that a dispatcher must not miss. An alert stays until it is dismissed or no longer applies.
 import { byID, setDisabled, setText } from "./elements.js";
+import { areOwnNotes, isOwnValue } from "./own-changes.js";
 import { ask } from "./servers.js";
 import { describe, isRed, isStale, isUrgent, reference, service, state, unmarked } from "./state.js";
 
 const TITLE = "Quartet dispatch board";
 // The kinds of alert, from the highest priority to the lowest.
-const KINDS = ["urgent", "danger", "left", "moved", "patient", "category", "amended", "claim"];
+const KINDS = ["urgent", "danger", "left", "moved", "stood-down", "patient", "category", "amended", "claim"];
+// These kinds report a change to a listed call, and end with it. The others report that something has left the lists.
+const CHANGES = ["urgent", "danger", "moved", "patient", "category", "amended"];
 const READING_MS = 1000;
 
 // The pending alerts, as `{ task, kind, title, text, service }`. The title appears in the browser tab, so it holds no
@@ -37,6 +40,14 @@ export function toggleSound() {
 
 export function dismiss(task, kind) {
   alerts = alerts.filter((alert) => alert.task !== task || alert.kind !== kind);
+}
+
+// Dismisses those of this service's alerts that no longer apply. If the one on screen goes, the "Seen" button is briefly
+// disabled, so that a click that was meant for it cannot dismiss the next.
+export function dismissWhere(isOver) {
+  const shown = alerts[0];
+  alerts = alerts.filter((alert) => alert.service !== service() || !isOver(alert));
+  if (alerts.length > 0 && shown !== alerts[0]) displacedAt = performance.now();
 }
 
 export function forgetAlerts() {
@@ -89,16 +100,20 @@ export function notice(before, after) {
     }
     if (!old || (call.units.length === 0 && call.waiting?.claim?.holder !== state.holder)) continue;
     const whom = () => callsigns((state.calls.get(task) ?? call).units) || "your call";
-    if (call.danger && call.danger !== old.danger) raise(task, "danger", "Danger", () => `Danger for ${whom()}: ${call.danger}. ${describe(task)}.`);
-    if (call.rank !== old.rank && !isUrgent(call)) raise(task, "category", "New category", () => `New category for ${whom()}: ${describe(task)}.`);
-    if (old.patient && call.patient && call.patient !== old.patient) {
+    // This tab's own change is announced only if a crew must be told of it. Its own notes and complaints never are.
+    const isNews = (field) => call.units.length > 0 || !isOwnValue(call, field, call[field]);
+    if (call.danger && call.danger !== old.danger && isNews("danger")) raise(task, "danger", "Danger", () => `Danger for ${whom()}: ${call.danger}. ${describe(task)}.`);
+    if (call.rank !== old.rank && !isUrgent(call) && isNews("priority")) raise(task, "category", "New category", () => `New category for ${whom()}: ${describe(task)}.`);
+    if (old.patient && call.patient && call.patient !== old.patient && isNews("patient")) {
       raise(task, "patient", "New patient", () => `New patient record for ${whom()}, so check its allergies: ${describe(task)}.`);
     }
-    if (call.notes > old.notes || (call.complaint && old.complaint !== undefined && call.complaint !== old.complaint)) {
-      const news = () => state.calls.get(task)?.[call.notes > old.notes ? "latestNote" : "complaint"] ?? "";
+    const hasNewNote = call.notes > old.notes && !areOwnNotes(call, old.notes);
+    const hasNewComplaint = call.complaint && old.complaint !== undefined && call.complaint !== old.complaint && !isOwnValue(call, "complaint", call.complaint);
+    if (hasNewNote || hasNewComplaint) {
+      const news = () => state.calls.get(task)?.[hasNewNote ? "latestNote" : "complaint"] ?? "";
       raise(task, "amended", "Amended", () => `New complaint or note for ${whom()}: ${describe(task)}. ${news()}`);
     }
-    if (old.lastPlace && call.place && unmarked(call.place) !== unmarked(old.lastPlace)) {
+    if (old.lastPlace && call.place && unmarked(call.place) !== unmarked(old.lastPlace) && isNews("place")) {
       raise(task, "moved", "New address", () => `New address for ${whom()}: ${describe(task)}.`);
     }
   }
@@ -108,16 +123,25 @@ export function notice(before, after) {
     // Dismiss the Category 1 alert once the call no longer waits, because it has a unit or has ended.
     if (old.waiting && !after.get(old.task)?.waiting) dismiss(old.task, "urgent");
   }
+  dismissWhere(({ task, kind }) => !after.has(task) && (CHANGES.includes(kind) || (kind === "claim" && before.has(task))));
+}
+
+// Draws the counts of calls that need attention. They have their own place, so that no alert or banner hides them.
+function drawReminders() {
+  const urgent = [...state.calls.values()].filter((call) => call.waiting && isUrgent(call));
+  byID("reminder").classList.toggle("red", isRed(urgent[0]));
+  setText(byID("reminder"), urgent.length ? `Category 1 calls waiting: ${urgent.length}` : "");
+  setText(byID("stood-down"), state.otherList?.stood_down ? `⚠ Stood down, still open: ${state.otherList.stood_down}` : "");
 }
 
 export function drawAlerts() {
   const [shown, ...rest] = alerts;
   const behind = rest.length ? ` Next: ${[...new Set(rest.map(({ title }) => title))].join(", ")}.` : "";
   setDisabled(byID("alert-seen"), performance.now() - displacedAt < READING_MS);
-  const urgent = [...state.calls.values()].filter((call) => call.waiting && isUrgent(call));
-  byID("alert").className = shown ? `raised ${shown.kind}` : urgent.length ? "reminder" : "";
-  byID("alert").classList.toggle("red", isRed(shown ? state.calls.get(shown.task) : urgent[0]));
-  const quiet = urgent.length ? `Category 1 calls waiting: ${urgent.length}` : "F2 takes a call, F3 searches, F4 opens an alert's call, and Esc hides a panel.";
+  drawReminders();
+  byID("alert").className = shown ? `raised ${shown.kind}` : "";
+  byID("alert").classList.toggle("red", isRed(state.calls.get(shown?.task)));
+  const quiet = "F2 takes a call, F3 searches, F4 opens an alert's call, and Esc hides a panel.";
   setText(byID("alert-text"), shown ? `⚠ ${shownText(shown)}${behind}` : state.view ? quiet : "");
   byID("alert-open").hidden = byID("alert-seen").hidden = !shown || !state.view?.tasks;
   if (!state.view) byID("arrivals").replaceChildren();

@@ -1,9 +1,12 @@
 // Dialogs that correct an open call. The call keeps its position in the queue, and the dispatcher keeps the claim.
 import { perform, place, report, result, resultID, scene, text } from "./actions.js";
-import { openCall, readDetails } from "./call.js";
 import { act } from "./claims.js";
+import { readDetails } from "./details.js";
 import { choice, input, option, optional, question, reasonField } from "./dialogs.js";
 import { byID, tell } from "./elements.js";
+import { ENDS } from "./history.js";
+import { asOwnChange } from "./own-changes.js";
+import { openCall } from "./panel.js";
 import { describe, keepSent, keepWarnings, reference, service, serviceName, state, unmarked } from "./state.js";
 
 export const CALLBACKS = { "callback-20m": "Ring in 20 min", "callback-1h": "Ring in 1 hour", "callback-4h": "Ring in 4 hours" };
@@ -35,11 +38,15 @@ export function askToAmend(task, details) {
       }
       // Read the call again, and refuse once if this would overwrite an address or complaint, or clear a danger, that
       // another dispatcher has entered meanwhile. The refusal shows the new value.
-      const now = replaceable(await readDetails(task));
+      const current = await readDetails(task);
+      const now = replaceable(current);
       const unseen = Object.keys(now).filter((name) => values[name] && (name !== "scene" || isSafe) && now[name] && now[name] !== seen[name]);
       seen = { ...seen, ...Object.fromEntries(unseen.map((name) => [name, now[name]])) };
       if (unseen.length > 0) return report({ refusal: `the call has changed meanwhile: ${unseen.map((name) => now[name]).join("; ")}` }, "your change. Save again to replace that");
-      return act(task, "amendEncounter", values, { on: `Encounter/${details.call.id}`, keepsClaim: true, what: `amend ${describe(task)}`, done: `Call ${reference(task)} is amended.` });
+      const { location, ...texts } = Object.fromEntries(changed);
+      const noteNumber = (current.notes?.length ?? state.calls.get(task)?.notes ?? 0) + 1;
+      return asOwnChange({ encounter: details.call.id, ...texts, place: location, noteNumber }, () => act(task, "amendEncounter", values,
+        { on: `Encounter/${details.call.id}`, keepsClaim: true, what: `amend ${describe(task)}`, done: `Call ${reference(task)} is amended.` }));
     },
   });
 }
@@ -54,8 +61,9 @@ export function askForCategory(task, details) {
     fields: [categoryChoice("New category", others), reasonField()], confirm: "Change it", applies: ({ rank }) => rank === present,
     run: ({ priority, reason }) => {
       const isLower = others.find((one) => one.priority === priority).rank > present;
-      return act(task, isLower ? "downgradePriority" : "upgradePriority", { priority: { valueCode: priority }, reason: text(reason) },
-        { keepsClaim: true, what: `make ${describe(task)} a ${priority}`, done: `It is ${priority} now: ${describe(task).replace(/^\S+ /, "")}.` });
+      const change = { encounter: state.calls.get(task)?.encounter, priority };
+      return asOwnChange(change, () => act(task, isLower ? "downgradePriority" : "upgradePriority", { priority: { valueCode: priority }, reason: text(reason) },
+        { keepsClaim: true, what: `make ${describe(task)} a ${priority}`, done: `It is ${priority} now: ${describe(task).replace(/^\S+ /, "")}.` }));
     },
   });
 }
@@ -105,21 +113,23 @@ function helpRequester(task, details, kind) {
       done: (outcome) => {
         const made = resultID(outcome, "task");
         keepWarnings(made, outcome.warnings);
-        // Switch the panel to the new task, because pressing the old panel's button again would reopen the call twice.
-        if (reopened) openCall(made, kind);
+        // Switch the panel to the new task unless it shows an open one. Otherwise it would still say that nothing is
+        // waiting, and pressing its button again could reopen the call twice.
+        if (reopened || !details.task.status || ENDS[details.task.status]) openCall(made, kind);
         return done(made, encounter);
       },
     });
   };
 }
 
-export function askToRingAgain(task, details) {
+export function askForCallback(task, details) {
   const request = helpRequester(task, details, "callback");
+  const subject = details.task.kind === "callback" ? `callback ${reference(task)} again` : `a callback for ${reference(task)}`;
   question({
-    title: `Queue callback ${reference(task)} again`, confirm: "Put it in the queue", isAskedAgain: true,
+    title: `Queue ${subject}`, confirm: "Put it in the queue", isAskedAgain: true,
     fields: [choice("priority", "Urgency", Object.entries(CALLBACKS))],
     run: ({ priority }) => request({ provider: text(service()), priority: { valueCode: priority } }, {
-      what: `queue callback ${reference(task)} again`,
+      what: `queue ${subject}`,
       done: (made) => `Callback ${reference(made)} is in the queue.`,
     }),
   });
@@ -127,8 +137,11 @@ export function askToRingAgain(task, details) {
 
 // Opens the dialog that requests an ambulance. The dialog is not tied to the task, which may already have ended.
 export function askForAmbulance(task, details) {
-  // Default to this board's service only if it seems to have ambulances. A service of clinicians has none.
-  const usual = byID("new-service").value || (state.hasUnits || details.task.kind === "dispatch" ? service() : "");
+  // Default to the service that had the ambulance task. Default to this board's service only if it seems to have
+  // ambulances. A service of clinicians has none.
+  const former = details.task.kind === "dispatch" && state.others.get(task)?.service;
+  const hadOwnTask = details.task.kind === "dispatch" && details.task.service === service().split("/")[1];
+  const usual = former || byID("new-service").value || (state.hasUnits || hadOwnTask ? service() : "");
   const address = input("address", "Address", { maxLength: 1000, value: knownPlace(details) });
   const before = address.control.value;
   const fields = [categoryChoice("Category", state.view.categories), address, input("to", "Ambulance service, as england/RX6", { value: usual })];

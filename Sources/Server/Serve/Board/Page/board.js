@@ -1,15 +1,19 @@
 // The board's entry point. It signs the user in, receives the server's events, and has the other scripts draw them.
 import { isSending } from "./actions.js";
 import { dismiss, drawAlerts, forgetAlerts, notice, shownAlert, toggleSound } from "./alerts.js";
-import { closeCall, drawCall, openCall, openedTask } from "./call.js";
+import { drawCall } from "./call.js";
 import { deskName, keepClaims, recallClaims, releaseAll, touch } from "./claims.js";
 import { watchCluster } from "./cluster.js";
 import { askedTask, closeQuestion, drawQuestion } from "./dialogs.js";
 import { byID, element, hidePanel, pause, setText, span, tell, timeOfDay } from "./elements.js";
 import { drawLists } from "./lists.js";
+import { takeOtherCalls } from "./other-calls.js";
+import { drawOtherCalls, watchPages } from "./other-list.js";
+import { closeCall, openCall, openedTask } from "./panel.js";
 import "./paper.js";
 import { account, ask, canReload, connectionText, currentServer, forgetRefusals, isTrusted, leave, leaveRefusing, noteIsolated, reason, survey } from "./servers.js";
 import { showSignIn, watchSignIn } from "./sign-in.js";
+import { forgetStandDowns, noticeStandDowns } from "./stand-downs.js";
 import { SILENCE_MAX_MS, clusterNow, departedCalls, forgetView, isFound, isStale, service, state, takeView } from "./state.js";
 import { clearForm, drawForm, hasDraft, openForm } from "./taking.js";
 
@@ -40,7 +44,7 @@ function drawStatus() {
 
 function draw() {
   keepClaims();
-  for (const drawPart of [drawStatus, drawLists, drawAlerts, drawCall, drawForm, drawQuestion]) drawPart();
+  for (const drawPart of [drawStatus, drawLists, drawOtherCalls, drawAlerts, drawCall, drawForm, drawQuestion]) drawPart();
 }
 
 // Events
@@ -48,10 +52,12 @@ function draw() {
 function receive(next) {
   state.refusal = "";
   takeView(next);
+  takeOtherCalls();
   noteIsolated(next.isolated ?? [], { isCurrent: !next.problem });
   if (state.view.tasks) {
     if (compared?.service === service()) notice(compared.calls, state.calls);
     compared = { service: service(), calls: state.calls };
+    noticeStandDowns();
   }
   draw();
 }
@@ -76,7 +82,7 @@ async function readEvents(own) {
   const watch = () => [setTimeout(() => leave(server), SILENCE_MAX_MS - 500), setTimeout(() => silence.abort(), 3 * SILENCE_MAX_MS)];
   let timers = watch();
   try {
-    const answer = await ask(`board/events?service=${encodeURIComponent(service())}`, { signal: AbortSignal.any([own.signal, silence.signal]) });
+    const answer = await ask(`board/events?service=${encodeURIComponent(service())}&page=${state.otherPage}`, { signal: AbortSignal.any([own.signal, silence.signal]) });
     if (answer.status === 401 || (answer.status === 403 && account())) return await handleRefusal(server, answer.status, await reason(answer));
     if (!answer.ok) {
       state.refusal = answer.status === 400 ? "the address must end with a service, such as #england/RX6" : await reason(answer);
@@ -192,6 +198,7 @@ function askForToken(text) {
 function clearSearch() {
   byID("search").value = "";
   drawLists();
+  drawOtherCalls();
 }
 
 function takeCall() {
@@ -221,6 +228,7 @@ async function signOut({ isHandover = false } = {}) {
   // The person who takes over needs the unseen alerts, because a crew may not have been told yet.
   if (!isHandover) {
     forgetAlerts();
+    forgetStandDowns();
     compared = null;
   }
   askForToken("");
@@ -241,10 +249,12 @@ byID("search").oninput = () => {
   clearTimeout(searchTimer);
   searchTimer = setTimeout(clearSearch, SEARCH_MAX_MS);
   drawLists();
+  drawOtherCalls();
 };
 byID("search").onkeydown = ({ key, target }) => {
   const open = [...state.calls.values()].filter(({ task }) => isFound(task, target.value));
-  const found = open.length > 0 ? open : departedCalls(target.value);
+  const others = [...state.others.values()].filter(({ task }) => isFound(task, target.value));
+  const found = open.length > 0 ? open : [...others, ...departedCalls(target.value).filter(({ task }) => !state.others.has(task))];
   if (key !== "Enter" || found.length !== 1) return;
   clearSearch();
   openCall(found[0].task, found[0].kind);
@@ -279,5 +289,6 @@ setInterval(draw, 500);
 setInterval(refreshMenu, 10000);
 setInterval(survey, 10000);
 watchSignIn({ onSignedIn, signOut, onRefused: (text) => tell(`✕ ${text}`, "refused"), now: clusterNow });
+watchPages(listen);
 watchCluster({ askForToken });
 begin();

@@ -1,14 +1,17 @@
 // The panel of one call: reads its details, keeps them through an outage, and offers the actions that apply.
-import { askForAmbulance, askForBackup, askForCategory, askToAmend, askToRingAgain, askToRingSooner } from "./amending.js";
+import { askForAmbulance, askForBackup, askForCategory, askForCallback, askToAmend, askToRingSooner } from "./amending.js";
 import { claim, isMine, runningClaim } from "./claims.js";
+import { readDetails, requestDetails } from "./details.js";
 import * as dialogs from "./dialogs.js";
-import { button, byID, category, element, hidePanel, setChildren, setDisabled, showPanel, span, words } from "./elements.js";
+import { button, byID, category, element, setChildren, setDisabled, span, words } from "./elements.js";
 import { askToComplete, askToEnd, askToJoin, askToStandDown, isOwnOpenCall } from "./ending.js";
 import { facts, harm, line } from "./facts.js";
+import { withGapsGathered } from "./gaps.js";
 import { ENDS } from "./history.js";
+import { forgetDetails, openCall, opened, openedTask, watchPanel } from "./panel.js";
 import { askForPatient } from "./patients.js";
 import { ask, reason } from "./servers.js";
-import { isStale, reference, service, state } from "./state.js";
+import { isStale, reference, state } from "./state.js";
 
 const REREAD_MS = 3000;
 const LOOKUP_MAX_MS = 2000;
@@ -27,9 +30,11 @@ const canAmend = (call, details) => isRead(call, details) || isOpen(call, detail
 const canBackUp = (call, details) => hasUnit(call) && isRead(call, details);
 const canChangeCategory = (call, details) => call || (details?.task?.rank > 0 && !ENDS[details.task.status]);
 const hasEnded = (call, details) => !call && details?.call && ENDS[details.task.status] && !details.task.successor;
+const isOpenUnlisted = (call, details) => !call && isOpen(call, details);
 const canGetAmbulance = (call, details) => isOpen(call, details) || hasEnded(call, details);
 const hasOpenTask = ({ id, needs = [] }) => needs.length > 0 || [...state.calls.values()].some(({ encounter }) => encounter === id);
 const canEnd = (call, details) => hasEnded(call, details) && isOwnOpenCall(details.call) && !hasOpenTask(details.call);
+const canEndTaskless = (_, details) => details?.call && isOwnOpenCall(details.call) && !hasOpenTask(details.call);
 const wasServed = ({ task, warnings }) => task.status === "completed" && !warnings?.list?.some(({ code }) => code === "not-reached");
 
 const OPEN_KEPT = ["Kept call", (_, details) => details?.kept?.task, (_, { kept }) => openCall(kept.task, kept.kind)];
@@ -44,14 +49,14 @@ const ACTIONS = {
     [["Send a unit", isFree, dialogs.askToSend], ["Release", isHeld, dialogs.release], ["Backup", canBackUp, askForBackup], ["Queue again", hasEnded, askForAmbulance]],
     [["Amend", canAmend, askToAmend]],
     [["Patient", canAmend, askForPatient]],
-    [["Mutual aid", isOurs, dialogs.askForMutualAid]],
+    [["Mutual aid", isOurs, dialogs.askForMutualAid], ["Callback", isOpenUnlisted, askForCallback]],
     [["Duplicate", isOurs, askToJoin]],
     [["Category", canChangeCategory, askForCategory]],
     [["Stand down", Boolean, askToStandDown], END],
   ],
   callback: [
     [["Claim", isFree, claim], ["Complete", isHeld, askToComplete], OPEN_KEPT, OPEN_SUCCESSOR],
-    [["Put back", isHeld, dialogs.askToPutBack], ["Queue again", hasEnded, askToRingAgain]],
+    [["Put back", isHeld, dialogs.askToPutBack], ["Queue again", hasEnded, askForCallback]],
     [["Amend", canAmend, askToAmend]],
     [["Patient", canAmend, askForPatient]],
     [["Ambulance", canGetAmbulance, askForAmbulance]],
@@ -59,49 +64,19 @@ const ACTIONS = {
     [["Sooner", isRead, askToRingSooner]],
     [["Stand down", isOurs, askToStandDown], END],
   ],
+  call: [
+    [["Ambulance", isOpen, askForAmbulance]],
+    [["Callback", isOpen, askForCallback]],
+    [["Amend", isOpen, askToAmend]],
+    [["Patient", isOpen, askForPatient]],
+    [],
+    [],
+    [],
+    [["End call", canEndTaskless, askToEnd]],
+  ],
 };
 
-// The call in the panel, as `{ task, actions, details, readAt, problem, breakGlass, shownRows }`, or null. `readAt` is
-// the time at which the details were current.
-let opened = null;
-
-export const openedTask = () => (byID("call").hidden ? undefined : opened?.task);
-
-export function openCall(task, kind = state.calls.get(task)?.kind ?? "dispatch") {
-  const actions = ACTIONS[kind];
-  // Clear the panel first. Elements with unchanged text are reused, and the old buttons would act on the previous call.
-  byID("call-facts").replaceChildren();
-  opened = { task, actions, shownRows: new Map() };
-  byID("call").dataset.kind = kind;
-  byID("call-actions").replaceChildren(...actions.map(() => element("div", { tabIndex: -1 })));
-  showPanel("call");
-  drawCall();
-  byID("call-title").focus();
-}
-
-export function closeCall() {
-  opened = null;
-  hidePanel("call");
-  byID("call-facts").replaceChildren();
-}
-
-// Discards the details and any read that is under way, and reads the call again.
-export function forgetDetails(task) {
-  if (opened?.task !== task) return;
-  opened = { task, actions: opened.actions, breakGlass: opened.breakGlass, shownRows: new Map() };
-  drawCall();
-}
-
 // Reading
-
-function requestDetails(task, headers) {
-  return ask(`board/call?task=${encodeURIComponent(task)}&nation=${service().split("/")[0]}`, { headers });
-}
-
-// Returns an empty object if the call cannot be read.
-export function readDetails(task) {
-  return requestDetails(task).then((answer) => (answer.ok ? answer.json() : {})).catch(() => ({}));
-}
 
 async function readResource(path) {
   const answer = await ask(`fhir/R4/${path}`, { signal: AbortSignal.timeout(LOOKUP_MAX_MS) });
@@ -183,7 +158,7 @@ function readIfDue(call) {
 function withLostLines(name, lines) {
   if (!opened.details) return lines;
   const shown = opened.shownRows.get(name) ?? { lines: [] };
-  const without = (some, others) => some.filter((one) => !others.some((other) => other.textContent === one.textContent));
+  const without = (some, others) => some.filter((one) => !others.some((other) => other.textContent === one.textContent && other.className === one.className));
   const hasNewGap = without(lines, shown.lines).some((one) => one.matches(".gap"));
   const lost = hasNewGap ? without(shown.lines, lines).filter((one) => one.matches("p:not(.gap)")) : [];
   if (lost.length > 0) return [...lines, line(`As it was ${span(performance.now() - shown.readAt)} ago:`, "quiet"), ...lost];
@@ -216,10 +191,13 @@ function primaryAction(call, offered) {
 }
 
 function drawActions(call) {
-  const offered = opened.actions.map((choices) => choices.find(([, applies]) => applies(call, opened.details)));
+  // An alert opens a task of which only the id is known, so the details have the last word on its kind.
+  const kind = opened.details?.task?.kind ?? opened.kind;
+  if (byID("call").dataset.kind !== kind) byID("call").dataset.kind = kind;
+  const offered = ACTIONS[kind].map((choices) => choices.find(([, applies]) => applies(call, opened.details)));
   const primary = primaryAction(call, offered);
   offered.forEach((action, place) => {
-    const box = byID("call-actions").children[place];
+    const box = byID("call-actions").children[place] ?? byID("call-actions").appendChild(element("div", { tabIndex: -1 }));
     if (!action) return setChildren(box, []);
     const [name, , run] = action;
     setChildren(box, [button(name, () => run(opened.task, opened.details))]);
@@ -230,7 +208,7 @@ function drawActions(call) {
 
 function drawFacts() {
   const known = facts(opened, glassButtons()).map(([name, lines]) => [name, withLostLines(name, lines)]);
-  const rows = [["Not live", problemLines(opened)], ...known].filter(([, lines]) => lines.length > 0);
+  const rows = [["Not live", problemLines(opened)], ...withGapsGathered(known)].filter(([, lines]) => lines.length > 0);
   const list = byID("call-facts").firstChild ?? byID("call-facts").appendChild(element("dl"));
   // Update the rows in place, so that the focus is not lost.
   for (const row of [...list.children]) if (!rows.some(([name]) => name === row.key)) row.remove();
@@ -245,7 +223,9 @@ export function drawCall() {
   const call = state.calls.get(opened.task);
   readIfDue(call);
   const title = ` ${reference(opened.task)} ${words(call?.need ?? "")}`;
-  setChildren(byID("call-title"), [category(call ?? opened.details?.task ?? {}), element("span", {}, title)]);
+  setChildren(byID("call-title"), [opened.kind === "call" ? element("span", {}, "Call") : category(call ?? opened.details?.task ?? {}), element("span", {}, title)]);
   drawActions(call);
   drawFacts();
 }
+
+watchPanel(drawCall);

@@ -1,10 +1,11 @@
 // Actions that change a unit's status or end a task. Ending a call's last task normally ends the call too.
 import { perform, resultID, text, warningsOf } from "./actions.js";
 import { askForBackup } from "./amending.js";
-import { readDetails } from "./call.js";
 import { act } from "./claims.js";
+import { readDetails } from "./details.js";
 import { choice, input, option, question, reasonField, unit } from "./dialogs.js";
 import { byID, words } from "./elements.js";
+import { asOwnChange } from "./own-changes.js";
 import { callsAt, describe, reference, service, state } from "./state.js";
 
 export const NEXT_STATUSES = {
@@ -98,8 +99,14 @@ export function askToStandDown(task) {
   question({
     task, title: "Stand the call down", confirm: "Stand down", isEnding: true, fields: [reasonField(), endField()], applies: (now) => crewOf(now) === crew,
     effect: `${crew ? `This frees ${crew}.` : isCallback ? "Nobody will ring back." : "No ambulance will go for this request."}`,
-    run: ({ reason, ends }) => act(task, isCallback ? "cancelCallback" : "standDown", { reason: text(reason) },
-      { what: `stand down ${describe(task)}`, done: `Stood down: ${describe(task)}.`, next: ends && (() => endCall(task, { reason })) }),
+    run: ({ reason, ends }) => {
+      // The warnings of ending the call. One without a code reports a failure, and the call's alert is then due.
+      let warnings;
+      const next = ends && (async () => (warnings = await endCall(task, { reason })));
+      const standDown = () => act(task, isCallback ? "cancelCallback" : "standDown", { reason: text(reason) },
+        { what: `stand down ${describe(task)}`, done: `Stood down: ${describe(task)}.`, next });
+      return ends ? asOwnChange({ endedTask: task }, standDown, () => warnings?.every(({ code }) => code)) : standDown();
+    },
   });
 }
 
@@ -153,8 +160,9 @@ export function askToJoin(task) {
       const call = state.calls.get(task);
       const other = state.calls.get(kept);
       const values = { reason: text(`duplicate of ${reference(kept)}`), duplicateOf: { valueReference: { reference: `Encounter/${other.encounter}` } } };
+      const send = (path) => asOwnChange({ endedTask: task }, () => join(call, other, path, values), (outcome) => outcome.results && !outcome.isOnlyStoodDown);
       return act(task, "cancelEncounter", values, {
-        on: `Encounter/${encounter}`, send: (path) => join(call, other, path, values), what: `join ${describe(task)} to ${reference(kept)}`,
+        on: `Encounter/${encounter}`, send, what: `join ${describe(task)} to ${reference(kept)}`,
         done: ({ isOnlyStoodDown }) => `${reference(task)} is ${isOnlyStoodDown ? "stood down" : `joined to ${reference(kept)}`}.`,
       });
     },

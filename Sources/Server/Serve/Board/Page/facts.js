@@ -4,13 +4,12 @@ import { isMine, runningClaim } from "./claims.js";
 import { question } from "./dialogs.js";
 import { button, dayOf, element, span, words } from "./elements.js";
 import { NEXT_STATUSES, askToDivert, stepUnit } from "./ending.js";
+import { gap } from "./gaps.js";
 import { ENDS, historyLines, when } from "./history.js";
 import { britishDate, candidateText, link } from "./patients.js";
-import { clusterNow, complaintOf, isStale, reference, state } from "./state.js";
+import { clusterNow, complaintOf, encounterOf, isStale, reference, state } from "./state.js";
 
-const MISSING = {
-  withheld: "Your role may not read this.", unchecked: "This could not be checked just now.", restricted: "Hidden, because the record is restricted.",
-};
+const MISSING = { withheld: "Your role may not read this.", restricted: "Hidden, because the record is restricted." };
 const ALERTS = {
   "being-erased": "The record is being erased, so allergies and alerts may be missing. Ask the patient.",
   deceased: "The record says that the patient has died. Such entries can be wrong: check who it is.",
@@ -25,9 +24,7 @@ export const harm = (text) => line(`⚠ ${text}`, "bad");
 const doubt = (text) => line(`⚠ ${text}`, "doubt");
 const quiet = (text) => line(text, "quiet");
 const plain = (text) => line(text);
-// Makes a line that reports data which could not be read. The class `gap` makes the panel keep the row's earlier lines.
-const gap = (text) => line(`⚠ ${text}`, "doubt gap");
-const missingLine = (cause, prefix = "") => (cause === "unchecked" ? gap : doubt)(prefix + MISSING[cause]);
+const missingLine = (cause, prefix = "") => (cause === "unchecked" ? gap() : doubt(prefix + MISSING[cause]));
 
 // Renders one part of the details, or the reason why it is missing. Parts that an older server does not send get no
 // row.
@@ -73,8 +70,7 @@ function alertLines(call, details) {
   if (details.has_possible_flags || candidates.some((one) => one.alerts.length)) {
     lines.push(doubt("A record that may be this patient's has an alert: identify the patient."));
   }
-  const isIncomplete = allergies.missing || allergies.unchecked.length > 0;
-  return recorded(lines, isIncomplete ? ["Not all alerts could be checked. The reason is under Allergies."] : [], "No alert is recorded here.");
+  return recorded(lines, allergies.missing ? [""] : allergies.unchecked, "No alert is recorded here.");
 }
 
 function allergyLines({ status, text, active, possible = [], other = [], unchecked }, patient) {
@@ -84,16 +80,19 @@ function allergyLines({ status, text, active, possible = [], other = [], uncheck
   return lines;
 }
 
-function medicineLines({ list, gaps }) {
-  return recorded(list.map(({ at, text }) => line(at ? `${when(at)} ${text}` : text)), gaps, "Nothing is recorded here for the last 90 days.");
+// Says what was searched in vain. An older server does not name its sources.
+const nothingText = (nothing, noun) => (nothing ? `Last 90 days: ${nothing}` : `No ${noun} is recorded here for the last 90 days.`);
+
+function medicineLines({ list, gaps, nothing }) {
+  return recorded(list.map(({ at, text }) => line(at ? `${when(at)} ${text}` : text)), gaps, nothingText(nothing, "medicine"));
 }
 
-function recentCallLines({ list, gaps }) {
+function recentCallLines({ list, gaps, nothing }) {
   const lines = list.map(({ at, complaint, danger }) => {
     const text = `${at ? when(at) : "Time not recorded:"} ${complaint || "No complaint is recorded"}`;
     return danger ? harm(`${text}. Danger then: ${danger}`) : line(text);
   });
-  return recorded(lines, gaps, "Nothing is recorded here for the last 90 days.");
+  return recorded(lines, gaps, nothingText(nothing, "other call"));
 }
 
 function noteLines({ notes, patient }) {
@@ -144,13 +143,17 @@ function allWarnings(task, details) {
 }
 
 function idLine(task, call, warnings) {
-  const ids = new Set([`Encounter/${call.id}`, `Task/${task}`, ...warnings.flatMap(({ about = [] }) => about)]);
+  const ids = new Set([`Encounter/${call.id}`, ...(encounterOf(task) ? [] : [`Task/${task}`]), ...warnings.flatMap(({ about = [] }) => about)]);
   return line([...ids].join("\n"), "quiet ids");
 }
 
-function unlistedStanding({ task, kept }) {
+function unlistedStanding({ task, kept, call }, other) {
   if (kept) return `It was joined to ${kept.task ? `call ${reference(kept.task)}` : `another call, ${kept.encounter}`}.`;
+  if (other?.isStoodDown && call?.is_open !== false) return `${other.standing}. The call is still open, and nothing is waiting.`;
+  if (!task?.status && call?.is_open === false) return "The call has ended.";
+  if (!task?.status && other) return `${other.standing}.`;
   if (!task) return "It is not in this board's lists.";
+  if (!task.status) return "Its ambulances and callbacks, if it has any, are under Also.";
   if (task.successor) return `It was handed over as ${reference(task.successor)}.`;
   if (ENDS[task.status]) return `${ENDS[task.status]}.`;
   return task.lead ? `${task.service} has sent ${task.lead}.` : `It waits in the queue of ${task.service}.`;
@@ -174,7 +177,7 @@ export function facts(opened, glassButtons) {
   const { housekeeping = [], prominent = [] } = Object.groupBy(allWarnings(task, details), (one) => (isHousekeeping(one) ? "housekeeping" : "prominent"));
   const dated = ({ at, text }) => `${when(at)} ${text}`;
   return [
-    ["Now", call?.units.length ? call.units.map(unitLine) : [line(call ? standing(call) : unlistedStanding(details))]],
+    ["Now", call?.units.length ? call.units.map(unitLine) : [line(call ? standing(call) : unlistedStanding(details, state.others.get(task)))]],
     ["Place", isPlaceListed ? listed(call.place) : part(details.place, places)],
     ["Complaint", isComplaintListed ? listed(complaintOf(task)) : part(details.complaint, ({ text }) => [line(text || "No complaint is recorded.", "large")])],
     ["Alerts", alertLines(call, details)],

@@ -1,10 +1,11 @@
 // Draws the calls, units and callbacks. All rows of a list have one height, and none moves under the pointer or the focus.
-import { openCall } from "./call.js";
 import { claim, isMine, runningClaim } from "./claims.js";
 import { release, sendUnit } from "./dialogs.js";
 import { button, byID, category, element, setChildren, setDisabled, setText, span, timeOfDay, words } from "./elements.js";
 import { NEXT_STATUSES, stepUnit } from "./ending.js";
-import { awaitsRetry, clusterNow, complaintOf, deadlineOf, departedCalls, describe, isFound, isRed, isStale, isUrgent, placeOf, reference, service, state, telephoneOf } from "./state.js";
+import { openCall } from "./panel.js";
+import { arrangeTexts } from "./row-texts.js";
+import { attemptsText, awaitsRetry, clusterNow, complaintOf, deadlineOf, departedCalls, describe, isFound, isRed, isStale, isUrgent, placeOf, reference, service, state, telephoneOf } from "./state.js";
 
 // The maximum height of a row.
 const ROW_HEIGHT_REM = 2.7;
@@ -64,22 +65,23 @@ function isDue(row, item, isInSight) {
   return true;
 }
 
-function rowClass({ task }, isMisplaced) {
+function rowClass({ task, isStoodDown }, isMisplaced) {
   const call = state.calls.get(task);
-  return [call.waiting && isUrgent(call) && "urgent", isRed(call) && "red", isMine(task) && "mine", isMisplaced && "misplaced"].filter(Boolean).join(" ");
+  return [call?.waiting && isUrgent(call) && "urgent", isStoodDown && "stood-down", isRed(call) && "red", isMine(task) && "mine", isMisplaced && "misplaced"].filter(Boolean).join(" ");
 }
 
 // Draws a list without moving the "held" rows, which are those down to the pointer or focus. A held row whose item has
 // gone stays as a placeholder. Items that belong among the held rows appear just below them until the hold ends.
 // Returns the number of those misplaced items.
-function showRows(id, items, keyOf, cellsOf) {
+export function showRows(id, items, keyOf, cellsOf, page = 1) {
   const body = byID(id);
   const itemsByKey = new Map(items.map((item) => [keyOf(item), item]));
   const rows = new Map([...body.rows].map((row) => [row.key, row]));
-  // Hold no rows after the search has changed, or those that it hides would be shown as having left the list.
-  const isSameSearch = body.search === byID("search").value;
-  body.search = byID("search").value;
-  const held = new Set(state.view && isSameSearch ? [...rows.keys()].slice(0, heldRowCount(body)) : []);
+  // Hold no rows after the search or the page has changed, or those that it hides would be shown as having left the list.
+  const isSameSelection = body.search === byID("search").value && body.page === page;
+  if (body.page !== page) body.closest(".rows").scrollTop = 0;
+  Object.assign(body, { search: byID("search").value, page });
+  const held = new Set(state.view && isSameSelection ? [...rows.keys()].slice(0, heldRowCount(body)) : []);
   const keys = [...itemsByKey.keys()];
   const lastHeld = keys.findLastIndex((key) => held.has(key));
   const misplaced = new Set(keys.slice(0, Math.max(lastHeld, 0)).filter((key) => !held.has(key)));
@@ -110,14 +112,14 @@ function showRows(id, items, keyOf, cellsOf) {
 
 const clamped = (text, className = "") => element("span", { className: `clamped ${className}`, title: text }, text);
 
-function textCell(className, text) {
+export function textCell(className, text) {
   return { state: text, className, make: () => clamped(text) };
 }
 
 // Returns the call's latest note. If its text is withheld, returns the number of notes, so that a new one is still
 // noticed.
 function noteOf({ task, notes }) {
-  return state.calls.get(task).latestNote || (notes ? `${notes} note${notes === 1 ? "" : "s"}` : "");
+  return state.calls.get(task)?.latestNote || (notes ? `${notes} note${notes === 1 ? "" : "s"}` : "");
 }
 
 function complaintCell(item) {
@@ -143,7 +145,7 @@ function timeCell(item) {
   return left < 0 ? { state: `▲\u00a0${span(left)} late`, className: "time late" } : { state: `${span(left)} left`, className: "time" };
 }
 
-function openCell({ task }) {
+export function openCell({ task }) {
   return { state: task, className: "open", make: () => button(reference(task), () => openCall(task), "reference"), labels: [`Open ${describe(task)}`] };
 }
 
@@ -191,7 +193,8 @@ function unitCells(unit) {
 function callbackCells(item) {
   const claimAndOpen = async () => (await claim(item.task)) && openCall(item.task);
   return [
-    textCell("kind", words(item.priority?.replace("callback-", "in ") || "?")), { ...complaintCell(item), className: "place" }, openCell(item), textCell("complaint", telephoneOf(item.task)), timeCell(item),
+    textCell("kind", words(item.priority?.replace("callback-", "in ") || "?")), { ...complaintCell(item), className: "place" }, openCell(item), textCell("complaint", telephoneOf(item.task)),
+    textCell("attempts doubt", attemptsText(item)), timeCell(item),
     obstacleCell(item) ?? (isMine(item.task) ? { state: "With you" } : claimCell(item.task, claimAndOpen)),
   ];
 }
@@ -222,6 +225,7 @@ export function drawLists() {
   setText(byID("order"), search ? `⚠ The search hides ${tasks.length - found(tasks).length}` : misplaced ? `⚠ ${misplaced} more urgent below your row` : "");
   showRows("units", found(units), (unit) => `${unit.callsign} ${unit.task}`, unitCells);
   showRows("callbacks", found(callbacks), (item) => item.task, callbackCells);
+  for (const id of ["tasks", "units"]) arrangeTexts(byID(id));
   setChildren(byID("departed"), search ? departedCalls(search).slice(0, DEPARTED_SHOWN_MAX).map(departedLine) : []);
   const none = (text) => (isStale() ? "The last list was empty." : text);
   const unknown = `⚠ No call of ${service()} is on record. Check the code in the address, or choose a service from the menu.`;

@@ -1,13 +1,15 @@
 // Builds the printout from the lists in memory, so that printing works without a server.
 import { runningClaim } from "./claims.js";
 import { byID, dateAndTime, element, span, words } from "./elements.js";
-import { awaitsRetry, clusterNow, complaintOf, deadlineOf, isStale, placeOf, reference, service, state } from "./state.js";
+import { otherDoubts, otherList } from "./other-calls.js";
+import { attemptsText, awaitsRetry, clusterNow, complaintOf, deadlineOf, isStale, placeOf, reference, service, state } from "./state.js";
 
 const moment = (ms) => (ms === undefined ? "–" : dateAndTime(ms).replace(/\/\d{4},/, "").slice(0, -3));
 const text = (content) => element("td", { className: "text" }, content);
 const place = (task) => text(`${placeOf(task)}${state.calls.get(task).danger?.replace(/^/, ". UNSAFE SCENE: ") ?? ""}`);
 const complaint = (task) => text([complaintOf(task), state.calls.get(task).notes && `NOTES: ${state.view.notes?.[task] ?? "not shown"}`].filter(Boolean).join(". "));
 const telephone = (task) => state.view.telephones?.[task] ?? "not shown";
+const address = (task) => text(state.view.addresses?.[task] === "" ? "none recorded" : state.view.addresses?.[task] ?? "not shown");
 const due = (item) => `${moment(deadlineOf(item))}${awaitsRetry(item) ? `, retry at ${moment(item.deadline)}` : ""}`;
 const holder = (task) => (runningClaim(task) ? `With ${runningClaim(task).holder}` : "");
 
@@ -18,6 +20,17 @@ function list(title, stamp, columns, rows, hasMore) {
   const body = element("tbody", {}, ...rows.map((cells) => element("tr", {}, ...cells.map(cell))));
   const heading = element("h2", {}, `${title}: ${rows.length}${hasMore ? ", and MORE THAT ARE NOT PRINTED" : ""}`);
   return rows.length ? [heading, element("table", {}, head, body)] : [heading];
+}
+
+// Builds the table of the other open calls. The page has only the part of that list which is on screen.
+function otherCalls(stamp) {
+  const doubts = otherDoubts().map((doubt) => element("p", {}, doubt));
+  if (!otherList()) return [element("h2", {}, "Other open calls: NOT KNOWN"), ...doubts];
+  const { page, pages, count } = otherList();
+  const rows = [...state.others.values()].map((call) => [reference(call.task).replace("-", "\u2011"), moment(call.start), text(call.standing), text(call.shownComplaint), ""]);
+  const title = `Other open calls${pages > 1 ? `, page ${page} of ${pages} (${count} in all)` : ""}`;
+  const [heading, ...table] = list(title, stamp, ["Call", "Opened", "Where it is", "Complaint", "Notes"], rows, pages > 1);
+  return [heading, ...doubts, ...table];
 }
 
 function sheets() {
@@ -34,8 +47,10 @@ function sheets() {
       view.tasks.map(({ task, priority, start, deadline }) => [name(task), priority, moment(start), moment(deadline), place(task), complaint(task), telephone(task), holder(task)]), view.more_tasks),
     ...list("Units on a task", stamp, ["Unit", "Status", "Call", "Category", "Place", "Complaint", "Ring", "Times and notes"],
       view.units.map(({ callsign, status, task, priority }) => [callsign, words(status ?? "allocated"), name(task), priority ?? "?", place(task), complaint(task), telephone(task), ""])),
-    ...list("Callbacks", stamp, ["Call", "Urgency", "Due", "Complaint", "Ring", "Notes"],
-      view.callbacks.map(({ task, priority, ...times }) => [name(task), words(priority), due(times), complaint(task), telephone(task), holder(task)]), view.more_callbacks),
+    ...list("Callbacks", stamp, ["Call", "Urgency", "Due", "Place", "Complaint", "Ring", "Notes"],
+      view.callbacks.map(({ task, priority, ...times }) => [name(task), words(priority), due(times), address(task), complaint(task), telephone(task),
+        [attemptsText(times), holder(task)].filter(Boolean).join(". ")]), view.more_callbacks),
+    ...otherCalls(stamp),
   ];
 }
 

@@ -1,9 +1,10 @@
 // Identifies a call's patient. The server finds matching records, and the user chooses one.
 import { perform, report, resultID, text } from "./actions.js";
-import { forgetDetails } from "./call.js";
 import { act } from "./claims.js";
 import { choice, option, optional, question } from "./dialogs.js";
 import { byID, isoDate, tell } from "./elements.js";
+import { asOwnChange } from "./own-changes.js";
+import { forgetDetails } from "./panel.js";
 import { ask, reason } from "./servers.js";
 import { reference, service, state } from "./state.js";
 
@@ -48,8 +49,8 @@ export function link(task, call, patient) {
     forgetDetails(task);
     return [];
   };
-  return act(task, "linkPatient", { patient: { valueReference: { reference: `Patient/${patient}` } }, reason: text("identified on the board") },
-    { on: `Encounter/${call.id}`, keepsClaim: true, next, what: `name the patient of ${reference(task)}`, done: `Call ${reference(task)} has its patient.` });
+  return asOwnChange({ encounter: call.id, patient }, () => act(task, "linkPatient", { patient: { valueReference: { reference: `Patient/${patient}` } }, reason: text("identified on the board") },
+    { on: `Encounter/${call.id}`, keepsClaim: true, next, what: `name the patient of ${reference(task)}`, done: `Call ${reference(task)} has its patient.` }));
 }
 
 // Returns `{ matches, doubts }`.

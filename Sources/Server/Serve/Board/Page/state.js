@@ -21,6 +21,11 @@ export const state = {
   // Like `calls`, for tasks that recently left the lists or that this page sent to another service (`sentTo`). Oldest
   // first.
   departed: new Map(),
+  // The shown page of the service's other open calls, as the server sent it, and its entries by task (other-calls.js).
+  otherList: null,
+  others: new Map(),
+  // The page of that list that the user wants.
+  otherPage: 1,
   // The warnings returned to this page's own requests, by task. The cluster stores only some of them.
   warnings: new Map(),
   // The number of this page's operations that have finished.
@@ -46,6 +51,7 @@ export function isStale() {
 
 export function forgetView() {
   Object.assign(state, { view: null, heardAt: performance.now(), calls: new Map(), departed: new Map(), warnings: new Map(), refusal: "", hasUnits: false });
+  Object.assign(state, { otherList: null, others: new Map(), otherPage: 1 });
 }
 
 // Applies an event from the server. The page keeps its lists if the event has none or possibly older ones, as happens
@@ -90,11 +96,15 @@ export function keepSent(call, sentTo) {
 // Returns the calls in the lists, followed by those that have left them, newest first.
 export const knownCalls = () => [...state.calls.values(), ...[...state.departed.values()].reverse()];
 
+// A call without a task goes by this name wherever the page expects a task's id.
+export const tasklessName = (encounter) => `Encounter/${encounter}`;
+export const encounterOf = (name) => name.match(/^Encounter\/(.+)/)?.[1];
+
 // Derives a short radio reference, such as ABB-9663, from the FNV-1a hash of a task's id, so that every dispatcher sees
 // the same one. It must match `radioReference` in Swift.
 export function reference(task) {
   let hash = 2166136261;
-  for (const character of task) hash = Math.imul(hash ^ character.charCodeAt(0), 16777619) >>> 0;
+  for (const character of encounterOf(task) ?? task) hash = Math.imul(hash ^ character.charCodeAt(0), 16777619) >>> 0;
   const letter = (position) => REFERENCE_LETTERS[Math.floor(hash / 10000 / REFERENCE_LETTERS.length ** position) % REFERENCE_LETTERS.length];
   return `${letter(0)}${letter(1)}${letter(2)}-${String(hash % 10000).padStart(4, "0")}`;
 }
@@ -107,6 +117,7 @@ export const isRed = (call) => call?.rank === 1;
 // and `deadline` is the time of the next attempt.
 export const deadlineOf = (item) => item.original_deadline ?? item.deadline;
 export const awaitsRetry = (item) => item.deadline !== deadlineOf(item) && !item.is_due_again;
+export const attemptsText = ({ failed_attempts: count }) => (count ? `${count} failed attempt${count === 1 ? "" : "s"}` : "");
 
 export function placeOf(task) {
   const call = state.calls.get(task);
@@ -139,7 +150,7 @@ export function isFound(task, search) {
   // A search word must match from the start of a word, but may span several, because postcodes are typed without the
   // space.
   const tails = (text) => wordsOf(text).map((_, at, all) => all.slice(at).join(""));
-  const texts = [reference(task), place, complaint ?? "", telephone, ...units.map(({ callsign }) => callsign)].map(tails);
+  const texts = [reference(task), place, complaint ?? "", telephone, ...units.map(({ callsign }) => callsign), ...(state.others.get(task)?.searched ?? [])].map(tails);
   return texts.some((text) => wordsOf(search).every((word) => text.some((tail) => tail.startsWith(word))));
 }
 

@@ -1,10 +1,11 @@
 // Takes a call, or a paper record of one. One request opens the encounter, and one asks for the ambulance or the callback.
 import { perform, place, report, result, resultID, scene, warningsOf } from "./actions.js";
 import { CALLBACKS } from "./amending.js";
-import { openCall } from "./call.js";
 import { claim } from "./claims.js";
 import { question } from "./dialogs.js";
 import { button, byID, dayOf, element, hidePanel, isoDate, momentOf, setChildren, setDisabled, setText, showPanel, span, tell } from "./elements.js";
+import { asOwnChange } from "./own-changes.js";
+import { openCall } from "./panel.js";
 import { patientResource } from "./patients.js";
 import { callsAt, callsFrom, clusterNow, describe, keepSent, keepWarnings, knownCalls, reference, service, serviceName, state } from "./state.js";
 
@@ -213,7 +214,9 @@ async function submit(call) {
   const warnings = [...call.warnings, ...requested];
   // Store the danger and a callback's location only now, so that they cannot delay the ambulance or callback request.
   if (Object.keys(facts).length > 0) {
-    warnings.unshift(...warningsOf(await perform(`${call.encounter}/$amendEncounter`, facts), `amend the call, which may lack ${danger ? `the danger "${danger}"` : "its place"}`));
+    const amend = () => perform(`${call.encounter}/$amendEncounter`, facts);
+    const amended = await asOwnChange({ encounter: call.encounter.split("/")[1], danger }, amend, ({ results }) => results);
+    warnings.unshift(...warningsOf(amended, `amend the call, which may lack ${danger ? `the danger "${danger}"` : "its place"}`));
   }
   keepWarnings(task, warnings);
   if (isClaimed && !(await claiming)) return;
