@@ -62,7 +62,7 @@ class Legibility(DeskTest):
     def test_nothing_recorded_names_what_was_searched(self):
         page = self.open_with_details(recent_calls={"list": [], "gaps": []})
         expect(row(page, "Past calls")).to_contain_text("No other call is recorded")
-        expect(row(page, "Medicines")).to_contain_text("Nothing is recorded here among")
+        expect(row(page, "Medicines")).to_contain_text("administrations or dispenses are recorded here")
 
     def test_a_second_waiting_ambulance_is_a_warning(self):
         encounter = self.encounter()["encounter"]

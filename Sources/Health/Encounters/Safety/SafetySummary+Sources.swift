@@ -23,7 +23,7 @@ extension SafetySummary {
     var words: String {
       switch self {
       case .flags: "active Flags"
-      case .calls: "calls"
+      case .calls: "other calls"
       case .items: "prescription items"
       case .statements: "medication statements"
       case .administrations: "administrations"
@@ -42,7 +42,7 @@ extension SafetySummary.Part {
     var words: [String] = SafetySummary.Source.allCases.filter { $0.part == self }.map(\.words)
     if self == .alerts || self == .allergies { words.insert(name, at: 0) }
     let last: String = words.removeLast()
-    return "Nothing is recorded here among \(words.isEmpty ? "" : words.joined(separator: ", ") + " or ")\(last)."
+    return "No \(words.isEmpty ? "" : words.joined(separator: ", ") + " or ")\(last) are recorded here."
   }
 }
 

@@ -4,7 +4,7 @@ import QuartetBase
 /// has removed the steps before it.
 struct ContractMove: CustomStringConvertible {
   enum Area: CaseIterable {
-    case calls, dispatch, callbacks, prescribing, other
+    case calls, dispatch, callbacks, prescribing, other, duplicates
 
     /// A kind that stands twice is drawn twice as often.
     var kinds: [Kind] {
@@ -28,6 +28,11 @@ struct ContractMove: CustomStringConvertible {
         [
           .prescribe, .prescribe, .dispense, .dispense, .dispense, .dispense, .dispense, .void, .void,
           .cancelPrescription, .cancelItem, .recordAllergy, .endAllergy, .storeFact, .storeFact, .link,
+        ]
+      case .duplicates:
+        [
+          .openCall, .openCall, .request, .request, .request, .requestCallback, .requestCallback, .standDown, .join,
+          .join,
         ]
       case .other:
         [
