@@ -28,7 +28,8 @@ extension ContractShift {
       try await perform(DowngradePriority(of: job.id, to: lower, reason: "better"), as: .dispatch)
       (job.rank, job.isDowngraded) = (lower.rank, true)
     case .reject:
-      let job = try pickJob(ambulances.filter { $0.unit != nil || $0.lease != nil })
+      let job = try pickJob(ambulances)
+      if job.isWaiting { _ = try await lease(of: job) }
       try await perform(RejectTask(job.id, reason: "diverted"), as: .dispatch)
       (job.unit, job.lease) = (nil, nil)
     case .standDown:
