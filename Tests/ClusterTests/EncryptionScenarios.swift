@@ -156,6 +156,13 @@ extension ClusterScenarios {
       }
       try await lab.refuses(
         "encounters", "encrypt", "--index-keys", keyFile("b", "a", in: place).path, saying: "already retired")
+
+      // The repository now holds two clusters, and only the former one needs the key b.
+      try await lab.does("encounters", "encrypt", "--index-keys", keyFile("b", "c", in: place).path)
+      try await lab.does("backup", "create")
+      let rotated = try await lab.quartet(words: verify + [keyFile("c", in: place).path, "--max-age", "1h"])
+      #expect(rotated.code == 0 && rotated.text.contains("the former cluster"), "\(rotated.text)")
+      #expect(try await lab.quartet(words: verify + [keyFile("b", in: place).path]).code == 1)
     }
 
     @Test("An older client gets a refusal in the place of encrypted values, and only of those")

@@ -17,8 +17,8 @@ enum BackupVerifyCommand {
       with the digests that the nodes recorded, and saves the result in the repository for 'quartet backup prune'. \
       Only a test restore shows that the backups can be used, and up to what time.
 
-      With --index-keys as well, it checks that services could read the restored rows with that key file. Exit code 1: \
-      it found a fault.
+      With --index-keys as well, it checks that services could read the restored rows with that key file. If the \
+      repository holds several clusters, the key file must fit the one that wrote last. Exit code 1: it found a fault.
       """,
     arguments: [BackupCommands.repository],
     options: [
@@ -73,14 +73,17 @@ enum BackupVerifyCommand {
     if wantsTrial { try RestoreCommand.removeOnSignal(scratch, invocation) }
 
     var findings = VerificationTotals()
-    for repository in try BackupRepository.all(in: invocation.required(0)) {
+    let repositories: [BackupRepository] = try BackupRepository.all(in: invocation.required(0))
+    for repository in repositories {
       var verdict = try repository.verify(keyspaces, keys: keys) { count in
         guard count.isMultiple(of: filesPerProgressLine) else { return }
         console.progress("\(count) files checked", isMilestone: false)
       }
       if wantsTrial, verdict.faults.isEmpty {
         let trial = trial(of: keyspaces, from: repository, keys: keys, console)
-        let reports = try prove(repository, by: trial, keyFile, in: try WorkDirectory(for: scratch), &verdict)
+        let isFormer: Bool = repository.cluster != repositories.last?.cluster
+        let reports = try prove(
+          repository, isFormer: isFormer, by: trial, keyFile, in: try WorkDirectory(for: scratch), &verdict)
         findings.restoredRows = (findings.restoredRows ?? 0) + reports.reduce(0) { $0 + $1.rows }
         let times = reports.filter { keyspaces.contains($0.keyspace) }.compactMap(\.completeUntil?.milliseconds)
         if let reach = times.min(), reach > findings.recoveryPoint?.milliseconds ?? 0 {
@@ -121,10 +124,10 @@ enum BackupVerifyCommand {
   }
 
   /// Runs the test restore, and records its success in the repository for `backup prune`. Faults are added to
-  /// `verdict`. Returns an empty array if the restore failed.
+  /// `verdict`. Returns an empty array if the restore failed, or if the key file does not fit a former cluster.
   private static func prove(
-    _ repository: BackupRepository, by trial: RestoreJob, _ keyFile: IndexKeyFile?, in work: WorkDirectory,
-    _ verdict: inout BackupRepository.FileVerificationResult
+    _ repository: BackupRepository, isFormer: Bool, by trial: RestoreJob, _ keyFile: IndexKeyFile?,
+    in work: WorkDirectory, _ verdict: inout BackupRepository.FileVerificationResult
   ) throws -> [RestoreJob.KeyspaceOutcome] {
     defer { withExtendedLifetime(work) {} }
     let reports: [RestoreJob.KeyspaceOutcome]
@@ -136,10 +139,15 @@ enum BackupVerifyCommand {
     }
     if let keyFile {
       let misfits = try RestoredStateReader(in: work.path).misfits(of: keyFile, readsAllRows: true)
-      verdict.faults += misfits.map { ArchiveError(.wrongKey, $0) }
+      if isFormer {
+        // A restore leaves the former cluster's backups behind, and a later rotation retires the key that they need.
+        verdict.notes += misfits.map { "for the former cluster \(repository.cluster), \($0)" }
+      } else {
+        verdict.faults += misfits.map { ArchiveError(.wrongKey, $0) }
+      }
       // If the key file does not match the restored data, do not record the test restore as successful. Such a record
       // lets `backup prune` delete older backups, which could be the only ones that this key file decrypts.
-      guard misfits.isEmpty else { return reports }
+      guard misfits.isEmpty else { return isFormer ? [] : reports }
     }
 
     do {
