@@ -5,15 +5,15 @@
 part mistakes 'every known mistake, planted in a copy of the sources, is found by the simulator' \
   stage mistakes Tests/Mistakes/run
 part seeds 'thousands of simulated clusters and services' \
-  run_seeds 'SmokeTests|DiskTests|SeedTests|OracleTests|WalkTests|FamilyTests|NightShiftTests|ProviderTokenTests|FailoverTimeTests'
+  run_seeds 'SmokeTests|DiskTests|SeedTests|OracleTests|WalkTests|FamilyTests|NightShiftTests|ProviderTokenTests|FailoverTimeTests|CostlyTransactionTests'
 part contract 'the clinical contract holds in 2,000 shifts, and its properties find every planted mistake' \
-  run_contract
+  stage contract Tests/Mistakes/contract
 part members 'the steps from every configuration of seven nodes to every other' \
   run_matching MembershipTests
 part specification 'the models of eras and the rejoin protocol, with larger bounds' \
   stage specification Tests/Specification/run --long
-part damage 'every byte of a log corrupted in turn, many losses of power on simulated disks' \
-  run_matching '^StorageTests\.'
+part damage 'every byte of a log corrupted in turn, many losses of power on simulated disks, mishandled backups' \
+  run_matching '^StorageTests\.|MishandledStorageTests'
 part sanitizer 'the buffers, decoders and SQLite bindings under AddressSanitizer, with malformed frames' \
   run_sanitized BaseTests NetworkTests HTTPTests WireTests SQLiteTests
 part power 'losses of power under real processes, again and again' \

@@ -15,8 +15,6 @@ struct ContractTests {
     return ends.count == 2 ? ends[0]...ends[1] : nil
   }
 
-  private static let isLong = getenv("QUARTET_LONG").map { String(cString: $0) } == "1"
-
   /// The names of the public operations, from the sources.
   private func publicOperations(under path: String) throws -> [String] {
     if LocalFiles.isDirectory(path) {
@@ -45,7 +43,7 @@ struct ContractTests {
   @Test("The four properties hold, and the shifts carry out every public operation")
   func properties() async throws {
     var performed: Set<String> = []
-    for seed in Self.chosenSeeds ?? 1...(Self.isLong ? 2_000 : 20) {
+    for seed in Self.chosenSeeds ?? 1...20 {
       let (shift, moves) = (ContractShift(), ContractMove.shift(seed: seed, length: Self.length))
       do { try await shift.run(moves) } catch let first as ContractShift.Violation {
         let (log, violation) = await ContractShift.shrink(moves, failing: first)
