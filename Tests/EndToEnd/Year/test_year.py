@@ -39,13 +39,13 @@ class Year(DeploymentTest):
         self.say(", ".join(tasks))
 
     def check_units(self):
-        """systemd accepts the units, and the jobs run where the manual keeps its files."""
+        """systemd accepts the units, and the jobs of quartet-deploy run where the manual keeps its files."""
         units = HOME / "units"
         units.mkdir()
         for unit in UNITS.iterdir():
             text = unit.read_text()
             (units / unit.name).write_text(text.replace("=/usr/bin/quartet", f"={HOME}/bin/quartet"))
-            if "Type=oneshot" in text:
+            if "ExecStart=/usr/bin/quartet-deploy" in text:
                 self.assertIn("WorkingDirectory=/srv/quartet\n", text)
                 self.assertIn("`/srv/quartet`", page("MACHINES"))
         self.assertEqual(self.shell("systemd-analyze verify --man=no units/* 2>&1"), "")
