@@ -17,9 +17,9 @@ part damage 'every byte of a log corrupted in turn, many losses of power on simu
 part sanitizer 'the buffers, decoders and SQLite bindings under AddressSanitizer, with malformed frames' \
   run_sanitized BaseTests NetworkTests HTTPTests WireTests SQLiteTests
 part power 'losses of power under real processes, again and again' \
-  run_clusters PowerLoss
+  run_clusters PowerLosses/
 part clusters 'real clusters: chaos, stale reads, catching up, races' \
-  run_clusters ClusterTests --skip 'SevenMachines|FromRelease'
+  run_clusters ClusterTests --skip 'SevenMachines|FromRelease|PowerLosses/'
 part machines 'seven machines: every node replaced, every supplier and nation partitioned' \
   run_clusters SevenMachines
 part clients 'stock Python clients of etcd and FHIR, Patroni, the board in Chromium, and sign-in with LemonLDAP::NG' \
