@@ -50,7 +50,7 @@ struct StateDamageTests {
       return isMissed ? .missed(["the table scan"]) : .found
     }
     let differences: [String]
-    do { differences = try work.differences(store, from: work.oracle.contents) } catch {
+    do { differences = try work.differences(store, from: work.oracle.contents, mayBeDamaged: true) } catch {
       guard case .corrupt? = error as? StorageError else { throw error }
       return .found
     }

@@ -139,7 +139,10 @@ struct StateWorkload {
   // MARK: comparing
 
   /// How `store` differs from `contents` as far as the ports show it: header, every kept change, sessions, memories.
-  func differences(_ store: any StateStore, from contents: MemoryState.Contents) throws -> [String] {
+  /// - Parameter mayBeDamaged: lets the table scan ask for the check by key, as it does if a harmless bit has flipped.
+  func differences(
+    _ store: any StateStore, from contents: MemoryState.Contents, mayBeDamaged: Bool = false
+  ) throws -> [String] {
     let wanted = MemoryState(contents)
     let reader = try store.makeReader()
     var found: [String] = []
@@ -173,7 +176,9 @@ struct StateWorkload {
     let digest = try wholeDigest(reader, revision: .zero)
     check("set hash from rows", digest.setHash == wanted.header.setHash && digest.rows == wanted.header.liveKeys)
     check("damage: \(digest.damaged.count) \(digest.error)", digest.damaged.isEmpty && digest.error.isEmpty)
-    if !store.wantsConversion { check("table scan", try CheckedState.scan(reader) == digest) }
+    guard !store.wantsConversion else { return found }
+    let scan = try CheckedState.scan(reader)
+    check("table scan: \(scan)", scan == digest || mayBeDamaged && scan.next != nil)
     return found
   }
 }
