@@ -7,12 +7,12 @@ struct LatestProgressMarkers {
   struct MarkerEntry {
     let entry: BackupProgressMarker.Entry
     let mark: BackupProgressMarker
+    /// The sum of the revisions that the mark records for its keyspaces.
+    fileprivate let progress: UInt64
 
-    /// A sort key for finding a series' latest mark (progress file). It compares the series' revision, then the sum of
-    /// the revisions of all series in the mark, and only then the writer's clock.
-    fileprivate var order: (Revision, UInt64, Int64) {
-      (entry.revision, mark.entries.reduce(0) { $0 + $1.revision.rawValue }, mark.written.milliseconds)
-    }
+    /// A sort key for finding a series' latest mark (progress file). It compares the series' revision, then the
+    /// progress of all keyspaces, and only then the writer's clock.
+    fileprivate var order: (Revision, UInt64, Int64) { (entry.revision, progress, mark.written.milliseconds) }
   }
 
   static let fileSuffix: String = ".mark"
@@ -25,9 +25,16 @@ struct LatestProgressMarkers {
       walk.visitLabels(below: writer, suffix: Self.fileSuffix) { file in
         guard let mark = try? BackupProgressMarker(file) else { return }
         if mark.written.milliseconds > lastWritten.milliseconds { lastWritten = mark.written }
-        for entry in mark.entries { note(MarkerEntry(entry: entry, mark: mark)) }
+        let progress: UInt64 = Self.progress(of: mark)
+        for entry in mark.entries { note(MarkerEntry(entry: entry, mark: mark, progress: progress)) }
       }
     }
+  }
+
+  /// Counts each keyspace once. During a full copy, a mark lists two series of a keyspace, and would otherwise outrank
+  /// the later marks.
+  private static func progress(of mark: BackupProgressMarker) -> UInt64 {
+    Dictionary(mark.entries.map { ($0.keyspace, $0.revision.rawValue) }, uniquingKeysWith: max).values.reduce(0, +)
   }
 
   private mutating func note(_ marked: MarkerEntry) {

@@ -1,11 +1,10 @@
 """An operator who follows CALENDAR.md for a year sees no unexpected failure, and loses no call."""
 
 import json
-import time
 
 from deployment import UNITS, DeploymentTest
 from desks import SERVERS, Shift
-from harness import HANG_LIMIT, PROJECT, page, retry
+from harness import PROJECT, page, retry
 from machines import HOME
 
 
@@ -26,7 +25,9 @@ class Year(DeploymentTest):
         self.lose_all_nodes_and_restore()
 
     def fortnight(self):
-        self.back_up_a_call()
+        # Backup verification needs a recent write.
+        self.dispatcher.dispatch()
+        self.await_backups()
         with Shift(self.desks):
             for job in self.due_timers():
                 self.shell(f"systemctl start {job}")
@@ -36,22 +37,6 @@ class Year(DeploymentTest):
             self.heed_warnings()
             self.expect_no_warning()
         self.say(", ".join(tasks))
-
-    def back_up_a_call(self):
-        """The timer's verification needs a recent write, and one just after the step may bear the earlier date."""
-        # 'retry' would also repeat a failed dispatch, which must fail the test.
-        deadline = time.monotonic() + HANG_LIMIT
-        while not all(self.reaches_today(storage) for storage in (HOME / "storage").iterdir()):
-            self.assertLess(time.monotonic(), deadline, "the backups do not reach today")
-            self.dispatcher.dispatch()
-            self.await_backups()
-
-    def reaches_today(self, storage):
-        clusters = json.loads(self.shell(f"quartet backup list {storage}/repository --json"))["clusters"]
-        series = clusters[0]["series"]
-        recent = time.strftime("%Y-%m-%dT%H:%M", time.gmtime(self.machines.now() - 600))
-        current = [one for one in series if (one["until"] or "") >= recent]
-        return {one["keyspace"] for one in current} == {one["keyspace"] for one in series}
 
     def check_units(self):
         """systemd accepts the units, and the jobs of quartet-deploy run where the manual keeps its files."""
