@@ -31,6 +31,8 @@ struct IdleKeyspaceTests {
 
     /// Returns true if a full copy is unfinished.
     func step(renewal: BackupPace.FullBackupReason? = nil) -> Bool {
+      // A mark's name holds its time, so two steps cannot share a millisecond.
+      bench.time += 1
       var tasks = [(GroupID(1), "system"), (Bench.group, "wales")].map {
         BackupPace.Task(BackupPace.ReplicaSource(group: $0, keyspace: $1))
       }
@@ -48,9 +50,10 @@ struct IdleKeyspaceTests {
     #expect(step(renewal: .wanted), "the full copy took only one step")
     for round in 0..<12 {
       try bench.write(.put("round \(round)"), on: busy)
+      let written = bench.time
       _ = step(renewal: random.below(4) == 0 ? .wanted : nil)
       for (keyspace, series) in try bench.open().series {
-        #expect(series.compactMap(\.asOf?.milliseconds).max() == bench.time, "\(keyspace), round \(round)")
+        #expect(series.compactMap(\.asOf?.milliseconds).max() == written, "\(keyspace), round \(round)")
       }
     }
   }

@@ -139,7 +139,7 @@ struct StateWorkload {
   // MARK: comparing
 
   /// How `store` differs from `contents` as far as the ports show it: header, every kept change, sessions, memories.
-  /// - Parameter mayBeDamaged: lets the table scan ask for the check by key, as it does if a harmless bit has flipped.
+  /// - Parameter mayBeDamaged: lets the table scan report damage, because it also reads bytes that no answer needs.
   func differences(
     _ store: any StateStore, from contents: MemoryState.Contents, mayBeDamaged: Bool = false
   ) throws -> [String] {
@@ -178,7 +178,8 @@ struct StateWorkload {
     check("damage: \(digest.damaged.count) \(digest.error)", digest.damaged.isEmpty && digest.error.isEmpty)
     guard !store.wantsConversion else { return found }
     let scan = try CheckedState.scan(reader)
-    check("table scan: \(scan)", scan == digest || mayBeDamaged && scan.next != nil)
+    let reportsDamage = !scan.error.isEmpty || !scan.damaged.isEmpty || scan.next != nil
+    check("table scan: \(scan)", scan == digest || mayBeDamaged && reportsDamage)
     return found
   }
 }
