@@ -115,7 +115,8 @@ def urgent_care(source: Source) -> Rows:
     yield at_most("at the peak: memory of a FHIR server", source["peak"]["fhir memory MB"], "MB", 100)
     yield at_most("at three times the peak: reads that are refused", source["overload"]["reads shed %"], "%")
     yield at_most("at three times the peak: writes that fail", source["overload"]["failed writes"], "count", 0)
-    yield at_most("at three times the peak: p99 of the slowest write", source["overload"]["write p99 s"], "s", 1)
+    slowest = source["overload"]["write p99 s"]
+    yield at_most("at three times the peak: p99 of the slowest kind of write", slowest, "s", 1)
     yield at_most("without load: CPU of five nodes and five FHIR servers", source["idle"]["cores"], "cores")
 
 
@@ -136,7 +137,7 @@ def failover(source: Source) -> Rows:
 
 def extra_load(source: Source) -> Rows:
     yield at_least("read throughput ratio with the access log", source["recorded-reads"]["throughput"], "", 0.9)
-    yield at_most("latency ratio of a queue that 100,000 items have passed", source["old-queue"]["p50"], "", 1.5)
+    yield at_most("poll latency ratio after a queue has served 100,000 items", source["old-queue"]["p50"], "", 1.5)
     yield at_least("put throughput ratio with 1,000 watchers of a key each", source["watchers"]["throughput"], "", 0.9)
     yield at_most("p99 from a put to one watcher", source["watchers"]["one ms"], "ms", 50)
     yield at_most("p99 from a put to 1,000 watchers of its key", source["watchers"]["many ms"], "ms", 50)
@@ -154,7 +155,7 @@ def costly_requests(source: Source) -> Rows:
         "delete": "deletes of 10,000 keys",
         "fetch": "transactions that fetch 4 MB of keys",
         "write": "writes of 4 MB",
-        "lease": "the end of full leases, straight after the large writes",
+        "lease": "the end of leases that hold the most keys allowed, straight after the large writes",
     }
     for name, kind in kinds.items():
         yield at_most(f"longest wait beside {kind}", source["costly-requests"][f"{name} ms"], "ms", 500)
