@@ -109,6 +109,7 @@ def urgent_care(source: Source) -> Rows:
     yield at_least("capacity, in multiples of the national peak", figures["peaks"], "", 3, text)
     yield at_most("at the peak: median of a queue poll", source["peak"]["poll p50 ms"], "ms")
     yield at_most("at the peak: p99 of a queue poll", source["peak"]["poll p99 ms"], "ms", 50)
+    yield at_most("at the peak: p99 of the slowest kind of write", source["peak"]["write p99 ms"], "ms")
     yield at_most("at the peak: the nodes' CPU for a request", source["peak"]["node cpu ms"], "ms")
     yield at_most("at the peak: the FHIR servers' CPU for a request", source["peak"]["fhir cpu ms"], "ms")
     yield at_most("at the peak: written to disk for a request", source["peak"]["written KB"], "KB")
@@ -149,7 +150,7 @@ def extra_load(source: Source) -> Rows:
 
 def costly_requests(source: Source) -> Rows:
     kinds = {
-        "read": "counts, pages, earlier ranges, histories and changes",
+        "read": "large reads: counts, pages of keys, earlier revisions, histories and lists of changes",
         "transaction": "transactions of 127 counts or earlier ranges, or of 64 puts and 64 counts",
         "compaction": "compactions",
         "delete": "deletes of 10,000 keys",

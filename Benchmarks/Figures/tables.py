@@ -49,7 +49,8 @@ class Source:
         noted = [(cells, self.take_origins(names_usual_build)) for cells in rows]
         notes = {note for _, note in noted}
         if len(notes) > 1:
-            return markdown([*headings, "measured with"], ([*cells, note] for cells, note in noted))
+            usual = str(self.usual).removesuffix(f" on {self.usual.machine}")
+            return markdown([*headings, "measured with"], ([*cells, note or usual] for cells, note in noted))
         note = notes.pop()
         return markdown(headings, (cells for cells, _ in noted)) + (f"\n\nMeasured with {note}." if note else "")
 
