@@ -151,7 +151,7 @@ def extra_load(source: Source) -> Rows:
 def costly_requests(source: Source) -> Rows:
     kinds = {
         "read": "large reads: counts, pages of keys, earlier revisions, histories and lists of changes",
-        "transaction": "transactions of 127 counts or earlier ranges, or of 64 puts and 64 counts",
+        "transaction": "large transactions: 127 reads each, or 64 puts and 64 reads",
         "compaction": "compactions",
         "delete": "deletes of 10,000 keys",
         "fetch": "transactions that fetch 4 MB of keys",
