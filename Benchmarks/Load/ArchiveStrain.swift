@@ -166,18 +166,9 @@ struct ArchiveStrain {
     let command: [String] = [try QuartetCluster.program("quartet"), "archive", "run"] + copies + more
     let settings: [String] = ["--key", key, "--after", "7d", "--cluster", "\(cluster.directory)/cluster.json"]
     let begun: Moment = Clock.now()
-    let pid: Int32 = try Children.all.start(command + settings + ["--yes", "--json"], log: log).pid
-    var peak: Int64 = 0
-    // Sample the job's peak memory while it runs, because /proc does not report it once the process has exited.
-    while case let memory = ProcessTree.peakMemory(of: pid), memory > 0 {
-      peak = memory
-      try await Task.sleep(nanoseconds: 50_000_000)
-    }
-    let (status, text): (Int32, String) = (Children.all.wait(pid), System.text(log) ?? "")
-    let result: JSONValue? = try? JSONValue(parsing: Array(text.drop { $0 != "{" }.utf8))
-    guard status == 0, result?["calls"]?.int64 == Int64(options.keys) else {
-      throw Problem("the job did not archive \(options.keys) calls: \(text.suffix(1_000))")
-    }
-    return (Clock.now(), (Clock.now() - begun).seconds, peak)
+    let job: MeasuredCommand = try await onItsOwnThread { try MeasuredCommand(command + settings + ["--yes"], log: log) }
+    let calls: Int64 = job.report["calls"]?.int64 ?? 0
+    guard calls == Int64(options.keys) else { throw Problem("the job archived \(calls) of \(options.keys) calls") }
+    return (Clock.now(), (Clock.now() - begun).seconds, job.peakMemory)
   }
 }

@@ -344,10 +344,12 @@ final class Children: Sendable {
   }
 
   /// What a program prints; throws what it complained of unless it ended well.
-  func output(_ words: [String], log: String) throws -> String {
+  /// - Parameter beforeReading: is called once the program has started, with its process id and its output's descriptor.
+  func output(_ words: [String], log: String, beforeReading: (Int32, Int32) -> Void = { _, _ in }) throws -> String {
     let (pid, pipes) = try start(words, log: log, pipes: true)
     guard let pipes else { preconditionFailure("a child without the pipes that were asked for") }
     close(pipes.input)
+    beforeReading(pid, pipes.output)
     var all: [UInt8] = []
     var lines = LineReader(pipes.output)
     while let line = lines.next() { all += Array(line.utf8) + [0x0A] }
