@@ -9,11 +9,11 @@ extension ClusterScenarios {
   @Suite("The benchmarks of maintenance", .serialized, .enabled(if: LongRun.isOn, "runs in Tests/run --long clusters"))
   struct MaintenanceBenchmarks {
     @Test(
-      "Each runs to its end, and reports its figure",
+      "Each runs to its end, and reports the memory of its command",
       arguments: [
         ("backup --rounds 1 --keys 100", "memory of the restore"),
         ("upkeep --keys 1000", "memory of the restore"),
-        ("archive --rounds 1 --workload calls --encrypt --keys 200", "peak memory"),
+        ("archive --rounds 1 --workload calls --encrypt --keys 200", "peak memory of the job, MB"),
       ])
     func reports(scenario: String, figure: String) async throws {
       let directory = try LabFiles.temporaryDirectory()
@@ -25,9 +25,9 @@ extension ClusterScenarios {
       // Exit code 1 is a missed goal, which depends on the machine's speed.
       let code = try await bench.end()
       try #require(code <= 1, "\(LabFiles.text(of: "\(directory)/err"))")
-      let goals = try JSONValue(parsing: LabFiles.bytes(of: "\(directory)/out"))["goals"]?.array ?? []
-      let goal = try #require(goals.first { $0["goal"]?.string?.hasPrefix(figure) == true }, "\(goals)")
-      #expect(goal["measured"] != 0 && goal["measured"] != nil)
+      let report = try JSONValue(parsing: LabFiles.bytes(of: "\(directory)/out"))
+      let goal = report["goals"]?.array?.first { $0["goal"]?.string == figure }
+      #expect(try #require(goal?["measured"] ?? report["figures"]?[figure]) != 0)
     }
   }
 }
