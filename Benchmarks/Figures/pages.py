@@ -202,7 +202,7 @@ def archiving(source: Source) -> Rows:
     for name, count in [("archive-small", "3,000"), ("archive-large", "20,000")]:
         figures = source[name]
         rate, p99 = figures["per second"], figures["p99"]
-        yield [count, goal(number(rate), rate >= 30), amount(figures["memory MB"], "MB"), goal(number(p99), p99 <= 2)]
+        yield [count, goal(number(rate), rate >= 30), amount(figures["memory MB"], "MB"), goal(f"{p99:.2f}", p99 <= 2)]
 
 
 def call_sizes(source: Source) -> Rows:
