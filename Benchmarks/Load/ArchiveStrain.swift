@@ -163,10 +163,10 @@ struct ArchiveStrain {
   private func archive(_ more: [String] = []) async throws -> Job {
     let log: String = "\(cluster.directory)/archive.log"
     unlink(log)
-    let command: [String] = [try QuartetCluster.program("quartet"), "archive", "run"] + copies + more
+    let command: [String] = [try QuartetCluster.program("quartet"), "archive", "run", "--yes"] + copies + more
     let settings: [String] = ["--key", key, "--after", "7d", "--cluster", "\(cluster.directory)/cluster.json"]
     let begun: Moment = Clock.now()
-    let job: MeasuredCommand = try await onItsOwnThread { try MeasuredCommand(command + settings + ["--yes"], log: log) }
+    let job: MeasuredCommand = try await onItsOwnThread { try MeasuredCommand(command + settings, log: log) }
     let calls: Int64 = job.report["calls"]?.int64 ?? 0
     guard calls == Int64(options.keys) else { throw Problem("the job archived \(calls) of \(options.keys) calls") }
     return (Clock.now(), (Clock.now() - begun).seconds, job.peakMemory)
