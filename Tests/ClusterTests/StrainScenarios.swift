@@ -26,7 +26,7 @@ extension ClusterScenarios {
       let code = try await bench.end()
       try #require(code <= 1, "\(LabFiles.text(of: "\(directory)/err"))")
       let report = try JSONValue(parsing: LabFiles.bytes(of: "\(directory)/out"))
-      let goal = report["goals"]?.array?.first { $0["goal"]?.string == figure }
+      let goal = report["goals"]?.array?.first { $0["goal"]?.string?.hasPrefix(figure) == true }
       #expect(try #require(goal?["measured"] ?? report["figures"]?[figure]) != 0)
     }
   }
