@@ -140,12 +140,14 @@ extension ClusterScenarios {
     func rolling() async throws {
       try await LabCluster.with(LabCluster.Options(program: released)) { lab in
         let clients = try HistoryClients(lab, native: 1, http: 1)
+        // The leader runs 0.2.0, which checks no feature level, so the command itself must refuse.
+        try await lab.refuses("grant", "a/person/x", "administrator", saying: "needs feature level 2")
         try await restart(lab.nodes.prefix(3), of: lab, with: nil)
         let table = try await lab.does("cluster", "upgrade").split(separator: "\n")
         #expect(table.count { $0.contains(Versions.program) } == 3, "\(table)")
         try await lab.does("cluster", "status")
         try await lab.refuses("cluster", "upgrade", "--finish", saying: "upgrade")
-        try await lab.refuses("grant", "a/person/x", "administrator", saying: "")
+        try await lab.refuses("grant", "a/person/x", "administrator", saying: "needs feature level 2")
         try await restart(lab.nodes.prefix(3), of: lab, with: released)
         var watch = lab.client.keyspace("wales").watch("level", after: Revision(1)).makeAsyncIterator()
         #expect(await #expect(throws: QuartetError.self) { try await watch.next() }?.code == .unsupported)
