@@ -41,6 +41,8 @@ extension ClusterScenarios {
           try lab.start(name)
         }
         try await put("later", in: "england", lab)
+        // Raise the copies' term above the survivor's. In an equal term its longer log would win, and keep the writes.
+        for name in restored + restored { _ = try await lab.quartet("cluster", "transfer", "england", name) }
         try lab.start(survivor)
         try await lab.untilCaughtUp()
 
