@@ -6,7 +6,7 @@ import Testing
 
 extension ClusterScenarios {
   /// These benchmarks run `quartet` commands and read their output, so a change to a command can break them.
-  @Suite("The benchmarks of maintenance", .serialized, .enabled(if: LongRun.isOn, "runs in Tests/run --long clusters"))
+  @Suite("The benchmarks of maintenance", .serialized, .long("clusters"))
   struct MaintenanceBenchmarks {
     @Test(
       "Each runs to its end, and reports the memory of its command",

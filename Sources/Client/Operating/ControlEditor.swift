@@ -65,7 +65,7 @@ package struct ControlEditor {
   private func refuseAtLevelOne(_ transaction: Transaction) async throws {
     var keys: [ControlKey] = []
     for case .put(let key, _, _) in transaction.success { if let known = ControlKey(key) { keys.append(known) } }
-    guard let needed = keys.map(\.level).max(), needed > 1, !keys.contains(.level), (try? await level()) == 1 else {
+    guard let needed = keys.map(\.level).max(), needed > 1, !keys.contains(.level), try await level() == 1 else {
       return
     }
     throw QuartetError(
