@@ -74,21 +74,28 @@ extension ClusterScenarios {
           nodes: lab.nodes.map(\.client), options: .init(name: "night report", timeout: .hangLimit))
         defer { caller.close() }
         let england = caller.keyspace("england")
-        for start in stride(from: 0, to: 12_800, by: 128) {
-          let puts = (start..<start + 128).map {
-            Operation.put(key: Key("secret/\($0)"), value: "", wantsPrevious: false)
-          }
-          _ = try await england.transaction(Transaction(success: puts))
-        }
         let count = Operation.range(RangeQuery(range: KeyRange(prefix: "secret/"), countOnly: true))
         let costly = Transaction(success: Array(repeating: count, count: 128))
-        let answers = try await england.transaction(costly).value.responses
-        #expect(answers == Array(repeating: .range(RangeResult(items: [], more: false, count: 12_800)), count: 128))
+        var keys = 0
 
-        // Its requests compete with each other, so they are slow on any machine.
+        // No fixed amount of work is slow on every machine, so each attempt doubles the keys.
         let leader = try await eventually("the caller is named") { () -> String? in
+          let wanted = max(12_800, 2 * keys)
+          for start in stride(from: keys, to: wanted, by: 128) {
+            let puts = (start..<start + 128).map {
+              Operation.put(key: Key("secret/\($0)"), value: "", wantsPrevious: false)
+            }
+            _ = try await england.transaction(Transaction(success: puts))
+          }
+          keys = wanted
+          let counted = OperationResult.range(RangeResult(items: [], more: false, count: keys))
           try await withThrowingDiscardingTaskGroup { group in
-            for _ in 0..<16 { group.addTask { _ = try await england.transaction(costly) } }
+            for _ in 0..<16 {
+              group.addTask {
+                let answers = try await england.transaction(costly).value.responses
+                #expect(answers == Array(repeating: counted, count: 128))
+              }
+            }
           }
           return lab.nodes.map(\.name).first {
             lab.log($0).contains("slow request: a transaction of the client 'night report'")
