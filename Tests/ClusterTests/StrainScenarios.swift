@@ -27,7 +27,9 @@ extension ClusterScenarios {
       try #require(code <= 1, "\(LabFiles.text(of: "\(directory)/err"))")
       let report = try JSONValue(parsing: LabFiles.bytes(of: "\(directory)/out"))
       let goal = report["goals"]?.array?.first { $0["goal"]?.string?.hasPrefix(figure) == true }
-      #expect(try #require(goal?["measured"] ?? report["figures"]?[figure]) != 0)
+      let measured = try #require((goal?["measured"] ?? report["figures"]?[figure])?.number)
+      let megabytes = try #require(Double(measured.description))
+      #expect(megabytes > 1)
     }
   }
 }
