@@ -41,6 +41,10 @@ install_python_packages() {
   "$environment/bin/pip" install --quiet --disable-pip-version-check "${@:2}"
 }
 
+# Runs 'swift build' with SwiftPM's native build system. The scripts rely on its directories and on its single test
+# program, and from Swift 6.4 the default is another system.
+swift_build() { swift build --build-system native "$@"; }
+
 # All scripts must pass these same options to share one build. Debug information and the separate emit-module pass are
 # off, because each would add a tenth to the build time.
 build_options=(-c release -Xswiftc -enable-testing -debug-info-format none -Xswiftc -no-emit-module-separately-wmo)
@@ -49,16 +53,16 @@ build_options=(-c release -Xswiftc -enable-testing -debug-info-format none -Xswi
 build_quickly() {
   install_prerequisites
   echo "building; the first time takes a few minutes" >&2
-  QUARTET_BUILD=quick swift build --product quartet "${build_options[@]}" >&2
+  QUARTET_BUILD=quick swift_build --product quartet "${build_options[@]}" >&2
   quartet=$PWD/.build/release/quartet
 }
 
 # Builds quartet and the other named products as the package ships them, and sets 'quartet' to its path. Call it in the
 # project's root. It has a directory of its own, so that it does not replace the quick build of cluster/up.
 build_package() {
-  local product build=(env QUARTET_BUILD=full swift build -c release --static-swift-stdlib --scratch-path .build/package)
+  local product options=(-c release --static-swift-stdlib --scratch-path .build/package)
   install_prerequisites >&2
-  for product in quartet "$@"; do "${build[@]}" --product "$product" >&2; done
+  for product in quartet "$@"; do QUARTET_BUILD=full swift_build "${options[@]}" --product "$product" >&2; done
   quartet=$PWD/.build/package/release/quartet
 }
 

@@ -16,7 +16,7 @@ extension ClusterScenarios {
     /// True if the release under test is 0.2.0, which has no key leases or watches.
     private static let isAtLevelOne = Lab.environment("QUARTET_RELEASED_VERSION") == "0.2.0"
     /// True if the release under test has feature level 4.
-    private static let hasEras = ["0.5.0", "0.6.0"].contains(Lab.environment("QUARTET_RELEASED_VERSION"))
+    private static let hasEras = ["0.5.0", "0.6.0", "0.7.0"].contains(Lab.environment("QUARTET_RELEASED_VERSION"))
 
     @Test(
       "Nodes of the last release are upgraded one by one under load and go back, and a lease and a watch last",

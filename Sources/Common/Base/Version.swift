@@ -1,7 +1,7 @@
 /// What this program writes and understands. Bumped with a line in CHANGELOG and new golden files.
 public enum Versions {
   /// The program's version, shown to people.
-  public static let program = "0.7.0"
+  public static let program = "0.8.0"
   /// Entry headers and command envelopes.
   public static let entryFormat: UInt16 = 1
   /// The highest feature level that this program can apply. The cluster's own level stands in `system`.

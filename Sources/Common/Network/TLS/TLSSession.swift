@@ -1,4 +1,5 @@
 import CQuartetTLS
+import QuartetBase
 
 /// One end of a TLS connection, without a socket: bytes go in and come out through memory. OpenSSL's own socket code
 /// would raise SIGPIPE in the program that uses the client library.
@@ -55,7 +56,7 @@ final class TLSSession {
     let count = BIO_ctrl_pending(outgoing)
     guard count > 0 else { return }
     let end = bytes.count
-    bytes.append(contentsOf: repeatElement(0, count: count))
+    bytes.appendZeros(count)
     bytes.withUnsafeMutableBytes { _ = BIO_read(outgoing, $0.baseAddress?.advanced(by: end), Int32(count)) }
   }
 
