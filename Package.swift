@@ -203,7 +203,7 @@ let layers: KeyValuePairs<String, [Target]> = [
         "Encounters", "Import", "Administration", "Rights", "System", "Operating", "Backup", "Restore", "Serve",
         "Storage", "Retention", "CQuartetLinux", "Logging",
       ], neverOptimised),
-    program("quartet", ["Topology", "QuartetCLI", "Node"], optimisedUnlessQuick),
+    program("quartet", ["Topology", "QuartetCLI", "Node", "System"], optimisedUnlessQuick),
     tests(
       "CLITests",
       [
@@ -230,7 +230,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "QuartetTesting", ["Base", "Model", "Wire", "Topology", "Network", "QuartetClient", "Node", "Replica", "Rig"]),
     library("Drill", ["Base", "JSON", "Network", "System", "QuartetCLI", "Simulator"], neverOptimised),
     program(
-      "quartet-drill", ["Base", "QuartetCLI", "Drill", "Network", "Node", "Rig", "Storage", "Topology"], optimisedUnlessQuick),
+      "quartet-drill", ["Base", "QuartetCLI", "Drill", "Network", "Node", "Rig", "Storage", "System", "Topology"], optimisedUnlessQuick),
     tests(
       "SimulatorTests",
       ["Simulator", "ClientCore", "Topology", "Replica", "Rig", "Storage", "SQLite", "Raft", "Model", "Wire", "Base", "TestSupport", "System"],

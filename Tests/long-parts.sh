@@ -14,6 +14,8 @@ part specification 'the models of eras and the rejoin protocol, with larger boun
   stage specification Tests/Specification/run --long
 part damage 'every byte of a log corrupted in turn, many losses of power on simulated disks, mishandled backups' \
   run_matching '^StorageTests\.|MishandledStorageTests'
+part sqlite-3.46 "the tests of corruption on SQLite 3.46, as in Debian 13, which reads overflow pages in parts" \
+  run_on_sqlite 3.46.1 '^SQLiteTests\.|^StorageTests\.|ClusterScenarios/Damage/'
 part sanitizer 'the buffers, decoders and SQLite bindings under AddressSanitizer, with malformed frames' \
   run_sanitized BaseTests NetworkTests HTTPTests WireTests SQLiteTests
 part power 'losses of power under real processes, again and again' \

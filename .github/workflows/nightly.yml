@@ -45,7 +45,7 @@ jobs:
           persist-credentials: false
       - name: Let git read a checkout that another user owns
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # Each part installs its own tools. Debian lacks oauth2-proxy and SeaweedFS, so those come through micromamba.
+      # Each part installs its own tools. Debian 12 lacks oauth2-proxy, SeaweedFS and SQLite 3.46, so those come through micromamba.
       - run: apt-get update && apt-get install -y bzip2 curl
       - uses: mamba-org/setup-micromamba@v2
         with:
@@ -64,3 +64,18 @@ jobs:
           persist-credentials: false
       - run: apt-get update && apt-get install -y libsqlite3-dev libssl-dev zlib1g-dev
       - run: swift build
+
+  newest-swift:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    # The README allows every newer version, so run its commands with the latest release.
+    container:
+      image: swift:latest
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: Tests/run
+      - run: cluster/rehearse
+      - run: apt-get install -y dpkg-dev && cluster/package --tarball --out dist

@@ -22,7 +22,7 @@ struct ClusterInventory: Sendable {
     unreachable = members.filter { silent.contains($0.client) }
     var versions: Set<String> = []
     for member in members where !silent.contains(member.client) {
-      if let status = try? await client.status(at: member.client, timeout: .seconds(3)) {
+      if let status = try? await client.status(from: member, timeout: .seconds(3)) {
         versions.insert(status.version)
       }
     }

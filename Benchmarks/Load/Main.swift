@@ -11,6 +11,7 @@ struct Main {
   /// Not async: signals must be blocked before there is another thread, or that one would take them and end the program
   /// with the clusters still running.
   static func main() {
+    StandardDescriptors.reserve()
     do {
       switch try BenchCommand.parse(Array(CommandLine.arguments.dropFirst())) {
       case .help(let page): Console.standard.write(page)

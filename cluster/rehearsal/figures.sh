@@ -5,7 +5,10 @@
 rows() {
   local nation prefix
   for nation in "${nations[@]}"; do
-    for prefix in "$@"; do quartet kv range "$prefix" --prefix --keyspace "$nation" --timeout ${hang_limit}s; done
+    for prefix in "$@"; do
+      # An empty range prints a hint, which is shown only with a failure.
+      quartet kv range "$prefix" --prefix --keyspace "$nation" --timeout ${hang_limit}s 2> hints || give_up "$(cat hints)"
+    done
   done
 }
 

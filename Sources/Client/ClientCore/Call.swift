@@ -35,8 +35,8 @@ public struct Call: Sendable {
   public enum NodeTarget: Hashable, Sendable {
     case any
     case named(String)
-    /// `host:port` of a client listener, whoever answers there.
-    case address(String)
+    /// `host:port` of a client listener. Unless `expecting` is nil, the call fails if another node is there.
+    case address(String, expecting: ClusterMap.Node? = nil)
     /// The leader of a keyspace.
     case leader(String)
   }
@@ -116,6 +116,8 @@ public struct CallFailure: Error, Hashable, Sendable {
   package var isOfCertificates = false
   /// No node of the client's own cluster answers, and a quorum of another does.
   package var isClusterReplaced = false
+  /// The address leads to another node than the one that was asked.
+  package var isOtherNode = false
   public init(code: FailureCode, outcome: Outcome, message: String, node: String = "") {
     self.code = code
     self.outcome = outcome

@@ -16,6 +16,7 @@ extension ClientMachine {
     let link = LinkID(lastLink)
     nodes[node].state = .connecting
     nodes[node].link = link
+    nodes[node].certificate = nil
     nodes[node].lastHeard = now
     nodes[node].dialled = now
     links[link] = node
@@ -201,6 +202,9 @@ extension ClientMachine {
       if case .failed(let failure) = reply.body { reason = failure.message }
       // What the two programs disagree about will not change soon.
       nodes[node].failures = max(nodes[node].failures, 5)
+      return drop(node, reason, at: now, into: &effects)
+    }
+    if let reason = mismatch(of: node, named: reply.header.node, expecting: nil) {
       return drop(node, reason, at: now, into: &effects)
     }
     guard nodes[node].relay == nil else {

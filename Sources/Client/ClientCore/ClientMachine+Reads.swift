@@ -63,7 +63,7 @@ extension ClientMachine {
         let known = nodes.filter { !$0.isRetired && !$0.isForeign }.map(\.name).joined(separator: ", ")
         return end(id, .invalidArgument, "no node '\(name)'; there are \(known)", at: now, into: &effects)
       }
-    case .address(let address): node = self.node(at: address, at: now, into: &effects)
+    case .address(let address, _): node = self.node(at: address, at: now, into: &effects)
     case .any:
       let call = calls[id]!
       node =
@@ -73,6 +73,8 @@ extension ClientMachine {
     }
     if let node { dialIfDeferred(node, at: now, into: &effects) }
     guard let node, nodes[node].state == .ready else { return park(id, at: now, into: &effects) }
+    // Check before sending too, so that another node does not carry out the request.
+    guard acceptsNode(node, named: nodes[node].name, for: id, at: now, into: &effects) else { return }
     transmit(id, to: node, at: now, into: &effects)
   }
 
@@ -99,6 +101,7 @@ extension ClientMachine {
       }
       readRefused(id, read, isPinned: node != nil, request, failure, reply, at: now, into: &effects)
     case .ask(_, let target):
+      if let name = reply.claimedName, !acceptsNode(request.node, named: name, for: id, at: now, into: &effects) { return }
       guard case .failed(let failure) = reply.body else { return finish(id, .success(reply), at: now, into: &effects) }
       askRefused(id, target, request, failure, reply, at: now, into: &effects)
     }

@@ -19,7 +19,7 @@ extension ClientMachine {
     for id in calls.keys.sorted() where id.rawValue < Self.ownCalls {
       // Name the first refusing node, so that the message stays the same and a log can suppress repeats.
       var target = known.first(where: \.wasRefused) ?? nodes[node]
-      if case .ask(_, .address(let address))? = calls[id]?.body {
+      if case .ask(_, .address(let address, _))? = calls[id]?.body {
         target = known.first { $0.address == address } ?? target
       }
       guard let outcome = calls[id]?.outcome else { continue }

@@ -48,7 +48,7 @@ extension ClientMachine {
   private func wantedNode(of call: PendingCall) -> Int? {
     switch call.body {
     case .read(_, _, let name?), .ask(_, .named(let name)): node(named: name)
-    case .ask(_, .address(let address)): nodes.firstIndex { $0.address == address }
+    case .ask(_, .address(let address, _)): nodes.firstIndex { $0.address == address }
     default: nil
     }
   }

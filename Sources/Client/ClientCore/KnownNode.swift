@@ -30,6 +30,8 @@ struct KnownNode: Sendable {
   /// Empty until it has answered or a map has named it.
   var name: String
   var nation: String
+  /// The holder of the certificate that the present connection has shown. Nil without TLS.
+  var certificate: Principal?
   /// Empty until a map has named it.
   var supplier = ""
   var state = State.down

@@ -12,6 +12,8 @@ package struct ImmediateBackup: Sendable {
   package private(set) var failed: [(node: String, reason: String)] = []
   /// The nodes that did not answer, so it is unknown whether they write backups.
   package private(set) var silent: [String] = []
+  /// Names the writers that have encrypted their backups to other keys than the rest.
+  package private(set) var keyWarnings: [String] = []
   private let begun = Clock.now()
 
   /// - Parameter patience: how long a writer may make no progress before it counts as failed. There is no overall
@@ -28,21 +30,24 @@ package struct ImmediateBackup: Sendable {
       throw OperatingError(.notApplied, "noWriter", "no reachable node has a [backup] table in its settings")
     }
     for (node, _) in view.writers {
-      try await client.requestImmediateBackup(at: node.file.client, wantsBase: wantsBase)
+      try await client.requestImmediateBackup(from: node.file.mapNode, wantsBase: wantsBase)
     }
     progress("waiting for \(WriteProblem.list(view.writers.map(\.node.name)))")
     let waits = view.writers.map { [self] node, _ in
       let (lines, output) = AsyncStream.makeStream(of: String.self, bufferingPolicy: .bufferingNewest(1))
       let task = Task {
         defer { output.finish() }
-        try await wait(for: node.file.client, client, wantsBase: wantsBase, patience: patience) { output.yield($0) }
+        return try await wait(for: node.file.mapNode, client, wantsBase: wantsBase, patience: patience) {
+          output.yield($0)
+        }
       }
       return (node.name, task, lines)
     }
+    var backups: [(node: String, backup: BackupStatus)] = []
     for (name, task, lines) in waits {
       for await line in lines { progress("\(name) is copying \(line)") }
       do {
-        try await task.value
+        backups.append((name, try await task.value))
         done.append(name)
       } catch let error as QuartetError {
         failed.append((name, error.message))
@@ -50,6 +55,7 @@ package struct ImmediateBackup: Sendable {
         failed.append((name, error.message))
       }
     }
+    keyWarnings = Disagreement.ofBackupKeys(backups)
   }
 
   /// Describes the full copy that has the most revisions left, or returns nil if there is none.
@@ -72,8 +78,8 @@ package struct ImmediateBackup: Sendable {
   }
 
   private func wait(
-    for address: String, _ client: QuartetClient, wantsBase: Bool, patience: Interval, progress: (String) -> Void
-  ) async throws {
+    for node: ClusterMap.Node, _ client: QuartetClient, wantsBase: Bool, patience: Interval, progress: (String) -> Void
+  ) async throws -> BackupStatus {
     var meters: [String: ProgressMeter] = [:]
     var (seen, deadline): ([Revision], Moment) = ([], Clock.now() + patience)
     var lastAsked = Clock.now()
@@ -81,7 +87,7 @@ package struct ImmediateBackup: Sendable {
     while true {
       try await Task.sleep(nanoseconds: 200_000_000)
       let waited = Clock.now() - begun
-      let status = try await client.status(at: address)
+      let status = try await client.status(from: node)
       let backup = status.facts.backup ?? BackupStatus()
       if let text = Self.copyText(of: status, &meters, at: Clock.now()) { progress(text) }
       // The revision that the writer reports is not enough, because its files may have been lost since it wrote them.
@@ -94,7 +100,7 @@ package struct ImmediateBackup: Sendable {
         backup.problem.isEmpty
         && backup.keyspaces.allSatisfy { $0.lag <= waited || $0.revision > before[$0.name]?.revision ?? .zero }
       let isReached = isChecked && revisions.allSatisfy { backup[$0.keyspace]?.revision ?? .zero >= $0.revision }
-      if isReached, !(wantsBase && backup.keyspaces.contains(where: \.isCopying)) { return }
+      if isReached, !(wantsBase && backup.keyspaces.contains(where: \.isCopying)) { return backup }
       if case let copied = backup.keyspaces.map(\.copied), copied != seen {
         (seen, deadline) = (copied, Clock.now() + patience)
       }
@@ -107,7 +113,7 @@ package struct ImmediateBackup: Sendable {
       // only every two seconds, because each attempt may leave a file behind.
       let mayAsk = backup.problem.isEmpty || Clock.now() - lastAsked >= .seconds(2)
       guard !isReached, mayAsk else { continue }
-      try await client.requestImmediateBackup(at: address, wantsBase: false)
+      try await client.requestImmediateBackup(from: node, wantsBase: false)
       lastAsked = Clock.now()
     }
   }

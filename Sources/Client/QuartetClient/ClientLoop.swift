@@ -58,6 +58,7 @@ final class ClientLoop: ReactorHandler {
   func connected(_ connection: ConnectionID) {
     guard let link = links[connection] else { return }
     reactor.send(connection, ConnectionPreamble(role: .client).encoded)
+    if let holder = reactor.identity(of: connection)?.name.principal { machine.noteCertificate(of: holder, on: link) }
     events.append(.connected(link))
   }
 

@@ -41,7 +41,7 @@ public struct ClusterFounder: Sendable {
     defer { client.close() }
     var identities: [NodeIdentity] = []
     for node in nodes {
-      let identity = try await client.identity(at: node.client)
+      let identity = try await client.identity(from: node)
       try check(identity, against: node)
       identities.append(identity)
     }
@@ -49,10 +49,10 @@ public struct ClusterFounder: Sendable {
     let genesis = if let existing { existing } else { try fresh(identities, level: try await lowestLevel(client)) }
     try check(genesis, against: identities)
     for (node, identity) in zip(nodes, identities) where identity.genesis.isEmpty {
-      try await client.send(genesis, to: node.client)
+      _ = try await client.ask(.genesis(genesis.encoded), from: node)
     }
     for node in nodes {
-      let identity = try await client.identity(at: node.client)
+      let identity = try await client.identity(from: node)
       guard identity.genesis == genesis.encoded else {
         throw .refused("node '\(node.name)' accepted the genesis record, but does not report it: run the command again")
       }
@@ -61,9 +61,6 @@ public struct ClusterFounder: Sendable {
   }
 
   private func check(_ identity: NodeIdentity, against node: ClusterMap.Node) throws(QuartetError) {
-    guard identity.node == node.name else {
-      throw .refused("the node at \(node.client) is '\(identity.node)', not '\(node.name)'")
-    }
     guard identity.nation == node.nation, identity.supplier == node.supplier else {
       throw .refused(
         "node '\(node.name)' is configured for \(identity.nation) and is run by '\(identity.supplier)', "
@@ -93,7 +90,7 @@ public struct ClusterFounder: Sendable {
   /// The feature level that every founder can apply.
   private func lowestLevel(_ client: QuartetClient) async throws(QuartetError) -> UInt16 {
     var lowest = UInt16.max
-    for node in nodes { lowest = min(lowest, try await client.status(at: node.client).detail?.featureLevel ?? 1) }
+    for node in nodes { lowest = min(lowest, try await client.status(from: node).detail?.featureLevel ?? 1) }
     return lowest
   }
 

@@ -40,16 +40,38 @@ extension QuartetClient {
     return identity
   }
 
+  /// Sends a request to a node's client address. It fails if another node is there.
+  func ask(
+    _ body: ClientRequest.Body, from node: ClusterMap.Node, timeout: Interval? = nil
+  ) async throws(QuartetError) -> ClientReply {
+    try Self.check(address: node.client)
+    return try await perform(Call(.ask(body, of: .address(node.client, expecting: node)), timeout: timeout))
+  }
+
+  package func status(from node: ClusterMap.Node, timeout: Interval? = nil) async throws(QuartetError) -> NodeStatus {
+    let reply = try await ask(.status, from: node, timeout: timeout)
+    guard case .status(let status) = reply.body else { throw .unexpected(reply) }
+    return status
+  }
+
+  package func identity(from node: ClusterMap.Node) async throws(QuartetError) -> NodeIdentity {
+    let reply = try await ask(.identity, from: node)
+    guard case .identity(let identity) = reply.body else { throw .unexpected(reply) }
+    return identity
+  }
+
   /// Asks a node to write its backups now. Poll the node's status to learn when they are written.
-  package func requestImmediateBackup(at address: String, wantsBase: Bool) async throws(QuartetError) {
-    let reply = try await perform(Call(.ask(.backup(wantsBase: wantsBase), of: .address(address))))
+  package func requestImmediateBackup(from node: ClusterMap.Node, wantsBase: Bool) async throws(QuartetError) {
+    let reply = try await ask(.backup(wantsBase: wantsBase), from: node)
     guard case .done = reply.body else { throw .unexpected(reply) }
   }
 
   /// Sends a request about a supplier's isolation to one node. Returns the hashes of the keys and certificate
   /// authorities that the supplier has presented to that node.
-  package func send(_ cut: SupplierCut, to address: String, timeout: Interval) async throws(QuartetError) -> [Digest] {
-    let reply = try await perform(Call(.ask(.cut(cut), of: .address(address)), timeout: timeout))
+  package func send(
+    _ cut: SupplierCut, to node: ClusterMap.Node, timeout: Interval
+  ) async throws(QuartetError) -> [Digest] {
+    let reply = try await ask(.cut(cut), from: node, timeout: timeout)
     guard case .cut(_, let keys) = reply.body else { throw .unexpected(reply) }
     return keys
   }

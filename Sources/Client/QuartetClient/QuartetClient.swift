@@ -57,6 +57,8 @@ public final class QuartetClient: Sendable {
   let usesTLS: Bool
   let reporter: EventReporter?
   let locks = HeldLocks()
+  /// Is told if an address leads to another node, in the cases where a command goes on without that node's answer.
+  package let warnOfOtherNode: @Sendable (String) -> Void
 
   /// Starts connecting in the background; calls may be made at once.
   ///
@@ -75,7 +77,11 @@ public final class QuartetClient: Sendable {
   }
 
   /// With `credentials` in place of ``Options/tls``. A node shares its own, which know what is revoked.
-  package init(nodes: [String], options: Options, credentials: TLSCredentials?, reloads: Bool = false) throws(QuartetError) {
+  package init(
+    nodes: [String], options: Options, credentials: TLSCredentials?, reloads: Bool = false,
+    warnOfOtherNode: @escaping @Sendable (String) -> Void = { _ in }
+  ) throws(QuartetError) {
+    self.warnOfOtherNode = warnOfOtherNode
     guard !nodes.isEmpty else {
       throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: "a client needs a node's address")
     }
@@ -113,7 +119,7 @@ public final class QuartetClient: Sendable {
 
   deinit { close() }
 
-  private static func check(address: String) throws(QuartetError) {
+  static func check(address: String) throws(QuartetError) {
     do {
       _ = try Address(parsing: address)
     } catch {

@@ -97,6 +97,8 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
   package var turnedAway: String?
   /// Client and nodes do not accept each other's certificates, so no grant would help.
   package var isOfCertificates = false
+  /// The address leads to another node than the one that was asked.
+  package var isOtherNode = false
 
   public init(code: Code, outcome: Outcome, message: String, node: String? = nil, revision: Revision? = nil) {
     self.code = code
@@ -131,6 +133,7 @@ public struct QuartetError: Error, Hashable, Sendable, CustomStringConvertible {
       node: failure.node.isEmpty ? nil : failure.node)
     turnedAway = failure.turnedAway
     isOfCertificates = failure.isOfCertificates
+    isOtherNode = failure.isOtherNode
   }
 
   package init(_ invalid: CommandInvalid) {

@@ -2,6 +2,7 @@ import QuartetBase
 import QuartetClient
 import QuartetNetwork
 import QuartetOperating
+import Synchronization
 
 extension OptionSpec {
   /// The TLS options of every command that connects to a cluster.
@@ -32,8 +33,12 @@ extension Invocation {
   /// Creates a client that authenticates with the certificate in `tls`, or uses plaintext if that is nil.
   func client(nodes: [String], tls: TLSFiles?, timeout: Interval) throws -> QuartetClient {
     let options = QuartetClient.Options(name: "quartet \(command.path.first ?? "")", timeout: timeout)
+    let warned = Mutex<Set<String>>([])
     return try QuartetClient(
-      nodes: nodes, options: options, credentials: try tls.map { try TLSCredentials($0) }, reloads: true)
+      nodes: nodes, options: options, credentials: try tls.map { try TLSCredentials($0) }, reloads: true
+    ) { [console] mismatch in
+      if warned.withLock({ $0.insert(mismatch).inserted }) { console.warn(mismatch) }
+    }
   }
 
   func client(of found: ClusterDiscovery.Found, timeout: Interval) throws -> QuartetClient {

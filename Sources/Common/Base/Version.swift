@@ -9,7 +9,7 @@ public enum Versions {
   /// The rules by which commands are evaluated; stamped on each entry so that all replicas use the same.
   public static let evaluation: UInt16 = 1
   /// The lowest and highest protocol version spoken to peers and clients. The storage page says what each adds.
-  public static let protocolRange: ClosedRange<UInt16> = 1...7
+  public static let protocolRange: ClosedRange<UInt16> = 1...8
   /// The feature level and the protocol from which terms have an era.
   package static let levelOfEras: UInt16 = 4
   package static let protocolOfEras: UInt16 = 5

@@ -1,6 +1,7 @@
 #ifndef QUARTET_CLINUX_SHIM_H
 #define QUARTET_CLINUX_SHIM_H
 /* Declares the Linux APIs that Swift's Glibc module lacks. Quartet has no logic in C. */
+#include <linux/magic.h>
 #include <linux/prctl.h>
 #include <malloc.h>
 #include <pthread.h>
@@ -8,6 +9,7 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/statfs.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 /* GNU extensions, which the headers hide without _GNU_SOURCE; the declarations are those of glibc. */

@@ -30,6 +30,7 @@ struct NodeContext {
   let tls: NodeTLS?
   let peerCertificates: PeerCertificates
   let listenStates: ListenStates
+  var directoryWarnings: [String] = []
 
   var processID: UInt32 { UInt32(getpid()) }
   var sqliteVersion: String { Library.versionText }

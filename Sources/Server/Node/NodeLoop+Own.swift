@@ -16,6 +16,7 @@ extension NodeLoop {
       var status = status(at: now)
       status.detail?.facts?.certificates = certificateReport(for: token)
       if clients.version(token.connection) >= 6 { status.detail?.facts?.snapshots = replicas.snapshotStatus }
+      if clients.version(token.connection) >= 8 { status.detail?.facts?.settings = SharedSettings(context.configuration) }
       if clients.version(token.connection) < 7 {
         status.detail?.facts?.lacksFiles = false
         status.detail?.facts?.stalledNodes = []
@@ -195,7 +196,7 @@ extension NodeLoop {
   }
 
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
-    var warnings = (context.tls?.warnings ?? []) + addressWarnings + healthWarnings
+    var warnings = (context.tls?.warnings ?? []) + addressWarnings + healthWarnings + context.directoryWarnings
     warnings += monitoring.silentPeers.map { "\($0) is connected but not responding, so it may be frozen: restart it" }
     let drain = "'quartet cluster drain \(context.configuration.node.id)' moves leadership away"
     if relays.hasRelayedClients(at: reactor.now), !hasNetworkFault {

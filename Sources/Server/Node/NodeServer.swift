@@ -113,7 +113,9 @@ public final class NodeServer: Sendable {
       reactor = try Reactor()
       mailbox = Mailbox(waking: reactor.waker)
       self.stores = stores
-      states = try stores.openStates(of: record.groups)
+      do { states = try stores.openStates(of: record.groups) } catch {
+        throw NodeStartError(error, in: configuration.dataDirectory)
+      }
       self.record = record
       let peerCertificates = PeerCertificates()
       let listenStates = ListenStates(log: log, hasTLS: tls != nil)
@@ -155,6 +157,9 @@ public final class NodeServer: Sendable {
     mutating func start() throws -> NodeServer {
       let gateway = try startGateway()
       context.configuration.node.httpAddress = gateway.address.description
+      context.directoryWarnings = DataDirectoryCheck.warnings(
+        data: context.configuration.dataDirectory, backups: context.configuration.backup?.directory)
+      for warning in context.directoryWarnings { context.log.warning(warning) }
       if let warning = context.certificateWarning { context.log.warning(warning) }
       if context.tls == nil, let warning = NodeWarnings.missingTLS(context.configuration) { context.log.warning(warning) }
       let replicas = context.makeReplicas(record, states.map(\.store), at: Clock.now())

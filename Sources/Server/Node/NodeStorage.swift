@@ -32,7 +32,13 @@ public struct NodeStorage: Sendable {
         directory: configuration.dataDirectory, files: files, random: &random, options: options)
       return (record, store)
     } catch {
-      throw NodeStartError("the data directory '\(configuration.dataDirectory)' cannot be used: \(error)")
+      throw NodeStartError(error, in: configuration.dataDirectory)
     }
+  }
+}
+
+extension NodeStartError {
+  init(_ error: StorageError, in directory: String) {
+    self.init("the data directory '\(directory)' cannot be used: \(DataDirectoryCheck.describe(error, in: directory))")
   }
 }

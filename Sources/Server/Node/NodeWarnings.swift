@@ -51,6 +51,11 @@ enum NodeWarnings {
       + "renew it with 'quartet cert node --address \(host)'"
   }
 
+  static func overwritten(_ files: [String]) -> String {
+    "another program has overwritten \(files.joined(separator: ", ")), as ransomware would: "
+      + "see 'Data files are missing' in RECOVERY.md"
+  }
+
   static func reserve(_ bytes: Int) -> String {
     "the disk has no room for the reserve of \(bytes >> 20) MiB, which is kept for recovering from a full disk: "
       + "free some space, and the node allocates it automatically"

@@ -103,6 +103,9 @@ package final class BackupWriter {
       }
 
       if keyspace.renewal != nil { keyspace.progress.isCopying = true }
+      // An idle keyspace writes no file, so read the certificates here. Writing a file reports a failure to read them.
+      let recipients = try? EncryptionRecipients(paths: setting.certificates(task.source.keyspace))
+      keyspace.progress.keys = recipients?.keyHashes.sorted { $0.description < $1.description } ?? []
       keyspaces[task.source.keyspace] = keyspace
       progress[task.source.group] = keyspace.progress
     }

@@ -75,7 +75,7 @@ public struct DiskReport: Hashable, Sendable {
   public var files: [String: UInt64]
   /// See ``NodeStore/snapshotProgress``.
   package var snapshotProgress: [String: Double] = [:]
-  /// See ``NodeStore/checkFiles()``.
+  /// See ``NodeStore/checkFiles()`` and ``NodeStore/checkHeaders()``.
   package var missingFiles: [String] = []
   public init(fsyncAge: Interval, isFull: Bool, free: UInt64? = nil, files: [String: UInt64] = [:]) {
     self.fsyncAge = fsyncAge

@@ -114,6 +114,34 @@ final class OpenFile {
 
   private func read(_ buffer: UnsafeMutableRawPointer?, _ count: Int32, _ offset: Int64) -> Int32 {
     let room = UnsafeMutableRawBufferPointer(start: buffer, count: Int(count))
+    // The first page is exempt: SQLite reads the header in it before the WAL, which may hold a whole copy of a torn page.
+    let isWholePage = room.count == PageSeal.pageBytes && offset % Int64(PageSeal.pageBytes) == 0
+    guard !isWAL, !isWholePage, offset >= PageSeal.pageBytes, shared?.ledger.isSealed == true else {
+      return read(into: room, at: offset)
+    }
+    return readFromWholePages(into: room, at: offset)
+  }
+
+  /// Serves a read of part of a page from the whole page, because only that can be checked. SQLite 3.45.0 to 3.47.0
+  /// read overflow pages in parts, whatever the VFS declares.
+  private func readFromWholePages(into room: UnsafeMutableRawBufferPointer, at offset: Int64) -> Int32 {
+    withUnsafeTemporaryAllocation(byteCount: PageSeal.pageBytes, alignment: 8) { page in
+      var done = 0
+      var result = SQLITE_OK
+      while done < room.count {
+        let start = Int((offset + Int64(done)) % Int64(PageSeal.pageBytes))
+        let code = read(into: page, at: offset + Int64(done - start))
+        guard code == SQLITE_OK || code == Code.ioShortRead else { return code }
+        if code != SQLITE_OK { result = code }
+        let part = page[start..<min(page.count, start + room.count - done)]
+        UnsafeMutableRawBufferPointer(rebasing: room[done...]).copyMemory(from: UnsafeRawBufferPointer(rebasing: part))
+        done += part.count
+      }
+      return result
+    }
+  }
+
+  private func read(into room: UnsafeMutableRawBufferPointer, at offset: Int64) -> Int32 {
     do throws(StorageError) {
       if run.overlaps(offset, room.count) { try writeRun() }
       let filled = try file.read(at: offset, into: room)

@@ -291,6 +291,8 @@ public final class SQLiteNodeStore: NodeStore {
 
   public func checkFiles() -> (missing: [String], failure: StorageError?) { inForce.check() }
 
+  public func checkHeaders() -> (overwritten: [String], failure: StorageError?) { inForce.checkHeaders() }
+
   // MARK: space
 
   public func diskUsage() throws(StorageError) -> (free: UInt64, used: UInt64, files: [String: UInt64]) {

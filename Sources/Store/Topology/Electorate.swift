@@ -99,7 +99,7 @@ public struct Electorate: Hashable, Sendable {
     }
   }
 
-  /// What stands in the way of `goal`, by value in order; empty exactly when the goal holds.
+  /// The values whose loss `goal` does not allow, in order.
   ///
   /// A value D may be lost when votes(D) ≤ N − q, or N − q − 1 with one node more, in both halves of a joint
   /// configuration, and voters with data remain. Then survivors are a quorum, each committed entry is at one of them,
@@ -122,8 +122,28 @@ public struct Electorate: Hashable, Sendable {
     return shortfalls
   }
 
+  /// Describes what leaves it open which voters can fail together: voters that lack a label, and values that differ only
+  /// in letter case or blanks. A goal in such a dimension is never met, because the likely cause is a typing mistake.
+  public func ambiguities(in dimensions: [SurvivalDimension]) -> [String] {
+    let nodes: [NodeDescription] = halves.joined().map(\.node)
+    var problems: [String] = []
+    for (position, dimension) in dimensions.enumerated() where dimensions.firstIndex(of: dimension) == position {
+      let unlabelled: [String] = distinct(nodes.filter { dimension.value(of: $0).isEmpty }.map(\.id.name))
+      if !unlabelled.isEmpty {
+        problems.append("the label '\(dimension)' is missing on \(unlabelled.joined(separator: ", "))")
+      }
+      let values: [String] = distinct(nodes.map(dimension.value))
+      let spellings = Dictionary(grouping: values) { $0.lowercased().filter { !$0.isWhitespace } }
+      for (_, alike) in spellings.sorted(by: { $0.key < $1.key }) where alike.count > 1 {
+        let list: String = alike.map { "'\($0)'" }.joined(separator: " and ")
+        problems.append("the \(dimension) values \(list) differ only in letter case or blanks")
+      }
+    }
+    return problems
+  }
+
   /// Whether `goal` holds for the whole membership. An electorate without voters survives nothing.
   public func survives(_ goal: SurvivalGoal) -> Bool {
-    !voters.isEmpty && shortfalls(of: goal).isEmpty
+    !voters.isEmpty && ambiguities(in: [goal.dimension]).isEmpty && shortfalls(of: goal).isEmpty
   }
 }

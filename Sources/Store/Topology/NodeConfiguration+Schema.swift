@@ -203,7 +203,7 @@ extension NodeConfiguration {
       ])
 
   private static let retention = SettingsSchema.Table(
-    "retention", doc: "Automatic compaction. Each leader uses its own setting, so give all nodes the same.",
+    "retention", doc: "Automatic compaction. Give all nodes the same setting. Leaders use the longest time that a node reports.",
     [
       Knob(
         "history", .duration(.seconds(1) ... .seconds(3_660 * 86_400)), .off(example: .duration(.seconds(35 * 86_400))),

@@ -12,6 +12,9 @@ package struct BackupStatus: Hashable, Sendable {
     /// Whether a full copy is being written. `copied` is the last revision written so far.
     package var isCopying = true
     package var copied = Revision.zero
+    /// The SHA-256 of each public key that new files are encrypted to, sorted. Empty if that is unknown, as it is before
+    /// the writer's first run, and below protocol 8.
+    package var keys: [Digest] = []
 
     package init(name: String) { self.name = name }
   }
@@ -36,6 +39,26 @@ extension BackupStatus: WirePart {
   init(from reader: inout ByteReader) throws(DecodeError) {
     keyspaces = try reader.list("backup's keyspaces", limit: Bounds.groupsMax, each: 29)
     problem = try reader.prose("backup's problem")
+  }
+}
+
+/// Protocol 8 appends the keys to the status: a list of digests for each keyspace.
+extension BackupStatus {
+  private static let keysMax: Int = 256
+
+  func writeKeys(to writer: inout ByteWriter) {
+    for keyspace in keyspaces {
+      writer.count(min(keyspace.keys.count, Self.keysMax))
+      for key in keyspace.keys.prefix(Self.keysMax) { writer.digest(key) }
+    }
+  }
+
+  mutating func readKeys(from reader: inout ByteReader) throws(DecodeError) {
+    for index in keyspaces.indices {
+      for _ in 0..<(try reader.count("backup's keys", limit: Self.keysMax, each: 32)) {
+        keyspaces[index].keys.append(try reader.digest("backup's key"))
+      }
+    }
   }
 }
 

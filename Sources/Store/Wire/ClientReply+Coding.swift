@@ -4,7 +4,7 @@ import QuartetModel
 /// | bytes | what |
 /// |---|---|
 /// | 1 | 1 hello, 2 applied, 3 read, 4 cluster, 5 status, 6 identity, 7 done, 8 digest, 9 failed, 10 changes, 11 cut |
-/// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds, 3 to 6 for a status with facts, or 6 for a map |
+/// | 2 | version: ``version``, or ``fullVersion`` with what protocol 2 adds, 3 to 8 for a status with facts, or 6 for a map |
 /// | 8 | number of the request |
 /// | … | header: keyspace, revision (8), node, nation, cluster (16), term (8) |
 /// | … | ``fullVersion``: the cluster's time (optional, 8) |
@@ -16,6 +16,7 @@ import QuartetModel
 /// | … | version 6 of a status: as version 4, and then the certificates (optional) and the snapshots (a list) |
 /// | … | version 6: the map, and then the busy nodes (names) |
 /// | … | version 7 of a status: as version 6, and then whether it lacks files (1) and the stalled nodes (names) |
+/// | … | version 8 of a status: as version 7, and then the shared settings and, if it has backups, their keys |
 extension ClientReply: WireForm {
   /// Without anything that protocol 2 adds.
   public static let version: UInt16 = 1
@@ -28,12 +29,14 @@ extension ClientReply: WireForm {
   fileprivate static let snapshotsVersion: UInt16 = 6
   private static let busyNodesVersion: UInt16 = 6
   fileprivate static let faultsVersion: UInt16 = 7
+  fileprivate static let settingsVersion: UInt16 = 8
 
   /// The lowest version that holds all of this reply.
   private var versionNeeded: UInt16 {
     if case .status(let status) = body, let detail = status.detail {
       guard let facts = detail.facts else { return Self.fullVersion }
       guard facts.callers != nil else { return Self.factsVersion }
+      guard facts.settings == nil else { return Self.settingsVersion }
       guard !facts.lacksFiles, facts.stalledNodes.isEmpty else { return Self.faultsVersion }
       guard facts.snapshots.isEmpty else { return Self.snapshotsVersion }
       return facts.certificates == nil ? Self.callersVersion : Self.certificatesVersion
@@ -76,6 +79,10 @@ extension ClientReply: WireForm {
           writer.bool(status.facts.lacksFiles)
           writer.names(status.facts.stalledNodes)
         }
+        if version >= Self.settingsVersion {
+          status.facts.settings?.write(to: &writer)
+          status.facts.backup?.writeKeys(to: &writer)
+        }
       }
     case .identity(let identity): identity.write(to: &writer)
     case .done: break
@@ -98,7 +105,7 @@ extension ClientReply: WireForm {
     var reader: ByteReader = payload
     let tag = try reader.u8("reply kind")
     let version = try reader.u16("reply version")
-    guard (Self.version...Self.faultsVersion).contains(version) else { throw .unknownVersion(version) }
+    guard (Self.version...Self.settingsVersion).contains(version) else { throw .unknownVersion(version) }
     number = try reader.u64("reply number")
     header = try ReplyHeader(from: &reader)
     if version >= Self.fullVersion, try reader.bool("whether the reply has a time") {
@@ -159,6 +166,10 @@ extension ClientReply.Body {
         if version >= ClientReply.faultsVersion {
           detail.facts?.lacksFiles = try reader.bool("status' lack of files")
           detail.facts?.stalledNodes = try reader.names("status' stalled nodes", limit: Bounds.nodesMax)
+        }
+        if version >= ClientReply.settingsVersion {
+          detail.facts?.settings = try SharedSettings(from: &reader)
+          try detail.facts?.backup?.readKeys(from: &reader)
         }
         status.detail = detail
       }

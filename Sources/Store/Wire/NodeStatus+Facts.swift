@@ -31,6 +31,8 @@ extension NodeStatus {
     package var lacksFiles = false
     /// The nodes that, as far as this one sees, are behind and make no progress. Only sent on protocol 7 or later.
     package var stalledNodes: [String] = []
+    /// Only sent on protocol 8 or later, together with the ids of the backup keys.
+    package var settings: SharedSettings?
 
     package init() {}
   }

@@ -1,10 +1,12 @@
 import Glibc
 import QuartetCLI
 import QuartetDrill
+import QuartetSystem
 
 @main
 struct Main {
   static func main() {
+    StandardDescriptors.reserve()
     guard let words = CommandLineTool.ownWords else {
       Console.standard.say("quartet-drill: a command-line argument is not valid UTF-8")
       exit(ExitCode.usage.number)

@@ -25,6 +25,8 @@ final class FakeCluster {
     /// The path from the client has a wrong MTU: a connection is dead after its first write.
     var dropsWrites = false
     var supplier = "a"
+    /// The holder of the certificate that it shows. Nil without TLS.
+    var certificate: Principal?
     /// It answers everything but reads.
     var hasStuckReaders = false
     /// How long a TLS handshake waits there. The client sees the TCP connection first.
@@ -336,6 +338,7 @@ final class FakeCluster {
         return tell(.closed(link, reason: "refused"))
       }
       accepted.append(server)
+      if let holder = servers[server].certificate { machine.noteCertificate(of: holder, on: link) }
       guard servers[server].handshakeTime > .zero else { return tell(.connected(link)) }
       machine.noteProgress(link, madeAt: now, isAnswered: servers[server].isBusy, at: now, into: &effects)
       carryOut()

@@ -114,7 +114,10 @@ struct MadeUpCluster {
   @Test("The upgrade table tells the protocol of this version from that of 0.4.0")
   func protocolVersion() throws {
     var status = try #require(MadeUpCluster().view { _, facts in facts.callers = [] }.nodes[0].status)
-    #expect(UpgradeCommand.protocolVersion(of: status) == Versions.protocolRange.upperBound)
+    #expect(UpgradeCommand.protocolVersion(of: status) == 7)
+    var newest = status
+    newest.detail?.facts?.settings = SharedSettings(history: nil, others: [])
+    #expect(UpgradeCommand.protocolVersion(of: newest) == Versions.protocolRange.upperBound)
     status.detail?.featureLevel = 4
     #expect(UpgradeCommand.protocolVersion(of: status) == 6)
     status.version = "0.5.0"

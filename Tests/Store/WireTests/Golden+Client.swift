@@ -123,6 +123,7 @@ extension Golden {
     reply("status", .status(statusWithCertificates), version: 5),
     reply("status", .status(withSnapshots(statusWithCertificates)), version: 6),
     reply("status", .status(withFaults(statusWithCallers)), version: 7),
+    reply("status", .status(withSettings(statusWithCallers)), version: 8),
     reply("status-plaintext", .status(withSnapshots(statusWithCallers)), version: 6),
     reply("identity", .identity(identity)),
     reply("done", .done),
@@ -192,6 +193,16 @@ extension Golden {
     var status = status
     status.detail?.facts?.lacksFiles = true
     status.detail?.facts?.stalledNodes = ["england-1"]
+    return status
+  }
+
+  private static func withSettings(_ status: NodeStatus) -> NodeStatus {
+    var status = status
+    var backup = BackupStatus()
+    backup.keyspaces = [BackupStatus.Keyspace(name: "wales"), BackupStatus.Keyspace(name: "system")]
+    backup.keyspaces[0].keys = [digest]
+    status.detail?.facts?.backup = backup
+    status.detail?.facts?.settings = SharedSettings(history: .seconds(60), others: [.init("raft.heartbeat", "50ms")])
     return status
   }
 

@@ -45,17 +45,23 @@ package struct RevocationCheck {
     // A machine that is down must not delay the revocation of a stolen key for long.
     let nodes = try await TLSProbe.nodes(of: cluster, client, as: caller, within: .seconds(isOfClient ? 1 : 5))
     var out: Set<String> = []
-    var staying: [String: Address] = [:]
+    var staying: [String: ClusterMap.Node] = [:]
     for (address, node) in nodes where node.revocation(among: revoked) == nil {
-      if node.revocation(among: added) == nil { staying[node.name.name] = address } else { out.insert(node.name.name) }
+      let name: String = node.name.name
+      guard node.revocation(among: added) == nil else {
+        out.insert(name)
+        continue
+      }
+      staying[name] = ClusterMap.Node(
+        name: name, nation: "", supplier: node.name.supplier, client: "\(address)", peer: "", http: "")
     }
     // Skip the quorum check only if the certificate is known to be a client's and no probed node is affected. For other
     // certificates an empty `out` is not enough, because the key may belong to a node that did not answer the probe.
     if out.isEmpty, isOfClient { return [] }
     var statuses: [NodeStatus] = []
     let own = try await client.cluster().cluster
-    for address in staying.values {
-      if let status = try? await client.status(at: "\(address)"), status.cluster == own { statuses.append(status) }
+    for node in staying.values {
+      if let status = try? await client.status(from: node), status.cluster == own { statuses.append(status) }
     }
     if let loss = Self.lostMajority(among: statuses, leaves: out.contains) {
       let taken = out.isEmpty ? "" : "it would exclude \(out.sorted().joined(separator: ", ")), and "

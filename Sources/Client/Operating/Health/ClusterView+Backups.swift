@@ -26,7 +26,10 @@ extension ClusterView {
     return ["Backups: \(lags.joined(separator: ", "))."]
   }
 
-  var backupWarnings: [String] { writerWarnings + [loneWriterWarning].compactMap(\.self) }
+  var backupWarnings: [String] {
+    writerWarnings + Disagreement.ofBackupKeys(writers.map { ($0.node.name, $0.backup) })
+      + [loneWriterWarning].compactMap(\.self)
+  }
 
   /// A warning if all backup writers belong to one supplier, because ransomware there could destroy every backup.
   var loneWriterWarning: String? {

@@ -64,14 +64,23 @@ extension ClusterView {
     _ client: QuartetClient, _ cluster: ClusterFile, timeout: Interval = quickTimeout
   ) async -> ClusterView {
     let first = ClusterView(nodes: await answers(client, cluster.nodes, timeout: timeout))
-    guard let members = first.bestInformed?.detail?.members else { return first }
+    var members: [ClusterMap.Node]? = first.bestInformed?.detail?.members
+    // A node that answers in another's place gives no status, but still knows the members.
+    if members == nil, first.nodes.contains(where: \.isOtherNode),
+      let map = try? await client.cluster(timeout: timeout), !map.cluster.isZero
+    {
+      members = map.nodes
+    }
+    guard let members else { return first }
     let kept = first.nodes.compactMap { node -> NodeAnswer? in
       // A member's address in the cluster file can differ from the one that the cluster has on record. In that case
-      // keep the answer only if the node has the member's name and data directory, because a replaced machine may still
+      // keep the answer only if the node has the member's data directory, because a replaced machine may still
       // answer at the old address under the same name.
-      let isMember = node.status?.node == node.name && node.status?.cluster.isZero == false && !node.hasOtherStore
+      let isMember = node.status?.cluster.isZero == false && !node.hasOtherStore
       guard let member = members.first(where: { $0.name == node.name }), member.client == node.file.client || isMember
       else { return nil }
+      // Ask again if the cluster file has an outdated supplier, with which the certificate was compared.
+      guard !node.isOtherNode || node.file.supplier == member.supplier else { return nil }
       var node = node
       (node.file.nation, node.file.supplier) = (member.nation, member.supplier)
       return node
@@ -107,12 +116,14 @@ extension ClusterView {
       for (position, file) in nodes.enumerated() {
         group.addTask {
           do throws(QuartetError) {
-            let status = try await client.status(at: file.client, timeout: timeout)
+            let status = try await client.status(from: file.mapNode, timeout: timeout)
             return (position, NodeAnswer(file: file, status: status))
           } catch {
             var answer = NodeAnswer(file: file, status: nil, failure: error.turnedAway ?? error.message)
             answer.mayBeSlow = error.code == .deadlineExceeded && error.turnedAway == nil
             answer.isUnauthorised = error.code == .unauthorised
+            answer.isOtherNode = error.isOtherNode
+            if error.isOtherNode { client.warnOfOtherNode(error.message) }
             return (position, answer)
           }
         }

@@ -10,6 +10,7 @@ extension ClusterView {
     case lacksFiles
     case revoked
     case otherCluster
+    case otherNode
     case down
     case lowOnSpace
     case notServing
@@ -25,6 +26,7 @@ extension ClusterView {
       case .lacksFiles: "missing data files"
       case .revoked: "revoked"
       case .otherCluster: "in another cluster"
+      case .otherNode: "not at the listed address"
       case .down: "down"
       case .lowOnSpace: "low on disk space"
       case .notServing: "not serving"
@@ -41,6 +43,7 @@ extension ClusterView {
       case .lacksFiles: "do not stop or restart \(names): see 'Data files are missing' in RECOVERY.md"
       case .revoked: "replace \(names), or issue new certificates: see 'A supplier is compromised' in RECOVERY.md"
       case .otherCluster: "stop \(names): see 'A disk of another cluster' in RECOVERY.md"
+      case .otherNode: "find out why another node answers for \(names), and correct the address or DNS record"
       case .down: "restart or reconnect \(names): see 'A node is down' in RECOVERY.md"
       case .lowOnSpace: "free disk space on \(names): see 'Full disks' in RECOVERY.md"
       case .notServing: "find the warning about \(names) below, and look it up in MESSAGES.md"
@@ -85,6 +88,9 @@ extension ClusterView {
     if let (fault, names) = faults.first { return "Next: \(fault.step(for: WriteProblem.list(names)))." }
     if !writesPossible { return "Next: see 'Writes are refused' in RECOVERY.md." }
     if !isolatedSuppliers.isEmpty { return "Next: continue with 'A supplier is compromised' in RECOVERY.md." }
+    if !labelWarnings.isEmpty, !rows.goals.allSatisfy(meets) {
+      return "Next: correct the topology file, and apply it: see 'Goals' in MACHINES.md."
+    }
     if !rows.goals.allSatisfy(meets) { return "Next: add nodes or lower the goal: see 'Goals' in MACHINES.md." }
     if !justRestarted.isEmpty {
       return "Next: if nobody restarted \(WriteProblem.list(justRestarted)), see 'A node is down' in RECOVERY.md."
@@ -150,6 +156,7 @@ extension ClusterView {
     if revoked[node.name] != nil { return .revoked }
     if node.isOfOtherCluster { return .otherCluster }
     guard let status = node.status else {
+      if node.isOtherNode { return .otherNode }
       // Report a node as down only if the leaders have lost contact with it too. Without a leader's report, this
       // command may itself be on the wrong side of a partition.
       guard let silence = silence(of: node.name), cutOffKeyspaces.isEmpty, !keyspaces.contains(where: isInsideCut)

@@ -7,8 +7,8 @@ extension ClusterView {
   package var warnings: [String] {
     dissentWarnings + rivalWarnings + removedRivalWarnings + versionWarnings + revocationWarnings + nodeWarnings
       + nodes.flatMap(faultWarnings)
-      + nodes.flatMap(connectionWarnings) + spaceWarnings + backupWarnings + placementWarnings
-      + leaderWarnings + drainWarnings + accessWarnings + certificateWarnings + upgradeWarnings
+      + nodes.flatMap(connectionWarnings) + spaceWarnings + backupWarnings + settingWarnings + labelWarnings
+      + placementWarnings + leaderWarnings + drainWarnings + accessWarnings + certificateWarnings + upgradeWarnings
       + [keyWarning].compactMap(\.self)
   }
 
@@ -95,14 +95,20 @@ extension ClusterView {
         "\(node.name) belongs to another cluster: \(node.failure). See 'A disk of another cluster' in RECOVERY.md"
       ]
     }
+    var lines: [String] = []
+    if node.isOtherNode {
+      lines.append(
+        "the address of \(node.name) leads to another node: \(node.failure). "
+          + "Correct the address, its DNS record or its port forward")
+    }
     guard let status = node.status else {
+      if node.isOtherNode { return lines }
       if let silence = silence(of: node.name), silence <= KeyspaceHealth.doubleSilenceMax, isHeard(node.name) {
         return ["\(node.name) is unreachable from here, although the leaders reach it: \(node.failure)"]
       }
       let silence = silence(of: node.name).map { " for \(Quantities.text($0))" } ?? ""
       return ["\(node.name) is unreachable\(silence): \(node.failure)"]
     }
-    var lines: [String] = []
     if node.isRelayed {
       lines.append("\(node.name) is reached only through a relay: check the network from here to \(node.file.client)")
     }

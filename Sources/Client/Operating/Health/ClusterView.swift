@@ -18,6 +18,8 @@ package struct NodeAnswer: Sendable {
   var isRelayed = false
   /// It answered as a node of another cluster. Then it has no status here.
   package var isOfOtherCluster = false
+  /// Its address leads to another node, whose answer was discarded.
+  package var isOtherNode = false
   /// What the cluster has on record under its name.
   package var row: NodeRow?
   /// It refused the caller's certificate or its roles.

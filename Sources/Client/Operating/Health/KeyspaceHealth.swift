@@ -98,6 +98,7 @@ package struct KeyspaceHealth {
   /// Whether the keyspace could currently survive the failures that `goal` names. A keyspace with a local quorum need
   /// not survive the loss of its own nation.
   package func meets(_ goal: SurvivalGoal) -> Bool {
+    guard standing().electorate.ambiguities(in: [goal.dimension]).isEmpty else { return false }
     var domains = Dictionary(grouping: voters.compactMap(describe)) { goal.dimension.value(of: $0) }
     if goal.dimension == .nation, isRuledAtHome {
       domains[name] = nil

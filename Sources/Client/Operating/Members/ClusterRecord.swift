@@ -40,7 +40,7 @@ package struct ClusterRecord {
     guard let member = view.nodes.first(where: { $0.status?.cluster == cluster && !$0.isRelayed }) else {
       throw OperatingError(.unavailable, "unavailable", "no node reports its status; try again")
     }
-    genesis = try Genesis(decoding: try await client.identity(at: member.file.client).genesis)
+    genesis = try Genesis(decoding: try await client.identity(from: member.file.mapNode).genesis)
   }
 
   /// Creates a record from data that the caller has already fetched.

@@ -7,7 +7,7 @@ package import QuartetWire
 package enum FoundingCheck {
   package static func run(_ founders: [ClusterFile.Node], _ client: QuartetClient) async throws {
     var statuses: [NodeStatus] = []
-    for node in founders { statuses.append(try await client.status(at: node.client)) }
+    for node in founders { statuses.append(try await client.status(from: node.mapNode)) }
     // If a node already belongs to a cluster, this is a repeated `init`, which keeps the existing genesis record.
     guard statuses.allSatisfy(\.cluster.isZero) else { return }
     if let refused = statuses.first(where: \.facts.isRefusedByCluster) {
@@ -19,7 +19,7 @@ package enum FoundingCheck {
       !peer.client.isEmpty && !statuses.contains { $0.node == peer.name }
     }
     let peers = await ClusterView.answers(client, listed.sorted { $0.name < $1.name }.map { ClusterFile.Node($0) })
-    if let member = peers.first(where: { $0.status?.node == $0.name && $0.status?.cluster.isZero == false }) {
+    if let member = peers.first(where: { $0.status?.cluster.isZero == false }) {
       throw refusal("the nodes' settings name the peer \(member.name), which belongs to a cluster already")
     }
   }
@@ -29,7 +29,7 @@ package enum FoundingCheck {
   package static func restoration(of founders: [ClusterFile.Node], _ client: QuartetClient) async throws -> Restoration?
   {
     var statuses: [NodeStatus] = []
-    for node in founders { statuses.append(try await client.status(at: node.client)) }
+    for node in founders { statuses.append(try await client.status(from: node.mapNode)) }
     return statuses.allSatisfy(\.cluster.isZero) ? try restoration(of: statuses) : nil
   }
 

@@ -107,7 +107,18 @@ package struct MembershipChange {
     if roster.nodes[node]?.state ?? .member == .member { try roster.remove(node) }
   }
 
+  /// Throws if a topology's labels leave it open whether `goals` are met. Only commands that take a whole topology
+  /// check this, so that a cluster with such labels can still replace and remove nodes.
+  package static func checkLabels(of cluster: ClusterDescription, for goals: [SurvivalGoal]) throws(OperatingError) {
+    let problems: [String] = cluster.electorate.ambiguities(in: goals.map(\.dimension))
+    guard !problems.isEmpty else { return }
+    throw .refused(
+      "the topology does not say which nodes can fail together: \(problems.joined(separator: "; ")). "
+        + "Correct the labels, or remove the goal from 'survives'")
+  }
+
   package mutating func apply(_ file: TopologyFile) async throws {
+    try Self.checkLabels(of: file.cluster, for: file.goals ?? goals)
     for node in file.cluster.nodes {
       guard let row = roster.nodes[node.id], row.state == .member else {
         try admit(try await JoiningNode(at: node.clientAddress, client), as: node)

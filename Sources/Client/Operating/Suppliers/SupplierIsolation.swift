@@ -58,7 +58,7 @@ package struct SupplierIsolation {
     self.client = client
     self.caller = caller
     leaving = members.filter { Principal.label(ofSupplier: $0.supplier) == label }.map(\.name)
-    genesis = try Genesis(decoding: try await client.identity(at: answering.file.client).genesis)
+    genesis = try Genesis(decoding: try await client.identity(from: answering.file.mapNode).genesis)
     let older = view.nodes.filter { $0.status != nil && $0.status?.detail?.facts == nil }.map(\.name)
     guard older.isEmpty else {
       throw OperatingError.refused(
@@ -171,7 +171,7 @@ package struct SupplierIsolation {
   /// A warning if all remaining backup writers belong to a single supplier.
   package var backupWarning: String? { view.loneWriterWarning }
 
-  package var brokenGoals: [SurvivalGoal] { view.rows.goals.filter { !electorate.shortfalls(of: $0).isEmpty } }
+  package var brokenGoals: [SurvivalGoal] { view.rows.goals.filter { !electorate.survives($0) } }
 
   // MARK: Carrying it out
 
@@ -270,7 +270,7 @@ extension SupplierCut {
       for node in nodes where node.status != nil {
         group.addTask {
           do throws(QuartetError) {
-            let keys = try await client.send(self, to: node.file.client, timeout: ClusterView.patientTimeout)
+            let keys = try await client.send(self, to: node.file.mapNode, timeout: ClusterView.patientTimeout)
             return (node.name, .success(keys))
           } catch { return (node.name, .failure(error)) }
         }

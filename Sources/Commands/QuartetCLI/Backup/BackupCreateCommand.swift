@@ -39,6 +39,7 @@ enum BackupCreateCommand {
     for node in backup.silent {
       console.warn("\(node) does not answer. If it writes backups, they lack this recovery point")
     }
+    for warning in backup.keyWarnings { console.warn(warning) }
     guard failures.isEmpty else { throw CommandFailure(.partly, "noBackup", failureText) }
     return .ok
   }

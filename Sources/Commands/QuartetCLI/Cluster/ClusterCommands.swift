@@ -155,7 +155,7 @@ enum ClusterCommands {
     guard isWanted != (founder.restoration != nil) else { return }
     guard isWanted else { throw refusal("the nodes have restored states. Give --restored, or remove the files restored-*.db") }
     for node in founder.nodes {
-      guard case let record = try await client.identity(at: node.client).genesis, !record.isEmpty else { continue }
+      guard case let record = try await client.identity(from: node).genesis, !record.isEmpty else { continue }
       // The founding is being repeated.
       if (try? Genesis(decoding: record))?.restoration != nil { return }
       throw refusal("\(node.name) belongs to a cluster. Stop it, move its data directory away, and start it with the restored files")

@@ -250,7 +250,7 @@ extension BackupStatus {
     let all = keyspaces.map { one -> JSONValue in
       [
         "name": .string(one.name), "revision": .integer(one.revision.rawValue), "lag_ms": .integer(one.lag.milliseconds),
-        "copying": .bool(one.isCopying),
+        "copying": .bool(one.isCopying), "keys_sha256": .array(one.keys.map { .string($0.description) }),
       ]
     }
     return ["lag_ms": .integer(lag.milliseconds), "problem": .string(problem), "keyspaces": .array(all)]

@@ -1,5 +1,6 @@
 import QuartetBase
 import QuartetEncounters
+import QuartetOperating
 import QuartetSystem
 import QuartetTopology
 
@@ -51,8 +52,8 @@ struct DevLayout: Hashable, Sendable {
 struct DevPlan: Sendable {
   var layout: DevLayout
   var topology: TopologyFile
-  /// What the topology file says of nations that are ruled at home. It is nil if it names none.
-  var placement: (rules: [HomeRule], goals: [SurvivalGoal])?
+  /// The topology file's local quorums and survival goals. It is nil if the file has neither.
+  var placement: (rules: [HomeRule], goals: [SurvivalGoal]?)?
   var encounters: Int
   /// Whether the page waits for the last encounter. Scripts that ask for a count or for JSON rely on that.
   var loadsAllFirst: Bool
@@ -109,7 +110,9 @@ struct DevPlan: Sendable {
       if invocation.has("--nodes") { throw CommandFailure.usage("--nodes and --topology cannot be used together") }
       let given = try Self.read(path)
       description = given.cluster
-      if let rules = given.homeRules, !rules.isEmpty { placement = (rules, given.goals ?? []) }
+      let rules: [HomeRule] = given.homeRules ?? []
+      try MembershipChange.checkLabels(of: description, for: given.goals ?? [])
+      if !rules.isEmpty || given.goals != nil { placement = (rules, given.goals) }
       etcdKeyspace = etcdKeyspace ?? given.etcdKeyspace?.description
       directory = try data ?? LocalFiles.absolute(given.dataDirectory)
     } else {

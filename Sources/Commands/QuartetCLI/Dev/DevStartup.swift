@@ -88,7 +88,7 @@ struct DevStartup: Sendable {
   private func found(_ client: QuartetClient) async throws {
     var unfounded: [String] = []
     for node in nodes where !dead.contains(node.name) {
-      if try await client.identity(at: node.client).genesis.isEmpty { unfounded.append(node.name) }
+      if try await client.identity(from: node.mapNode).genesis.isEmpty { unfounded.append(node.name) }
     }
     guard !unfounded.isEmpty else { return }
     let isFounded = nodes.contains { !dead.contains($0.name) && !unfounded.contains($0.name) }
@@ -109,16 +109,32 @@ struct DevStartup: Sendable {
     }
   }
 
-  /// Does what `cluster apply` does for `ruled-at-home`, unless the cluster has these rules already.
+  /// Does what `cluster apply` does for `ruled-at-home`, `survives` and labels, unless the cluster has them already.
   private func place(_ client: QuartetClient) async throws {
-    guard let (rules, goals) = plan.placement, try await ControlEditor(client).rows.homeRules != rules else { return }
+    guard let (wantedRules, wantedGoals) = plan.placement else { return }
+    let rows: ControlRows = try await ControlEditor(client).rows
+    let rules: [HomeRule] = wantedRules.isEmpty ? rows.homeRules : wantedRules
+    let goals: [SurvivalGoal] = wantedGoals ?? rows.goals
+    let relabelled: [NodeDescription] = plan.topology.cluster.nodes.filter { node in
+      guard let row = rows.nodes[node.id] else { return !node.labels.isEmpty }
+      return row.state == .member && row.node.labels != node.labels
+    }
+    guard rows.homeRules != rules || rows.goals != goals || !relabelled.isEmpty else { return }
     let credentials = { [plan] in try plan.certificates.map { try TLSCredentials($0.person) } }
     let (change, verdict) = try await MembershipChange.plan(client, ClusterFile(nodes: nodes), credentials: credentials) {
       $0.roster.goals = goals
       $0.roster.homeRules = rules
+      for node in relabelled { try $0.roster.describe(node) }
     }
-    try await change.watch(try await change.write(accepting: try verdict.accepted(""))) { _ in }
-    console.progress("nations with a local quorum: \(rules.map(\.word).joined(separator: ", "))", isMilestone: true)
+    // A goal that the nodes do not meet is recorded all the same, so that status shows it. Only new voters carry a risk.
+    let accepted: [NamedLoss] = rows.homeRules == rules ? [] : try verdict.accepted("")
+    try await change.watch(try await change.write(accepting: accepted)) { _ in }
+    if !rules.isEmpty {
+      console.progress("nations with a local quorum: \(rules.map(\.word).joined(separator: ", "))", isMilestone: true)
+    }
+    for goal in goals where !plan.topology.cluster.electorate.survives(goal) {
+      console.warn("these nodes do not meet the goal '\(goal.word)'")
+    }
   }
 
   private func waitForLeaders(_ client: QuartetClient) async throws -> [String] {

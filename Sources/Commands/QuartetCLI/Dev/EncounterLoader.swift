@@ -5,6 +5,7 @@ import QuartetModel
 import QuartetNetwork
 import QuartetClient
 import QuartetSynthetic
+import QuartetSystem
 
 /// Puts synthetic encounters in a cluster by the operation that stores resources, so that they are found by their indexes
 /// and can be worked with like any others. Some encounters of one nation go in each transaction.
@@ -22,7 +23,8 @@ struct EncounterLoader: Sendable {
   /// Transactions of one nation at once. Calls of today share rows by which callers are recognised: more would only repeat each
   /// other's work.
   private static let inFlightMax = 2
-  private static let retries = 5
+  /// How long one step is retried. A busy machine may let many attempts time out, and 'quartet dev' would end with it.
+  private static let patience = Interval.seconds(600)
 
   /// What earlier runs have loaded.
   private struct Mark {
@@ -47,18 +49,26 @@ struct EncounterLoader: Sendable {
     }
   }
 
-  private func readMark() async throws(QuartetError) -> Mark {
-    let row = try await client.keyspace("system").get(Self.markKey, options: ReadOptions(timeout: .seconds(30))).value
+  private func readMark() async throws -> Mark {
+    var row: KeyValue?
+    try await Self.retrying { row = try await client.keyspace("system").get(Self.markKey).value }
     return Mark((row?.value?.bytes).flatMap { try? JSONValue(parsing: $0) })
   }
 
-  private func write(_ mark: Mark) async throws(QuartetError) {
-    _ = try await client.keyspace("system").put(
-      Self.markKey, mark.json.serialized(), options: WriteOptions(timeout: .seconds(30)))
+  private func write(_ mark: Mark) async throws {
+    try await Self.retrying { _ = try await client.keyspace("system").put(Self.markKey, mark.json.serialized()) }
+  }
+
+  /// Repeats a step after a timeout or an outage. Every step of the loading is idempotent.
+  private static func retrying(_ step: () async throws -> Void) async throws {
+    func isRetryable(_ error: any Error) -> Bool {
+      (error as? QuartetError)?.isRetryable ?? (error as? EncounterError)?.isRetryable ?? false
+    }
+    try await Polling.retry(until: Clock.now() + patience, every: .milliseconds(100), if: isRetryable, attempt: step)
   }
 
   /// How many an earlier run has loaded.
-  func loaded() async throws(QuartetError) -> Int { try await readMark().count }
+  func loaded() async throws -> Int { try await readMark().count }
 
   /// Loads those from the `start`-th up to `count`, the last of them as of now.
   func load(from start: Int, to count: Int) async throws {
@@ -88,7 +98,7 @@ struct EncounterLoader: Sendable {
         }
         underWay[batch.nation, default: 0] += 1
         group.addTask {
-          try await Self.put(batch, into: store)
+          try await Self.retrying { try await Self.put(batch, into: store) }
           return (batch.nation, batch.encounters)
         }
       }
@@ -135,7 +145,6 @@ struct EncounterLoader: Sendable {
     let agent = Agent(user: "quartet dev", role: "import", organisation: "", software: "quartet \(Versions.program)")
     var resources = batch.resources
     var request = Request(by: agent, at: now, deadline: .seconds(20))
-    var attempts = 0
     while !resources.isEmpty {
       do throws(EncounterError) {
         _ = try await store.perform(StoreResources(at: batch.nation, resources), as: request)
@@ -143,13 +152,9 @@ struct EncounterLoader: Sendable {
       } catch {
         // People work beside the loading. What they have changed since it was loaded stays as they left it.
         let changed = resources.firstIndex { error.about == ["\($0["resourceType"]?.string ?? "")/\($0["id"]?.string ?? "")"] }
-        if error.code == .duplicate, let changed {
-          resources.remove(at: changed)
-          request.id = .random()
-          continue
-        }
-        attempts += 1
-        if attempts >= retries || !error.isRetryable { throw error }
+        guard error.code == .duplicate, let changed else { throw error }
+        resources.remove(at: changed)
+        request.id = .random()
       }
     }
   }

@@ -38,6 +38,7 @@ enum UpgradeCommand {
     guard let facts = detail.facts else { return 2 }
     guard facts.callers != nil else { return 3 }
     guard detail.featureLevel >= 4 else { return 4 }
+    guard facts.settings == nil else { return 8 }
     guard detail.featureLevel == 4 else { return 7 }
     return status.version == "0.5.0" ? 5 : 6
   }

@@ -2,6 +2,7 @@ import QuartetBackup
 import QuartetBase
 import QuartetJSON
 import QuartetNetwork
+import QuartetStorage
 import QuartetSystem
 import QuartetTopology
 
@@ -19,6 +20,7 @@ enum SettingsCheck {
       if let refusal = ArchiveError.objectStorage(directory) { throw CommandFailure.badData(refusal.description) }
       warnings.append("the backup directory '\(directory)' is missing: mount its storage, or create it")
     }
+    warnings += DataDirectoryCheck.warnings(data: configuration.dataDirectory, backups: configuration.backup?.directory)
     if let history = configuration.history, history < .seconds(86_400) {
       warnings.append("[retention] keeps only \(Quantities.text(history)) of history. The unit m means minutes")
     }

@@ -6,6 +6,8 @@ import QuartetWire
 
 /// Applies the setting `[retention] history`: periodically compacts old revisions of the national keyspaces that this
 /// node leads, as far as they are backed up. It queries the cluster through an ordinary client.
+///
+/// It keeps history for the longest time that any member reports, so that one node's mistyped setting destroys nothing.
 struct Retention: Sendable {
   let history: Interval
   let node: String
@@ -29,11 +31,15 @@ struct Retention: Sendable {
     let led = map.keyspaces.filter { $0.leader == node && Nation($0.name) != nil }.map(\.name)
     guard !led.isEmpty else { return }
     var (writers, silent): ([BackupStatus], [String]) = ([], [])
+    var longest: Interval = history
     for member in map.nodes {
       do {
-        if let backup = try await client.status(of: member.name, timeout: .seconds(2)).facts.backup {
-          writers.append(backup)
-        }
+        let facts = try await client.status(of: member.name, timeout: .seconds(2)).facts
+        if let backup = facts.backup { writers.append(backup) }
+        guard let settings = facts.settings else { continue }
+        // That member keeps history for ever. Status names it.
+        guard let history = settings.history else { return }
+        longest = max(longest, history)
       } catch {
         silent.append(member.name)
       }
@@ -43,7 +49,7 @@ struct Retention: Sendable {
       if safe == .zero {
         problem =
           silent.isEmpty ? "no complete backup is known" : "\(silent[0]) does not answer, and its backup may be behind"
-      } else if let revision = try await lastOldRevision(of: keyspace, through: safe) {
+      } else if let revision = try await lastOldRevision(of: keyspace, through: safe, olderThan: longest) {
         compactions.append(.compact(keyspace, through: revision))
       }
     }
@@ -57,9 +63,11 @@ struct Retention: Sendable {
     (revisions + (isAnyNodeSilent ? [.zero] : [])).sorted().suffix(2).first ?? .zero
   }
 
-  /// Finds the newest revision that is older than the retention period, by binary search. Returns nil if there is none,
+  /// Finds the newest revision that is older than `history`, by binary search. Returns nil if there is none,
   /// or if it is already compacted or has no timestamp.
-  private func lastOldRevision(of keyspace: String, through end: Revision) async throws(QuartetError) -> Revision? {
+  private func lastOldRevision(
+    of keyspace: String, through end: Revision, olderThan history: Interval
+  ) async throws(QuartetError) -> Revision? {
     var query = ChangeQuery(after: .zero, through: end)
     (query.keysOnly, query.takesCompacted, query.limit) = (true, true, 1)
     var (low, high) = (UInt64(0), end.rawValue)

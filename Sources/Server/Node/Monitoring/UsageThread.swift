@@ -17,8 +17,12 @@ struct UsageThread {
     while !waker.isStopping {
       var usage = UsageGauge.Usage()
       let check: (missing: [String], failure: StorageError?) = stores.checkFiles()
-      usage.missingFiles = check.missing
-      if let failure = check.failure { context.warnings.report("cannot check that its data files exist: \(failure)") }
+      let headers: (overwritten: [String], failure: StorageError?) = stores.checkHeaders()
+      usage.missingFiles = Set(check.missing + headers.overwritten).sorted()
+      if !headers.overwritten.isEmpty { context.warnings.report(NodeWarnings.overwritten(headers.overwritten)) }
+      if let failure = check.failure ?? headers.failure {
+        context.warnings.report("cannot check that its data files exist: \(failure)")
+      }
       do throws(StorageError) {
         let disk: (free: UInt64, used: UInt64, files: [String: UInt64]) = try stores.diskUsage()
         usage.free = disk.free

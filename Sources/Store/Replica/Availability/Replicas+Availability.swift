@@ -40,8 +40,8 @@ extension Replicas {
     guard let first = disk.missingFiles.first else { return nil }
     let files =
       disk.missingFiles.count == 1 ? "\(first) is" : "\(first) and \(disk.missingFiles.count - 1) more files are"
-    return "\(files) missing from its data directory or replaced, so it neither votes nor acknowledges writes. Do not "
-      + "stop it, because its open files may be the last copy: see 'Data files are missing' in RECOVERY.md"
+    return "\(files) missing from its data directory, replaced or overwritten, so it neither votes nor acknowledges "
+      + "writes. Do not stop it, because its open files may be the last copy: see 'Data files are missing' in RECOVERY.md"
   }
 
   /// Returns the error message for clients if the replica is not serving, or nil if it is.

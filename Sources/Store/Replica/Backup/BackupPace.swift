@@ -53,6 +53,8 @@ package struct BackupPace: Sendable {
     package var copied = Revision.zero
     package var isCopying = true
     package var hasBacklog = false
+    /// See ``QuartetWire/BackupStatus/Keyspace/keys``.
+    package var keys: [Digest] = []
 
     package init() {}
   }
@@ -170,6 +172,7 @@ package struct BackupPace: Sendable {
       keyspace.lag = now - (known.asOf ?? started)
       keyspace.isCopying = known.isCopying || renewals[source.group] != nil
       keyspace.copied = known.copied
+      keyspace.keys = known.keys
       return keyspace
     }
     return status

@@ -160,6 +160,7 @@ extension NodeStore {
   public func freeRemovedSpace() -> Bool { false }
   /// For stores without files.
   public func checkFiles() -> (missing: [String], failure: StorageError?) { ([], nil) }
+  public func checkHeaders() -> (overwritten: [String], failure: StorageError?) { ([], nil) }
   /// For stores that keep nothing.
   public func releaseLogSpace() throws(StorageError) -> Bool { false }
   public func record(_ dispute: Dispute?, of file: String) throws(StorageError) {}
@@ -222,6 +223,8 @@ public protocol NodeStore: AnyObject {
   /// Returns the open data files that are deleted, moved or replaced. Any thread may call it. If a file cannot be
   /// checked, its previous result stands, and `failure` gives the error.
   func checkFiles() -> (missing: [String], failure: StorageError?)
+  /// Returns the open data files whose header was overwritten, under the same rules. A file stays listed while it is open.
+  func checkHeaders() -> (overwritten: [String], failure: StorageError?)
   /// Ends the use of the stores; states are closed by their owner before.
   func close()
 
