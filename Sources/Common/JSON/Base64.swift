@@ -57,4 +57,20 @@ public enum Base64 {
     }
     return buffer == 0 ? bytes : nil
   }
+
+  /// Whether the text has the standard alphabet and whole groups of four characters, apart from white space.
+  package static func isWellFormed(_ text: String.UTF8View) -> Bool {
+    var count = 0
+    var padding = 0
+    for byte in text where byte != 0x20 && !(0x09...0x0D).contains(byte) {
+      switch byte {
+      case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, UInt8(ascii: "+"), UInt8(ascii: "/"):
+        if padding > 0 { return false }
+      case UInt8(ascii: "="): padding += 1
+      default: return false
+      }
+      count += 1
+    }
+    return count > 0 && count % 4 == 0 && padding <= 2
+  }
 }

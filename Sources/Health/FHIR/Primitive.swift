@@ -68,7 +68,7 @@ enum Primitive: String, Sendable, CaseIterable {
     case .dateTime: return DateForm(text) != nil
     case .instant: return DateForm(text)?.precision == .second
     case .time: return DateForm.isTime(Array(text)[...])
-    case .base64Binary: return Self.isBase64(text)
+    case .base64Binary: return Base64.isWellFormed(text)
     case .boolean, .integer, .unsignedInt, .positiveInt, .decimal: return false
     }
   }
@@ -110,21 +110,6 @@ enum Primitive: String, Sendable, CaseIterable {
       && parts.allSatisfy { part in
         part.allSatisfy { (0x30...0x39).contains($0) || (0x61...0x66).contains($0 | 0x20) }
       }
-  }
-
-  private static func isBase64(_ text: String.UTF8View) -> Bool {
-    var count = 0
-    var padding = 0
-    for byte in text where !isSpace(byte) {
-      switch byte {
-      case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, UInt8(ascii: "+"), UInt8(ascii: "/"):
-        if padding > 0 { return false }
-      case UInt8(ascii: "="): padding += 1
-      default: return false
-      }
-      count += 1
-    }
-    return count > 0 && count % 4 == 0 && padding <= 2
   }
 }
 

@@ -92,7 +92,7 @@ package struct LabelledFile {
     try file.closeAndCheck()
     try files.syncDirectory(directory)
 
-    guard try files.contents(of: path, limit: Self.bytesMax) == bytes else {
+    guard try files.contents(of: path, limit: Self.bytesMax).hasSameBytes(as: bytes) else {
       throw ArchiveError(
         .damaged, "a file written to '\(repository)' was different when read back: is the storage full?")
     }

@@ -1,3 +1,4 @@
+import QuartetBase
 import QuartetJSON
 
 /// Reads one protobuf message out of JSON, as protobuf's JSON mapping has it: each field by its own name or its
@@ -73,18 +74,14 @@ struct MessageReader {
 
   mutating func bytes(_ field: String) throws(GatewayError) -> [UInt8]? {
     guard let value = try take(field) else { return nil }
-    guard var text = value.string else { throw .invalid("field '\(name(of: field))' must be a string in Base64") }
+    guard let given = value.string else { throw .invalid("field '\(name(of: field))' must be a string in Base64") }
     // etcd's reader skips line breaks, which `base64` and MIME put in, and takes Base64 without its padding too.
-    if text.utf8.contains(where: Self.isLineBreak) {
-      text = String(decoding: text.utf8.filter { !Self.isLineBreak($0) }, as: UTF8.self)
-    }
+    let text = given.removingLineBreaks()
     let missing = (4 - text.utf8.count % 4) % 4
     let padded = missing == 1 || missing == 2 ? text + String(repeating: "=", count: missing) : text
     guard let bytes = Base64.decode(padded) else { throw .invalid("field '\(name(of: field))' is not valid Base64") }
     return bytes
   }
-
-  private static func isLineBreak(_ byte: UInt8) -> Bool { byte == 0x0A || byte == 0x0D }
 
   mutating func int64(_ field: String) throws(GatewayError) -> Int64? {
     guard let value = try take(field) else { return nil }
