@@ -61,6 +61,23 @@ extension ClusterScenarios {
       #expect(got.code == 0 && got.output == Array("v".utf8), "\(got.errors)")
     }
 
+    @Test("A topology's goals and labels take effect, and a goal that is not met gets a warning")
+    func goals() async throws {
+      let place = try TemporaryDirectory()
+      let tables = zip(LabCluster.threeNodes, ["leeds", "leeds", "hull"]).map { node, site in
+        "[[node]]\nname = \"\(node.name)\"\nnation = \"\(node.nation)\"\nsupplier = \"\(node.supplier)\"\n"
+          + "labels = \"site=\(site), rack=\(node.name)\"\n"
+      }
+      let path = place.path + "/sites.topology"
+      try LabFiles.write("base-port = 7400\nsurvives = \"rack, site\"\n" + tables.joined(), to: path)
+      let dev = try await DevProcess.start("--encounters", "0", "--topology", path)
+      defer { dev.destroy() }
+      #expect(dev.output.contains("do not meet the goal 'site'") && !dev.output.contains("goal 'rack'"))
+      _ = try await eventually("status shows the goals") {
+        try await dev.run("cluster", "status").text.contains("rack is met, site is NOT met now") ? true : nil
+      }
+    }
+
     @Test("When quartet dev itself is killed, its nodes end too")
     func killedItself() async throws {
       let dev = try await DevProcess.start("--encounters", "0")

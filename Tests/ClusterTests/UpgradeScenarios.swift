@@ -34,6 +34,8 @@ extension ClusterScenarios {
         let table = try await lab.does("cluster", "upgrade").split(separator: "\n")
         #expect(table.count { $0.contains(Versions.program) } == 3, "\(table)")
         #expect(table.count { $0.contains(version) } == 2, "\(table)")
+        let status = try await lab.quartet("cluster", "status").text
+        #expect(!status.contains("differ") && !status.contains("another node"), "\(status)")
         if !Self.hasEras { try await lab.refuses("cluster", "drain", "wales-1", saying: "needs feature level 4") }
         if version == "0.3.0" {
           try await lab.refuses("role", "set", "bulk", "--sessions", "5", saying: "needs feature level 3")

@@ -9,6 +9,18 @@ import Testing
 @testable import QuartetCLI
 
 @Suite struct EncounterLoaderTests {
+  @Test("Timeouts do not end the loading, but a refusal does")
+  func timeouts() async {
+    var attempts = 0
+    let error = await #expect(throws: QuartetError.self) {
+      try await EncounterLoader.retrying {
+        attempts += 1
+        throw QuartetError(code: attempts < 7 ? .deadlineExceeded : .unauthorised, outcome: .unknown, message: "")
+      }
+    }
+    #expect(attempts == 7 && error?.code == .unauthorised)
+  }
+
   @Test(
     "Encounters that 'quartet dev' loads are of now; it goes on after a break, and after another version",
     .hangLimit)

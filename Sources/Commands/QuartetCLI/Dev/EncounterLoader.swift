@@ -60,7 +60,7 @@ struct EncounterLoader: Sendable {
   }
 
   /// Repeats a step after a timeout or an outage. Every step of the loading is idempotent.
-  private static func retrying(_ step: () async throws -> Void) async throws {
+  static func retrying(_ step: () async throws -> Void) async throws {
     func isRetryable(_ error: any Error) -> Bool {
       (error as? QuartetError)?.isRetryable ?? (error as? EncounterError)?.isRetryable ?? false
     }
