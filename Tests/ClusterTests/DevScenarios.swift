@@ -2,6 +2,7 @@ import QuartetBase
 import Glibc
 import QuartetNetwork
 import QuartetClient
+import QuartetTestSupport
 import Testing
 import QuartetWire
 

@@ -43,7 +43,7 @@ extension ClusterScenarios {
         try await restart(lab.nodes.prefix(3), of: lab, with: released)
         try await restart(lab.nodes, of: lab, with: nil)
         let finished = try await lab.does("cluster", "upgrade", "--finish")
-        #expect(finished.contains("level \(Versions.featureLevel) now"))
+        #expect(finished.contains("level \(Versions.featureLevel)" + (version == "0.7.0" ? ", the highest" : " now")))
 
         try await lease.renew()
         #expect(try await wales.get("leased").value?.modRevision == first.revision)
