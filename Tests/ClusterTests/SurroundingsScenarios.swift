@@ -29,7 +29,8 @@ extension ClusterScenarios {
       let place = try TemporaryDirectory()
       var options = LabCluster.Options().onThreeNodes
       options.program = place.path + "/silent"
-      try LabFiles.write("#!/bin/sh\nexec \(try #require(Lab.binary)) \"$@\" <&- >&- 2>&-\n", to: place.path + "/silent")
+      try LabFiles.write(
+        "#!/bin/sh\nexec \(try #require(Lab.binary)) \"$@\" <&- >&- 2>&-\n", to: place.path + "/silent")
       chmod(place.path + "/silent", 0o700)
       try await LabCluster.with(options) { lab in
         for descriptor in 0...2 {
@@ -39,7 +40,8 @@ extension ClusterScenarios {
         try await wales.put("before", "1")
         // A checkpoint may restore one header before the node looks, so overwrite them until it has noticed.
         for name in lab.nodes.map(\.name) {
-          let script = "for file in \(lab.data(name))/*.db*; do echo encrypted | dd of=$file conv=notrunc status=none; done"
+          let script =
+            "for file in \(lab.data(name))/*.db*; do echo encrypted | dd of=$file conv=notrunc status=none; done"
           _ = try await eventually("\(name) notices") {
             try LabFiles.run("sh", "-ec", script)
             return await lab.status(name)?.facts.lacksFiles == true ? true : nil

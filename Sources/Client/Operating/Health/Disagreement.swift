@@ -10,7 +10,9 @@ enum Disagreement {
     var names: [String] = []
     for name in reports.flatMap(\.settings.others).map(\.name) where !names.contains(name) { names.append(name) }
     let others: [String] = names.compactMap { name in
-      let values = reports.compactMap { node, settings in settings.others.first { $0.name == name }.map { (node, $0.value) } }
+      let values = reports.compactMap { node, settings in
+        settings.others.first { $0.name == name }.map { (node, $0.value) }
+      }
       return describe(values).map { "the setting \(name) differs between nodes: \($0). Give all nodes the same value" }
     }
     return [ofHistory(reports)].compactMap(\.self) + others
@@ -47,7 +49,9 @@ enum Disagreement {
 
   /// Lists each value with its nodes, the rarest first. Returns nil if all nodes have the same value.
   private static func describe(_ values: [(node: String, value: String)]) -> String? {
-    let groups = Dictionary(grouping: values, by: \.value).sorted { ($0.value.count, $0.key) < ($1.value.count, $1.key) }
+    let groups = Dictionary(grouping: values, by: \.value).sorted {
+      ($0.value.count, $0.key) < ($1.value.count, $1.key)
+    }
     guard groups.count > 1 else { return nil }
     return groups.map { "\($0.key) on \(WriteProblem.list($0.value.map(\.node)))" }.joined(separator: "; ")
   }

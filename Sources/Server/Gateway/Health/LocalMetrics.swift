@@ -100,7 +100,8 @@ package final class LocalMetrics: Sendable {
     text.begin("watches_open", .gauge, "Watches that wait for changes at this node.")
     for (keyspace, count) in gauges.watches { text.sample(["keyspace": keyspace], count) }
     text.single(
-      "data_files_missing", .gauge, "Open data files that are deleted, moved, replaced or overwritten.", gauges.missingFiles)
+      "data_files_missing", .gauge, "Open data files that are deleted, moved, replaced or overwritten.",
+      gauges.missingFiles)
     if let count = gauges.openFiles {
       text.single("open_files", .gauge, "Open files and sockets of the process.", count)
     }

@@ -38,7 +38,9 @@ package enum DataDirectoryCheck {
     return names.filter { $0 != "lost+found" }.map { "\(directory)/\($0)" }.first { access($0, R_OK | W_OK) != 0 }
   }
 
-  private static func userName(_ id: uid_t) -> String { getpwuid(id).map { String(cString: $0.pointee.pw_name) } ?? "\(id)" }
+  private static func userName(_ id: uid_t) -> String {
+    getpwuid(id).map { String(cString: $0.pointee.pw_name) } ?? "\(id)"
+  }
 
   private static func isInMemory(_ path: String) -> Bool {
     var volume: statfs = statfs()
