@@ -12,8 +12,8 @@ part members 'the steps from every configuration of seven nodes to every other' 
   run_matching MembershipTests
 part specification 'the models of eras and the rejoin protocol, with larger bounds' \
   stage specification Tests/Specification/run --long
-part damage 'every byte of a log corrupted in turn, many losses of power on simulated disks, mishandled backups' \
-  run_matching '^StorageTests\.|MishandledStorageTests'
+part damage 'every byte of a log corrupted in turn, many losses of power on simulated disks, mishandled backups, sequences of restores' \
+  run_matching '^StorageTests\.|MishandledStorageTests|RestoreSequenceTests'
 part sanitizer 'the buffers, decoders and SQLite bindings under AddressSanitizer, with malformed frames' \
   run_sanitized BaseTests NetworkTests HTTPTests WireTests SQLiteTests
 part power 'losses of power under real processes, again and again' \

@@ -1,3 +1,4 @@
+import Glibc
 import QuartetBackup
 package import QuartetBase
 import QuartetStorage
@@ -23,22 +24,59 @@ extension BackupRepository {
     }
 
     var found = names.compactMap { name in
-      Identifier(name).map { BackupRepository($0, in: "\(path)/\(name)", files) }
+      Identifier(name).map { BackupRepository($0, in: "\(path)/\(name)", .listed, files) }
     }
     var nested: [String] = []
     if found.isEmpty, let cluster = cluster(ofDirectory: path, files) {
-      found = [BackupRepository(cluster, in: path, files)]
+      found = [BackupRepository(cluster, in: path, .named, files)]
     } else {
       nested = repositories(below: path, files)
     }
 
     // Drop empty clusters but keep unreadable ones. Otherwise an older cluster could appear to be the only one.
-    found.removeAll { $0.series.isEmpty && $0.unreadable.isEmpty }
+    found.removeAll(where: \.isEmpty)
     guard !found.isEmpty else {
       throw ArchiveError(.notThere, "'\(path)' holds no backups\(hint(for: path, nested: nested))")
     }
     for index in found.indices { found[index].nested = nested }
     return found.sorted { $0.written.milliseconds < $1.written.milliseconds }
+  }
+
+  /// Reads the backups under `paths`, and those of every other cluster in a repository of which a path names one.
+  package static func inSight(of paths: [String], files: any Files = PosixFiles()) throws -> [BackupRepository] {
+    var found: [BackupRepository] = try paths.flatMap { try all(in: $0, files: files) }
+    for repository in found {
+      found += repository.neighbours(except: Set(found.map { resolved($0.directory) }))
+    }
+    return found
+  }
+
+  /// Reads the backups of the other clusters in the same repository, if the operator has named only this one's
+  /// directory. A renamed copy lies in no repository.
+  package func neighbours(except known: Set<String> = []) -> [BackupRepository] {
+    let path: String = Self.resolved(directory)
+    guard origin == .named, Identifier(String(path.split(separator: "/").last ?? "")) != nil else { return [] }
+
+    let parent: String = LocalFiles.directory(of: path)
+    let found: [BackupRepository] = ((try? files.list(parent)) ?? []).sorted().compactMap { name in
+      guard let other = Identifier(name), other != cluster, !known.contains("\(parent)/\(name)") else { return nil }
+      return BackupRepository(other, in: "\(parent)/\(name)", .beside, files)
+    }
+    return found.filter { !$0.isEmpty }
+  }
+
+  /// A warning if this cluster's directory was named, and the repository around it cannot be listed.
+  var warningOfHiddenNeighbours: String? {
+    let parent: String = LocalFiles.directory(of: Self.resolved(directory))
+    guard origin == .named, (try? files.list(parent)) == nil else { return nil }
+    return "'\(parent)' cannot be listed, so any later cluster in it was not seen"
+  }
+
+  /// Follows symbolic links, because a link to a cluster's directory may lie outside its repository.
+  private static func resolved(_ path: String) -> String {
+    guard let text = realpath(path, nil) else { return path }
+    defer { free(text) }
+    return String(cString: text)
   }
 
   /// Returns the id of the cluster whose backups are in `path`. It comes from the directory's name or, since a copy may

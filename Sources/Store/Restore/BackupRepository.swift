@@ -8,7 +8,18 @@ package struct BackupRepository {
   private static let marksFolder = "marks"
   private static let proofsFolder = "proofs"
 
+  /// How the operator's path led to a cluster's directory.
+  enum Origin {
+    /// The path is the cluster's own directory.
+    case named
+    /// The path is the repository that holds it.
+    case listed
+    /// The path is another cluster's directory in the same repository.
+    case beside
+  }
+
   package let cluster: Identifier
+  let origin: Origin
   package let directory: String
   let files: any Files
   /// The series of each keyspace, ascending by name.
@@ -23,7 +34,8 @@ package struct BackupRepository {
   var marksDirectory: String { "\(directory)/\(Self.marksFolder)" }
   var proofsDirectory: String { "\(directory)/\(Self.proofsFolder)" }
 
-  init(_ cluster: Identifier, in directory: String, _ files: any Files) {
+  init(_ cluster: Identifier, in directory: String, _ origin: Origin, _ files: any Files) {
+    self.origin = origin
     self.cluster = cluster
     self.directory = directory
     self.files = files
@@ -93,6 +105,8 @@ package struct BackupRepository {
     let fileTimes = series.values.joined().compactMap { $0.files.last?.label.written }
     return ([lastMarkWritten] + fileTimes).latest ?? .zero
   }
+
+  var isEmpty: Bool { series.isEmpty && unreadable.isEmpty }
 
   /// The keyspaces that have backups, with the nations first, as in other commands.
   package var keyspaces: [String] {

@@ -8,7 +8,8 @@ import QuartetStorage
 /// Writes the restored state file of one keyspace.
 ///
 /// It copies the rows up to the recovery point, and checks them against the sources' digests. It then reads on, to mark
-/// later requests as undone and to collect later changes to the cluster metadata.
+/// later requests as undone and to collect later changes to the cluster metadata. It does the same with the histories of
+/// the later clusters.
 ///
 /// A dry run (`--plan`) writes no state, and reads only what the report needs.
 final class KeyspaceRestorer {
@@ -21,6 +22,7 @@ final class KeyspaceRestorer {
 
   private let restoring: RestoreJob
   private let sources: RestoreSourceSelector
+  private let later: [LaterHistory]
   /// The state file being written, or nil in a dry run.
   private let file: RestoredStateFile?
   private let logTime: LogTime
@@ -35,6 +37,10 @@ final class KeyspaceRestorer {
   /// The last revision that has been read.
   private var position = Revision.zero
   private var floor = Revision.zero
+  /// The last revision before the first gap in what has been read, or nil if there was none.
+  private var firstGapAfter: Revision?
+  /// The revision under which the last undone idempotency key was stored.
+  private var lastUndoneRevision = Revision.zero
 
   private var control: MetadataHistory
   /// The number of rows that distrusted principals wrote up to the recovery point, and the time of the last. Cluster
@@ -44,7 +50,9 @@ final class KeyspaceRestorer {
 
   private var isSystem: Bool { sources.keyspace == ControlKey.keyspace }
 
-  init(_ sources: RestoreSourceSelector, in directory: String, _ restoring: RestoreJob) throws {
+  init(_ sources: RestoreSourceSelector, _ later: [LaterHistory], in directory: String, _ restoring: RestoreJob) throws
+  {
+    self.later = later
     self.sources = sources
     self.restoring = restoring
     file = try restoring.isPlan ? nil : RestoredStateFile(of: sources.keyspace, in: directory, files: restoring.files)
@@ -52,11 +60,18 @@ final class KeyspaceRestorer {
     report = RestoreJob.KeyspaceOutcome(keyspace: sources.keyspace)
 
     ownRevision = try Self.newBase(above: sources.plausibleLastRevision, of: sources.keyspace)
+    for history in later {
+      do throws(ArchiveError) {
+        ownRevision = max(ownRevision, try Self.newBase(above: history.lastRevision, of: sources.keyspace))
+      } catch {
+        throw history.cluster.refusal(error)
+      }
+    }
     lastSkippedRevision = Revision(ownRevision.rawValue - 1)
 
     let outlines = sources.ranked.map(\.outline)
     let time = outlines.map(\.time).latest ?? .zero
-    ownStamp = Stamp(time: time, writer: ProvenWriter(name: "restore"))
+    ownStamp = Stamp(time: time, writer: ProvenWriter(name: StateRow.restoreWriter))
     logTime = outlines.compactMap(\.header?.logTime).max() ?? .zero
     file?.header.logTime = logTime
     report.lastKnownChange = time
@@ -77,7 +92,7 @@ final class KeyspaceRestorer {
 
   // MARK: Reading the sources
 
-  /// Reads the chosen source to its end, and then every other source that goes further.
+  /// Reads the chosen source to its end, then every other source that goes further, and then the later clusters.
   /// - Throws: ``HistoryDivergence`` if a digest does not match. That happens before any request is reported as undone.
   func restore(_ choice: RestoreSourceSelector.SelectedSource) throws {
     prepare(for: choice)
@@ -97,6 +112,8 @@ final class KeyspaceRestorer {
 
     try indexAndCompare(choice, through: position)
     if position < sources.known { warnOfGap(through: sources.known) }
+
+    try undoLaterClusters(after: ReadHistory(source: choice.source, end: firstGapAfter ?? position))
   }
 
   private func prepare(for choice: RestoreSourceSelector.SelectedSource) {
@@ -140,6 +157,7 @@ final class KeyspaceRestorer {
   }
 
   private func warnOfGap(through end: Revision) {
+    firstGapAfter = firstGapAfter ?? position
     let consequence =
       isSystem
       ? "revocations from that period may be missing: check them" : "requests from that period may run again if retried"
@@ -189,8 +207,7 @@ final class KeyspaceRestorer {
   /// Whether to restore an idempotency record. Expired records are dropped, as are those that opened a session, because
   /// a restore ends all sessions.
   private func isWorthKeeping(_ remembered: Remembered) -> Bool {
-    if case .session? = try? remembered.answer() { return false }
-    return remembered.keepUntil >= logTime
+    !remembered.opensSession && remembered.keepUntil >= logTime
   }
 
   /// Builds the index once all rows up to the recovery point are copied, and compares the sources' digests with them.
@@ -215,28 +232,28 @@ final class KeyspaceRestorer {
   // MARK: After the recovery point
 
   private func undo(_ batch: RowBatch) throws {
-    var rest = batch.rows[...]
-    while let first = rest.first {
-      let rows = Array(rest.prefix { $0.revision == first.revision })
-      rest = rest.dropFirst(rows.count)
+    for rows in batch.rowsByRevision {
+      report.undoneRevisions += 1
+      if isSystem { control.takeAfterPoint(rows) }
       try undoRevision(rows)
     }
 
     for (id, remembered) in batch.requests where isWorthKeeping(remembered) {
       try file?.remember(id, remembered.undone)
+      lastUndoneRevision = remembered.revision
       try restoring.undoRequest(sources.keyspace, id, remembered.revision)
     }
   }
 
   private func undoRevision(_ rows: [StateRow]) throws {
-    report.undoneRevisions += 1
+    guard let marker = try restoring.undoRows(sources.keyspace, rows) else { return }
+    try mark(marker.key, marker.value)
+  }
 
-    if isSystem { control.takeAfterPoint(rows) }
-
-    // Write a marker row that stops the undone request from running again, unless its key is already in use.
-    guard let marker = try restoring.undoRows(sources.keyspace, rows), let file else { return }
-    let isKeyFree = try file.head(marker.key) == nil
-    if isKeyFree { try write(marker.key, marker.value, in: file) }
+  /// Writes a marker row that stops an undone request from running again, unless its key is already in use.
+  private func mark(_ key: Key, _ value: Value) throws(StorageError) {
+    guard let file, try file.head(key) == nil else { return }
+    try write(key, value, in: file)
   }
 
   /// Writes a row on behalf of the restore itself, in a new revision. A nil value deletes the key.
@@ -255,6 +272,60 @@ final class KeyspaceRestorer {
       StateRow(
         revision: ownRevision, ordinal: 0, key: key, value: value, createRevision: createRevision,
         version: version, stamp: ownStamp))
+  }
+
+  // MARK: The later clusters
+
+  private func undoLaterClusters(after own: ReadHistory) throws {
+    var read: [ReadHistory] = [own]
+    for history in later {
+      var rowsRead: Int = 0
+      if isSystem { control.beginLaterCluster() }
+      do {
+        try history.read(beyond: read) { batch in
+          try undo(batch, of: history)
+          rowsRead += batch.rows.count
+          restoring.progress("\(sources.keyspace) of cluster \(history.cluster.id)", rowsRead, nil)
+        }
+        // Compaction removes the record of a deletion, so a withdrawn grant or token shows only by its absence.
+        if isSystem, history.wasCompacted { control.withdrawAccess(except: try history.liveMetadataKeys()) }
+      } catch let error as ArchiveError {
+        throw history.cluster.refusal(error)
+      }
+      report.omissions += history.omissions
+      if let extent = history.extent { read.append(extent) }
+    }
+  }
+
+  /// Undoes a batch of a later cluster. The requests that its own restore had undone did not run there, so they are not
+  /// listed. Their markers are copied, unless the new cluster has the request itself.
+  private func undo(_ batch: RowBatch, of history: LaterHistory) throws {
+    for rows in batch.rowsByRevision {
+      if isSystem { control.takeFromLaterCluster(rows) }
+      if !rows[0].isWrittenByRestore {
+        try undoRevision(rows)
+      } else if !isSystem, let marker = rows[0].value {
+        try mark(rows[0].key, marker)
+      }
+    }
+
+    for (id, remembered) in batch.requests where !remembered.opensSession {
+      if !history.hasSkipped(remembered.revision) {
+        try restoring.undoRequest(sources.keyspace, id, remembered.revision)
+      }
+      guard let file, try !file.remembers(id) else { continue }
+
+      var marker: Remembered = remembered.undone
+      // Each cluster has its own log time. Keep the key for at least as long as it had left in its cluster.
+      let lag: Int64 = max(0, (logTime - history.logTime).nanoseconds)
+      let (end, overflows) = marker.keepUntil.nanoseconds.addingReportingOverflow(lag)
+      marker.keepUntil = LogTime(nanoseconds: overflows ? .max : end)
+      marker.logTime = min(marker.logTime, logTime)
+      // Backups need the keys in the order of their revisions, but two clusters may have used the same numbers.
+      marker.revision = max(marker.revision, Revision(max(lastUndoneRevision, report.revision).rawValue + 1))
+      lastUndoneRevision = marker.revision
+      try file.remember(id, marker)
+    }
   }
 
   // MARK: Finishing
@@ -294,5 +365,24 @@ final class KeyspaceRestorer {
 
     let keys = Set(control.atPoint.keys).union(wanted.rows.keys).sorted { $0.key < $1.key }
     return keys.filter { wanted.rows[$0] != control.atPoint[$0] }.map { ($0.key, wanted.rows[$0]) }
+  }
+}
+
+extension Remembered {
+  fileprivate var opensSession: Bool {
+    if case .session? = try? answer() { true } else { false }
+  }
+}
+
+extension RowBatch {
+  fileprivate var rowsByRevision: [[StateRow]] {
+    var groups: [[StateRow]] = []
+    var rest = rows[...]
+    while let first = rest.first {
+      let group = Array(rest.prefix { $0.revision == first.revision })
+      rest = rest.dropFirst(group.count)
+      groups.append(group)
+    }
+    return groups
   }
 }

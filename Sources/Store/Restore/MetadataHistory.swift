@@ -15,8 +15,12 @@ struct MetadataHistory {
   private(set) var atPoint: RestoredMetadata.Rows = [:]
   /// The metadata at the end of the sources, without distrusted writers' changes after the recovery point.
   private(set) var newest: RestoredMetadata.Rows = [:]
+  /// What `newest` was at the end of each cluster before the one that is being read.
+  private var earlierEnds: [RestoredMetadata.Rows] = []
   /// The values that distrusted writers set after the recovery point. They are reported, but not restored.
   private(set) var ignored: RestoredMetadata.Rows = [:]
+  /// The rows that distrusted writers set or deleted after the recovery point.
+  private var ignoredKeys: Set<ControlKey> = []
   /// The last writer of each row that changed after the recovery point.
   private(set) var writers: [ControlKey: String] = [:]
   private(set) var activities: [String: PrincipalChanges] = [:]
@@ -24,6 +28,9 @@ struct MetadataHistory {
   private(set) var suspect: [ControlKey: Stamp] = [:]
 
   init(distrusting distrusted: [Principal]) { self.distrusted = distrusted }
+
+  /// The metadata at the end of the restored cluster's sources, and then at the end of each later cluster's.
+  var ends: [RestoredMetadata.Rows] { earlierEnds + [newest] }
 
   func distrusts(_ writer: String) -> Bool { distrusted.contains { $0.description == writer } }
 
@@ -50,9 +57,35 @@ struct MetadataHistory {
       if isIgnored {
         activities[writer]?.isIgnored = true
         ignored[key] = value
+        ignoredKeys.insert(key)
       } else {
         newest[key] = value
       }
+    }
+  }
+
+  mutating func beginLaterCluster() { earlierEnds.append(newest) }
+
+  /// Records the changes to access in one revision of a later cluster. Its members and settings are of no concern.
+  mutating func takeFromLaterCluster(_ rows: [StateRow]) {
+    let changes: [StateRow] = rows.filter { row in
+      guard let key = ControlKey(row.key) else { return false }
+      switch key {
+      case .node, .group, .nextReplica, .level, .era, .drain, .goals, .drill:
+        return false
+      case .revoked, .revokedName, .supplier, .token, .role, .grant:
+        // A restore without `--distrust` has repeated the thief's changes under its own name.
+        return !(row.isWrittenByRestore && ignoredKeys.contains(key))
+      }
+    }
+    takeAfterPoint(changes)
+  }
+
+  /// Removes the grants and tokens that are not among `live` from the newest metadata.
+  mutating func withdrawAccess(except live: Set<ControlKey>) {
+    for key in newest.keys where !live.contains(key) {
+      if case .grant = key { newest[key] = nil }
+      if case .token = key { newest[key] = nil }
     }
   }
 

@@ -27,10 +27,12 @@ extension RestoreJob {
     }
   }
 
-  func warningsOfClusters(otherThan cluster: Identifier) -> [String] {
-    repositories.filter { $0.cluster != cluster }.map {
-      "'\($0.directory)' was not used, because it is from a different cluster than the surviving nodes. "
-        + "It was last written at \(UTCText.time($0.written))"
+  /// Warns about each series of a later cluster that is excluded although no other source goes as far.
+  func warningsOfSeriesLeftOut(of keyspace: String, in other: OtherCluster, known: Revision) -> [String] {
+    let all: [BackupSeries] = allSeries(of: keyspace, in: other.id)
+    return all.filter { !isSelected($0) && $0.end > known }.map {
+      "\($0.title(among: all)) of the later cluster \(other.id) reaches revision \($0.end), but is excluded: "
+        + "the restore ignores requests and revocations that are found only in that series"
     }
   }
 

@@ -10,12 +10,14 @@ import QuartetWire
 /// Builds the state files from which a new cluster is bootstrapped. Its inputs are backup repositories and the data
 /// directories of stopped nodes (the survivors).
 ///
-/// ``run(in:)`` restores each keyspace by itself, in three steps:
+/// ``run(in:)`` decides which cluster to restore, and which others count as later. It then restores each keyspace by
+/// itself, in four steps:
 ///
 /// 1. It gathers the sources. The survivors together are one source, a ``SurvivingHistory``. Each
 ///    series of backups is another, a ``BackupFileChain``.
 /// 2. ``RestoreSourceSelector`` ranks them, and chooses the source and the revision for the ``RequestedRecoveryPoint``.
 /// 3. ``KeyspaceRestorer`` writes the rows up to that revision, then scans later ones for requests and revocations.
+/// 4. It scans each later cluster's ``LaterHistory`` in the same way.
 package struct RestoreJob {
   /// The recovery point that the operator has requested for a keyspace.
   package enum RequestedRecoveryPoint: Hashable {
@@ -56,6 +58,8 @@ package struct RestoreJob {
     /// For each writer, the last revision at which its digest matched the restored rows.
     package var confirmed: [String: Revision] = [:]
     package var warnings: [String] = []
+    /// A sentence for each part of a later cluster's history that could not be read.
+    var omissions: [String] = []
     /// Who has access to the new cluster. It is set only in the report for `system`.
     package var access: RestoredAccessReport?
   }
@@ -65,6 +69,10 @@ package struct RestoreJob {
     package let reports: [KeyspaceOutcome]
     /// Warnings that are not specific to one keyspace, such as backups that were not read.
     package let warnings: [String]
+    /// The other clusters in sight, in the order of their last writes.
+    package let others: [OtherCluster]
+    /// A sentence for each part of a later cluster that could not be read. Requests or revocations may be missing.
+    package let omissions: [String]
   }
 
   /// The names of all keyspaces in display order: the nations, then `system`.
@@ -77,7 +85,7 @@ package struct RestoreJob {
   package var points: [String: RequestedRecoveryPoint] = [:]
   /// If this is set, only the backups of that node are used.
   package var writer: String?
-  /// The series or nodes to exclude (`--without`), named as in the error about divergent histories.
+  /// The series, nodes or clusters to exclude (`--without`). Series are named as in the error about divergent histories.
   package var leftOut: [String] = []
   /// If not empty, only these principals are administrators of the new cluster.
   package var administrators: [Principal] = []
@@ -95,6 +103,9 @@ package struct RestoreJob {
   package var undoRows: (String, [StateRow]) throws -> (key: Key, value: Value)? = { _, _ in nil }
   /// Called with the keyspace, idempotency key and revision of each request that was applied after the recovery point.
   package var undoRequest: (String, Identifier, Revision) throws -> Void = { _, _, _ in }
+  /// Called with the later clusters and the cluster to restore, before any row of a later cluster is read. It throws to
+  /// stop the restore. Backups are not signed, so anybody who can write to a repository can add a cluster to it.
+  package var confirm: ([OtherCluster], Identifier) throws -> Void = { _, _ in }
 
   package init() {}
 
@@ -114,15 +125,26 @@ package struct RestoreJob {
     let survivors = try nodeDirectories.enumerated().map { number, path in
       try SurvivingNode(path, copy: "\(directory)/nodes/\(number)", files: files)
     }
-    let cluster = try cluster(of: survivors)
-    let unread = repositories.filter { $0.cluster == cluster }.flatMap(\.unreadWarnings)
+    let cluster = try clusterToRestore(survivors)
+    let own = survivors.filter { $0.genesis.cluster == cluster }
+    let ownRepositories = repositories.filter { $0.cluster == cluster }
+    let unread = ownRepositories.flatMap(\.unreadWarnings) + ownRepositories.compactMap(\.warningOfHiddenNeighbours)
 
     do {
       try checkNames(in: cluster)
-      if survivors.isEmpty { try checkSources(in: cluster) }
-      let reports = try restoreAll(of: cluster, survivors, in: directory)
-      let warnings = unread + warningsOfClusters(otherThan: cluster) + warningsOfIsolated(reports, survivors)
-      return Outcome(cluster: cluster, reports: reports, warnings: warnings)
+      if own.isEmpty { try checkSources(in: cluster) }
+
+      let others = try clusters(otherThan: cluster, survivors)
+      let later = others.filter { $0.standing == .later }
+      for other in later { try checkReadable(other) }
+      if !later.isEmpty { try confirm(later, cluster) }
+      for other in later { try discardDamagedFiles(of: other) }
+
+      let reports = try restoreAll(of: cluster, own, later, in: directory)
+      let hidden = later.flatMap { other in other.unreadableFolders.map { "in the later cluster \(other.id), \($0)" } }
+      return Outcome(
+        cluster: cluster, reports: reports, warnings: unread + warningsOfIsolated(reports, own), others: others,
+        omissions: hidden + reports.flatMap(\.omissions))
     } catch let disagreement as HistoryDivergence {
       throw HistoryDivergence.refusal(of: [disagreement], at: now)
     } catch let error as ArchiveError where [.gap, .notThere].contains(error.code) {
@@ -130,13 +152,13 @@ package struct RestoreJob {
     }
   }
 
-  private func restoreAll(of cluster: Identifier, _ survivors: [SurvivingNode], in directory: String) throws
-    -> [KeyspaceOutcome]
-  {
+  private func restoreAll(
+    of cluster: Identifier, _ survivors: [SurvivingNode], _ later: [OtherCluster], in directory: String
+  ) throws -> [KeyspaceOutcome] {
     // Restore `system` first. It is small, so a problem with the new cluster's administrators is reported early.
     var reports: [KeyspaceOutcome] = []
     for keyspace in Self.keyspaces.reversed() {
-      var report = try restore(keyspace, selectedSeries(of: keyspace, in: cluster), survivors, in: directory)
+      var report = try restore(keyspace, selectedSeries(of: keyspace, in: cluster), survivors, later, in: directory)
       warnOfSeriesLeftOut(&report, in: cluster)
       reports.insert(report, at: 0)
     }
@@ -152,50 +174,20 @@ package struct RestoreJob {
 
   // MARK: Gathering the sources
 
-  /// Returns the cluster to restore. If there are survivors it is theirs, and backups of other
-  /// clusters are ignored. Otherwise all backups must be of one cluster.
-  private func cluster(of survivors: [SurvivingNode]) throws(ArchiveError) -> Identifier {
-    guard let first = survivors.first else { return try clusterOfBackups() }
-
-    if let other = survivors.first(where: { $0.genesis != first.genesis }) {
-      throw ArchiveError(
-        .contradiction, "'\(first.path)' and '\(other.path)' belong to different clusters")
-    }
-
-    let cluster = first.genesis.cluster
-    let backupsFit = repositories.isEmpty || repositories.contains { $0.cluster == cluster }
-    guard backupsFit else {
-      throw ArchiveError(.contradiction, "the backups and '\(first.path)' belong to different clusters")
-    }
-    return cluster
-  }
-
-  private func clusterOfBackups() throws(ArchiveError) -> Identifier {
-    let clusters = Set(repositories.map(\.cluster))
-    if clusters.count == 1 { return repositories[0].cluster }
-
-    let choices = repositories.map {
-      "\n\($0.directory)  (last written \(UTCText.time($0.written)))"
-    }
-    throw ArchiveError(
-      .refused,
-      "there are backups of several clusters; name the directory of one:" + choices.joined())
-  }
-
   func allSeries(of keyspace: String, in cluster: Identifier) -> [BackupSeries] {
     repositories.filter { $0.cluster == cluster }.flatMap { $0.series[keyspace] ?? [] }
   }
 
-  private func selectedSeries(of keyspace: String, in cluster: Identifier) -> [BackupSeries] {
+  func selectedSeries(of keyspace: String, in cluster: Identifier) -> [BackupSeries] {
     allSeries(of: keyspace, in: cluster).filter(isSelected)
   }
 
-  private func sources(of keyspace: String, _ series: [BackupSeries], survivors: (any RestoreSource)?)
-    -> RestoreSourceSelector
-  {
+  func sources(
+    of keyspace: String, _ series: [BackupSeries], survivors: (any RestoreSource)? = nil, isCompared: Bool = false
+  ) -> RestoreSourceSelector {
     // Even a dry run reads all rows of `system`, to rebuild the cluster metadata. With `--distrust` it reads all rows
-    // of every keyspace, to count the distrusted writes.
-    let readsAllRows = !isPlan || keyspace == ControlKey.keyspace || !distrusted.isEmpty
+    // of every keyspace, to count the distrusted writes. A comparison with a later cluster may read any of them.
+    let readsAllRows = !isPlan || keyspace == ControlKey.keyspace || !distrusted.isEmpty || isCompared
     return RestoreSourceSelector(keyspace, series: series, survivors: survivors, keys: keys, readsAllRows: readsAllRows)
   }
 
@@ -211,11 +203,12 @@ package struct RestoreJob {
         .notThere,
         "\(writer) has written no backups in the given repositories; 'quartet backup list' shows the writers")
     }
-    for title in leftOut where !all.contains(where: { $0.hasTitle(title) }) {
+    let inSight = repositories.flatMap { $0.series.values.joined() }
+    for title in leftOut where Identifier(title) == nil && !inSight.contains(where: { $0.hasTitle(title) }) {
       throw ArchiveError(
         .notThere,
-        "there is no series '\(title)': --without takes a node, or KEYSPACE/SERIES as 'quartet backup list' shows them"
-      )
+        "there is no series '\(title)': --without takes a node, a cluster's id, or KEYSPACE/SERIES "
+          + "as 'quartet backup list' shows them")
     }
   }
 
@@ -225,7 +218,7 @@ package struct RestoreJob {
     var disagreements: [HistoryDivergence] = []
     for (keyspace, point) in points.sorted(by: { $0.key < $1.key }) {
       let series = selectedSeries(of: keyspace, in: cluster)
-      var sources = sources(of: keyspace, series, survivors: nil)
+      var sources = sources(of: keyspace, series)
       let choice = try sources.choose(point)
 
       guard let chain = choice.source as? BackupFileChain else { continue }
@@ -238,13 +231,16 @@ package struct RestoreJob {
   // MARK: Restoring one keyspace
 
   private func restore(
-    _ keyspace: String, _ series: [BackupSeries], _ survivors: [SurvivingNode], in directory: String
+    _ keyspace: String, _ series: [BackupSeries], _ survivors: [SurvivingNode], _ later: [OtherCluster],
+    in directory: String
   ) throws -> KeyspaceOutcome {
     var warnings: [String] = []
     let history = try SurvivingHistory(of: keyspace, among: survivors) { warnings.append($0) }
+    let laterHistories = try later.map { try laterHistory(of: keyspace, in: $0) { warnings.append($0) } }
 
     func attempt() throws -> KeyspaceOutcome {
-      try restore(from: sources(of: keyspace, series, survivors: history), in: directory)
+      let sources = sources(of: keyspace, series, survivors: history, isCompared: !later.isEmpty)
+      return try restore(from: sources, laterHistories, in: directory)
     }
 
     var report: KeyspaceOutcome
@@ -267,9 +263,27 @@ package struct RestoreJob {
     return report
   }
 
-  private func restore(from sources: RestoreSourceSelector, in directory: String) throws -> KeyspaceOutcome {
+  private func laterHistory(of keyspace: String, in other: OtherCluster, warn: (String) -> Void) throws -> LaterHistory
+  {
+    let survivors: SurvivingHistory?
+    do {
+      survivors = try SurvivingHistory(of: keyspace, among: other.survivors, warn: warn)
+    } catch let error as ArchiveError {
+      throw other.refusal(error)
+    }
+    let sources = sources(of: keyspace, selectedSeries(of: keyspace, in: other.id), survivors: survivors)
+    if points[keyspace] != nil {
+      warningsOfSeriesLeftOut(of: keyspace, in: other, known: sources.known).forEach(warn)
+      warningsOfUnusedFiles(in: sources.series, known: sources.known).forEach(warn)
+    }
+    return LaterHistory(of: other, sources)
+  }
+
+  private func restore(from sources: RestoreSourceSelector, _ later: [LaterHistory], in directory: String) throws
+    -> KeyspaceOutcome
+  {
     guard let point = points[sources.keyspace] else {
-      let empty = try KeyspaceRestorer(sources, in: directory, self)
+      let empty = try KeyspaceRestorer(sources, later, in: directory, self)
       try empty.finish()
       return empty.report
     }
@@ -278,7 +292,7 @@ package struct RestoreJob {
     let choice = try sources.choose(point)
     if let found = try sources.disagreement(with: choice.source, through: choice.revision) { throw found }
 
-    let work = try KeyspaceRestorer(sources, in: directory, self)
+    let work = try KeyspaceRestorer(sources, later, in: directory, self)
     try work.restore(choice)
     try work.finish()
 

@@ -60,7 +60,8 @@ package struct RestoredAccessReport {
     isOpen = kept.grants.isEmpty
     administrators = kept.administrators
 
-    listDropped(atPoint: atPoint, newest: newest, ignored: ignored, kept: kept, writers: history.writers)
+    let ends = history.ends.map(RestoredMetadata.parsed)
+    listDropped(atPoint: atPoint, ends: ends, ignored: ignored, kept: kept, writers: history.writers)
     listBlockedIdentities(atPoint: atPoint, kept: kept)
     listChangers(history)
     listSuspect(history, kept: kept)
@@ -70,14 +71,15 @@ package struct RestoredAccessReport {
   }
 
   private mutating func listDropped(
-    atPoint: ControlRows, newest: ControlRows, ignored: ControlRows, kept: ControlRows, writers: [ControlKey: String]
+    atPoint: ControlRows, ends: [ControlRows], ignored: ControlRows, kept: ControlRows, writers: [ControlKey: String]
   ) {
-    for grantee in Set([atPoint, newest, ignored].flatMap(\.grants.keys)).sorted() {
+    let all = [atPoint, ignored] + ends
+    for grantee in Set(all.flatMap(\.grants.keys)).sorted() {
       let before = atPoint.grants[grantee] ?? []
-      let after = newest.grants[grantee] ?? []
-      let lost = Set(before + after + (ignored.grants[grantee] ?? [])).subtracting(kept.grants[grantee] ?? [])
-      let byCause = Dictionary(grouping: lost.sorted()) {
-        Self.cause(wasAtPoint: before.contains($0), isNewest: after.contains($0))
+      let lost = Set(all.flatMap { $0.grants[grantee] ?? [] }).subtracting(kept.grants[grantee] ?? [])
+      let byCause = Dictionary(grouping: lost.sorted()) { role in
+        let isNewest = ends.allSatisfy { $0.grants[grantee]?.contains(role) == true }
+        return Self.cause(wasAtPoint: before.contains(role), isNewest: isNewest)
       }
       for (cause, roles) in byCause.sorted(by: { $0.key.rawValue < $1.key.rawValue }) {
         let by = cause == .replaced ? nil : writers[.grant(grantee)]
@@ -85,10 +87,11 @@ package struct RestoredAccessReport {
       }
     }
 
-    let tokens = atPoint.tokens.merging(newest.tokens) { _, newer in newer }.merging(ignored.tokens) { old, _ in old }
+    let trusted = ends.reduce(atPoint.tokens) { $0.merging($1.tokens) { _, newer in newer } }
+    let tokens = trusted.merging(ignored.tokens) { old, _ in old }
     for (hash, token) in tokens where kept.tokens[hash] == nil {
       let isUnchanged = atPoint.tokens[hash] == token
-      let cause = Self.cause(wasAtPoint: isUnchanged, isNewest: newest.tokens[hash] != nil)
+      let cause = Self.cause(wasAtPoint: isUnchanged, isNewest: ends.allSatisfy { $0.tokens[hash] != nil })
       droppedTokens.append(
         DroppedRoles(
           name: token.principal.description, roles: token.roles, cause: cause, by: writers[.token(hash)] ?? ""))

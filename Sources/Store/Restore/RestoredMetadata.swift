@@ -5,7 +5,8 @@ import QuartetModel
 import QuartetRights
 
 /// Decides the initial metadata of a restored cluster, by merging the metadata at the recovery point with the newest in
-/// the sources. Revocations and withdrawn grants stay in force even if they came after the recovery point.
+/// the sources. Revocations and withdrawn grants stay in force even if they came after the recovery point, and
+/// whichever cluster made them.
 struct RestoredMetadata {
   typealias Rows = [ControlKey: Value]
 
@@ -20,6 +21,9 @@ struct RestoredMetadata {
   private var atPoint: Rows { history.atPoint }
   private var newest: Rows { history.newest }
   private let parsedAtPoint: ControlRows
+  /// The metadata at the end of the restored cluster and of each later one.
+  private let parsedEnds: [ControlRows]
+  /// The last of those that has grants, or else the last.
   private let parsedNewest: ControlRows
 
   /// True if there were no grants at the recovery point, which gives every certificate full access. In that case the
@@ -31,9 +35,10 @@ struct RestoredMetadata {
   init(_ history: MetadataHistory, administrators: [Principal] = []) {
     self.history = history
     parsedAtPoint = Self.parsed(history.atPoint)
-    parsedNewest = Self.parsed(history.newest)
+    parsedEnds = history.ends.map(Self.parsed)
+    parsedNewest = parsedEnds.last { !$0.grants.isEmpty } ?? Self.parsed(history.newest)
 
-    for key in Set(atPoint.keys).union(newest.keys) { decide(key) }
+    for key in Set(atPoint.keys).union(history.ends.flatMap(\.keys)) { decide(key) }
     for name in history.distrusted { revoke(distrusted: name) }
 
     if administrators.isEmpty {
@@ -73,12 +78,9 @@ struct RestoredMetadata {
     case .revokedName(let name):
       rows[key] = revocation(of: name, key)
     case .supplier(let label):
-      let wasIsolated = parsedAtPoint.suppliers[label]?.state == .isolated
-      let isIsolated = parsedNewest.suppliers[label]?.state == .isolated
-      let wasReadmittedLater = wasIsolated && !isIsolated
-      rows[key] = wasReadmittedLater ? atPoint[key] : lastKnown(key)
+      rows[key] = isolation(of: label, key)
     case .token:
-      let isUnchanged = atPoint[key] == newest[key]
+      let isUnchanged = history.ends.allSatisfy { $0[key] == atPoint[key] }
       rows[key] = isUnchanged ? atPoint[key] : nil
     case .role(let name):
       decideRole(name, key)
@@ -87,17 +89,31 @@ struct RestoredMetadata {
     }
   }
 
-  /// Returns the row's newest value, or its value at the recovery point if it was deleted later.
-  private func lastKnown(_ key: ControlKey) -> Value? { newest[key] ?? atPoint[key] }
+  /// Returns the row's newest value, or the last that it had at the end of a cluster or at the recovery point.
+  private func lastKnown(_ key: ControlKey) -> Value? { history.ends.compactMap { $0[key] }.last ?? atPoint[key] }
 
-  /// Returns the revocation row for a name. If the name is revoked both at the recovery point and in the newest data,
-  /// only keys that both exempt stay accepted.
+  /// Returns the revocation row for a name. If the name is revoked at several of the recovery point and the clusters'
+  /// ends, only keys that all of those exempt stay accepted.
   private func revocation(of name: Principal, _ key: ControlKey) -> Value? {
-    let earlier = parsedAtPoint.revokedNames[name]
-    guard var row = parsedNewest.revokedNames[name] ?? earlier else { return nil }
+    let all = ([parsedAtPoint] + parsedEnds).compactMap { $0.revokedNames[name] }
+    guard var row = all.last else { return nil }
 
-    if let earlier { row.accepted = row.accepted.filter { earlier.accepted.contains($0) } }
-    return row == earlier ? atPoint[key] : Value(row.bytes)
+    row.accepted = row.accepted.filter { hash in all.allSatisfy { $0.accepted.contains(hash) } }
+    return row == parsedAtPoint.revokedNames[name] ? atPoint[key] : Value(row.bytes)
+  }
+
+  /// Returns the row of a supplier. It is isolated if it was at the recovery point or at the end of any cluster.
+  private func isolation(of label: String, _ key: ControlKey) -> Value? {
+    let states = Array(zip([atPoint] + history.ends, [parsedAtPoint] + parsedEnds))
+    let isolated = states.last { $0.1.suppliers[label]?.state == .isolated }
+    let value = isolated?.0[key] ?? lastKnown(key)
+
+    // Each cluster may have refused other keys of the supplier for good.
+    let former = Set(parsedEnds.flatMap { $0.suppliers[label]?.former ?? [] })
+    guard parsedEnds.count > 1, let value, var row = Self.parsed([key: value]).suppliers[label] else { return value }
+    guard !former.isSubset(of: row.former) else { return value }
+    row.former.formUnion(former)
+    return Self.encoded(.supplier(row))
   }
 
   private mutating func decideRole(_ name: String, _ key: ControlKey) {
@@ -114,26 +130,21 @@ struct RestoredMetadata {
     }
   }
 
-  /// Returns the roles that `grantee` keeps in the new cluster: those that it has both at the recovery point and in the
-  /// newest metadata. If access control was off (no grants at all) at one of those two times, it keeps its roles from
-  /// the other time.
+  /// Returns the roles that `grantee` keeps in the new cluster: those that it has at the recovery point and at the end
+  /// of every cluster. A time at which access control was off (no grants at all) does not count.
   private func keptRoles(of grantee: String) -> [String] {
-    let rolesAtPoint = parsedAtPoint.grants[grantee] ?? []
-    let newestRoles = parsedNewest.grants[grantee] ?? []
-
-    if wasOpenAtPoint { return newestRoles }
-    if isOpenAtEnd { return rolesAtPoint }
-    return rolesAtPoint.filter { newestRoles.contains($0) }
+    let all = ([parsedAtPoint] + parsedEnds).filter { !$0.grants.isEmpty }.map { $0.grants[grantee] ?? [] }
+    return (all.first ?? []).filter { role in all.allSatisfy { $0.contains(role) } }
   }
 
   private mutating func grant(_ grantee: String, _ roles: [String]) {
-    rows[.grant(grantee)] = nil
-    guard !roles.isEmpty else { return }
+    rows[.grant(grantee)] = roles.isEmpty ? nil : Self.encoded(.grant(grantee, roles: roles))
+  }
 
-    // Build a transaction only to obtain the grant's encoded row. The transaction is never run.
-    let transaction = ControlRows().transaction([.grant(grantee, roles: roles)])
-    guard case .put(_, let value, _)? = transaction.success.first else { return }
-    rows[.grant(grantee)] = value
+  /// Builds a transaction only to obtain the encoded row of `change`. The transaction is never run.
+  private static func encoded(_ change: ControlRows.Change) -> Value? {
+    guard case .put(_, let value, _)? = ControlRows().transaction([change]).success.first else { return nil }
+    return value
   }
 
   // MARK: Administrators

@@ -33,7 +33,7 @@ final class SurvivingHistory: RestoreSource {
 
     let certain = state.header
     outline.certain = certain.revision
-    outline.time = try timeOfLastCommand(through: LogIndex(certain.applied))
+    outline.time = try owner.timeOfLastCommand(through: LogIndex(certain.applied))
     outline.timedRevision = certain.revision
     outline.asOf = lastConfirmedTime(certain, replicas)
     outline.digests = states.digests
@@ -78,17 +78,6 @@ final class SurvivingHistory: RestoreSource {
     let confirmations = replicas.compactMap(\.group.confirmation)
     let confirmed = confirmations.filter { $0.index.rawValue <= certain.applied }.map(\.date).earliest
     return [confirmed ?? .zero, outline.time].filter { $0 != .zero }.latest
-  }
-
-  /// Returns the time of the last command at or before `last`, or zero. It searches backwards, because other log
-  /// entries have no timestamp.
-  private func timeOfLastCommand(through last: LogIndex) throws -> WallTime {
-    var index = last
-    while let entry = try owner.entry(at: index) {
-      index = index - 1
-      if entry.time != .zero { return entry.time }
-    }
-    return .zero
   }
 
   // MARK: The logs after the committed state

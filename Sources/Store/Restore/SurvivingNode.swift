@@ -83,6 +83,16 @@ final class SurvivingNode {
     name.hasPrefix("raft.") || markerSuffixes.contains(where: name.hasSuffix)
   }
 
+  /// Returns the time of the last command in any of the node's logs, or nil if they hold none.
+  func lastCommandTime() throws(StorageError) -> WallTime? {
+    var times: [WallTime] = []
+    for group in record.groups {
+      let time: WallTime = try Replica(node: self, group: group).timeOfLastCommand(through: group.last.index)
+      if time != .zero { times.append(time) }
+    }
+    return times.latest
+  }
+
   /// Returns nil if the node has no replica of `keyspace`.
   func replica(of keyspace: String) -> Replica? {
     let id = genesis.groups.first { $0.keyspace == keyspace }?.group
@@ -110,6 +120,17 @@ extension SurvivingNode.Replica {
   func entries(from index: LogIndex) throws(StorageError) -> [Entry] {
     try node.log.entries(
       group.group, from: index, through: group.last.index, bytesMax: SurvivingNode.batchBytesMax)
+  }
+
+  /// Returns the time of the last command at or before `last`, or zero. It searches backwards, because other log
+  /// entries have no timestamp.
+  func timeOfLastCommand(through last: LogIndex) throws(StorageError) -> WallTime {
+    var index = last
+    while let entry = try entry(at: index) {
+      index = index - 1
+      if entry.time != .zero { return entry.time }
+    }
+    return .zero
   }
 
   /// Returns nil if the log does not have that index.

@@ -48,6 +48,10 @@ final class Bench {
   final class Node {
     unowned let bench: Bench
     let name: String
+    let keyspace: String
+    let cluster: Identifier
+    /// The path of the certificate to which the writer encrypts.
+    var certificate: String
     let level: UInt16
     let store: SQLiteStateStore
     let reader: any RowExporter
@@ -61,15 +65,20 @@ final class Bench {
     /// The set hash at each revision.
     var hashes: [Revision: Digest] = [:]
 
-    init(_ name: String, level: UInt16 = 2, _ bench: Bench) throws {
+    /// - Parameter state: the path of a restored state to go on from.
+    init(
+      _ name: String, of keyspace: String = "wales", in cluster: Identifier = Bench.cluster, state: String? = nil,
+      level: UInt16 = 2, _ bench: Bench
+    ) throws {
       (self.bench, self.name, self.level) = (bench, name, level)
-      let (path, files) = (bench.newPath(), PosixFiles())
+      (self.keyspace, self.cluster, certificate) = (keyspace, cluster, bench.directory.path + "/backup.pem")
+      let (path, files) = (state ?? bench.newPath(), PosixFiles())
       let vfs = try VFS.sealing(files)
       let header = StateHeader(
         applied: 1, appliedTerm: 1, base: 0, logTime: .zero, compacted: .zero, chainHead: .zero, setHash: .zero,
         liveKeys: 0, liveBytes: 0, sessions: 0, remembered: 0, featureLevel: level, configuration: [],
         configurationIndex: 1, entryHash: .zero)
-      try StateFile.create(path: path, header: header, files: files, vfs: vfs)
+      if state == nil { try StateFile.create(path: path, header: header, files: files, vfs: vfs) }
       store = try SQLiteStateStore.open(path: path, files: files, vfs: vfs)
       reader = try #require(try store.makeReader() as? any RowExporter)
     }
@@ -85,9 +94,9 @@ final class Bench {
     /// Runs the backup writer until it has no backlog, or a step fails.
     func backUp(_ renewal: BackupPace.FullBackupReason? = nil, steps: Int = .max, isDue: Bool = true) {
       var setting = BackupWriter.WriterConfiguration(
-        repository: Bench.repository, cluster: Bench.cluster, writer: "\(name).0"
+        repository: Bench.repository, cluster: cluster, writer: "\(name).0"
       ) {
-        [path = bench.directory.path] _ in [path + "/backup.pem"]
+        [unowned self] _ in [certificate]
       }
       setting.fileBytes = 1
       setting.clock = { [unowned self] in
@@ -97,7 +106,7 @@ final class Bench {
       let writer = writer ?? BackupWriter(setting, files: bench.mount, memory: memory)
       memory = SavedBackupProgress()
       self.writer = writer
-      var task = BackupPace.Task(BackupPace.ReplicaSource(group: Bench.group, keyspace: "wales"))
+      var task = BackupPace.Task(BackupPace.ReplicaSource(group: Bench.group, keyspace: keyspace))
       (task.renewal, task.isDue) = (renewal, isDue)
       for _ in 0..<steps {
         bench.time += 1

@@ -147,6 +147,27 @@ struct RestoredControlTests {
     #expect(control.notes.count == 1 && control.notes[0].contains("administrator h/person/b was revoked"))
   }
 
+  @Test("A thief's change stays ignored although the restore of a later cluster has repeated it")
+  func repeatedByRestore() throws {
+    let name = ControlKey.revokedName(try #require(Principal("h/person/a")))
+    func revocation(by writer: String) -> [StateRow] {
+      let value = Value(RevokedRow(name: "", by: "", at: "", reason: "").bytes)
+      let stamp = Stamp(time: .zero, writer: ProvenWriter(name: writer))
+      return [
+        StateRow(
+          revision: Revision(1), ordinal: 0, key: name.key, value: value, createRevision: .zero, version: 1,
+          stamp: stamp)
+      ]
+    }
+    var history = MetadataHistory(distrusting: [try #require(Principal("h/person/thief"))])
+    history.takeAfterPoint(revocation(by: "h/person/thief"))
+    history.beginLaterCluster()
+    history.takeFromLaterCluster(revocation(by: StateRow.restoreWriter))
+    #expect(RestoredMetadata(history).rows[name] == nil)
+    history.takeFromLaterCluster(revocation(by: "h/person/b"))
+    #expect(RestoredMetadata(history).rows[name] != nil)
+  }
+
   @Test("A revocation after the point is lifted only if its writer is distrusted")
   func distrusted() throws {
     let atPoint = grants(["h/person/a": ["administrator"], "h/person/thief": ["administrator"], "b/": ["booking"]])

@@ -99,6 +99,48 @@ struct SurvivorTests {
     #expect(state.header.setHash == writer.store.header.setHash && report.certain == writer.revision)
   }
 
+  @Test("Survivors account for a later cluster's backups, and are refused with only an earlier cluster's")
+  func otherCluster() throws {
+    let survivor = try node(terms: [1, 1], applied: 2)
+    let other = try Bench.Node("wales-1", in: Identifier(high: 8, low: 8), bench)
+    let request = Identifier(high: 1, low: 1)
+    func sources(_ job: inout RestoreJob) throws {
+      (job.nodeDirectories, job.repositories) = ([survivor], [try bench.open()])
+      job.now = WallTime(milliseconds: 9_000)
+    }
+    bench.time = 0
+    try bench.write(.put("early"), on: other)
+    other.backUp()
+    #expect(bench.refusal(.end, sources)?.code == .contradiction)
+
+    bench.time = 5_000
+    try bench.write(.put("late"), as: request, on: other)
+    other.backUp()
+    for point in [RestoreJob.RequestedRecoveryPoint.end, .revision(Revision(2))] {
+      let marker = try #require(try bench.restore(point, sources).state.remembered(request))
+      #expect(marker == marker.undone)
+    }
+  }
+
+  @Test("The survivors of a later cluster are undone if the directory of another cluster is named")
+  func laterSurvivors() throws {
+    let survivor = try node(terms: [1, 1], applied: 2)
+    let other = try Bench.Node("wales-1", in: Identifier(high: 8, low: 8), bench)
+    bench.time = 0
+    try bench.write(.put("early"), on: other)
+    other.backUp()
+    var undone: [Key] = []
+    let (report, _) = try bench.restore {
+      $0.nodeDirectories = [survivor]
+      $0.repositories = try BackupRepository.inSight(of: [try bench.open().directory], files: bench.mount)
+      $0.undoRows = { _, rows in
+        undone += rows.map(\.key)
+        return nil
+      }
+    }
+    #expect(report.source == "wales-1" && undone == ["2/1", "3/1"])
+  }
+
   @Test("An old copy with a longer, compacted log does not win against a later era")
   func longerCopy() throws {
     let copy = try node(terms: [1, 2, 2, 2, 2], applied: 5, isCompacted: true)

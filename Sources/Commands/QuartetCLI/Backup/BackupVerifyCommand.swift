@@ -17,8 +17,12 @@ enum BackupVerifyCommand {
       with the digests that the nodes recorded, and saves the result in the repository for 'quartet backup prune'. \
       Only a test restore shows that the backups can be used, and up to what time.
 
-      With --index-keys as well, it checks that services could read the restored rows with that key file. If the \
-      repository holds several clusters, the key file must fit the one that wrote last. Exit code 1: it found a fault.
+      With --index-keys as well, it checks that services could read the restored rows with that key file. It warns \
+      if a writer's newest backups are encrypted to another key than the other writers', or than the first of --key.
+
+      If the repository holds several clusters, --cluster-id names the running one, to which --max-age and the key file \
+      apply. Without it, any cluster can satisfy --max-age, and the key file must fit the one that wrote last. Exit \
+      code 1: it found a fault.
       """,
     arguments: [BackupCommands.repository],
     options: [
@@ -28,6 +32,7 @@ enum BackupVerifyCommand {
         "--max-age", "TIME",
         "With --key: fail if the newest recovery point was older than this when the command started.", .duration
       ),
+      OptionSpec("--cluster-id", "ID", "The running cluster's id, as 'quartet cluster status --json' gives it."),
       OptionSpec("--keyspace", "NAME", "Only this nation and 'system'.", .keyspace),
       OptionSpec("--scratch", "DIR", "Temporary directory for restored patient data. Default: $TMPDIR or /var/tmp."),
     ],
@@ -45,6 +50,7 @@ enum BackupVerifyCommand {
     /// The latest time to which every keyspace of one repository can be restored.
     var recoveryPoint: WallTime?
     var hasCheckedKeyFile = false
+    var warnings: [String] = []
 
     mutating func add(_ other: BackupRepository.FileVerificationResult) {
       verdict.fileCount += other.fileCount
@@ -67,6 +73,7 @@ enum BackupVerifyCommand {
     if !wantsTrial, maxAge != nil || invocation.has("--index-keys") {
       throw CommandFailure.usage("--max-age and --index-keys need --key, because they apply to a test restore")
     }
+    let running = try runningCluster(invocation)
     let keyFile = wantsTrial ? try IndexKeyFile(invocation) : nil
 
     let scratch = RestoreCommand.scratchDirectory(invocation)
@@ -74,6 +81,7 @@ enum BackupVerifyCommand {
 
     var findings = VerificationTotals()
     let repositories: [BackupRepository] = try BackupRepository.all(in: invocation.required(0))
+    let current: BackupRepository? = repositories.last { running == nil || $0.cluster == running }
     for repository in repositories {
       var verdict = try repository.verify(keyspaces, keys: keys) { count in
         guard count.isMultiple(of: filesPerProgressLine) else { return }
@@ -81,18 +89,25 @@ enum BackupVerifyCommand {
       }
       if wantsTrial, verdict.faults.isEmpty {
         let trial = trial(of: keyspaces, from: repository, keys: keys, console)
-        let isFormer: Bool = repository.cluster != repositories.last?.cluster
+        let isFormer: Bool = repository.cluster != current?.cluster
         let reports = try prove(
           repository, isFormer: isFormer, by: trial, keyFile, in: try WorkDirectory(for: scratch), &verdict)
         findings.restoredRows = (findings.restoredRows ?? 0) + reports.reduce(0) { $0 + $1.rows }
         let times = reports.filter { keyspaces.contains($0.keyspace) }.compactMap(\.completeUntil?.milliseconds)
-        if let reach = times.min(), reach > findings.recoveryPoint?.milliseconds ?? 0 {
+        let counts: Bool = running == nil || !isFormer
+        if counts, let reach = times.min(), reach > findings.recoveryPoint?.milliseconds ?? 0 {
           findings.recoveryPoint = WallTime(milliseconds: reach)
         }
-        findings.hasCheckedKeyFile = keyFile?.path != nil
+        if counts { findings.hasCheckedKeyFile = keyFile?.path != nil }
       }
       findings.add(verdict)
     }
+    if let running, current == nil {
+      findings.verdict.faults.append(
+        ArchiveError(
+          .notThere, "the repository holds no backups of cluster \(running): see 'Backups are behind' in RECOVERY.md"))
+    }
+    findings.warnings = warnings(of: repositories, running: running, hasMaxAge: maxAge != nil, keys: keys)
     let age = listed.milliseconds - (findings.recoveryPoint?.milliseconds ?? 0)
     if let maxAge, findings.verdict.faults.isEmpty, age > maxAge.milliseconds {
       let point = findings.recoveryPoint.map { "is \(UTCText.time($0))" } ?? "is unknown"
@@ -100,6 +115,7 @@ enum BackupVerifyCommand {
         ArchiveError(.notThere, "the newest recovery point \(point): see 'Backups are behind' in RECOVERY.md"))
     }
     console.clearProgress()
+    for warning in findings.warnings { console.warn(warning) }
 
     let took = Clock.now() - begun
     if invocation.isJSON {
@@ -108,6 +124,31 @@ enum BackupVerifyCommand {
       console.write(text(findings, took: took))
     }
     return findings.verdict.faults.isEmpty ? .ok : .no
+  }
+
+  private static func runningCluster(_ invocation: Invocation) throws(CommandFailure) -> Identifier? {
+    guard let text = invocation.text("--cluster-id") else { return nil }
+    guard let id = Identifier(text.trimmed) else {
+      throw .usage("--cluster-id takes a cluster's id of 32 hexadecimal digits, as 'quartet backup list' shows it")
+    }
+    return id
+  }
+
+  private static func warnings(
+    of repositories: [BackupRepository], running: Identifier?, hasMaxAge: Bool, keys: [PrivateKey]
+  ) -> [String] {
+    // With a single key, a file that is encrypted to another one is a fault already.
+    let newestKey: PrivateKey? = keys.count > 1 ? keys.first : nil
+    if let running {
+      return repositories.filter { $0.cluster == running }.flatMap { $0.keyWarnings(newestKey: newestKey) }
+    }
+    var warnings: [String] = repositories.last?.keyWarningsUnlessFormer(newestKey: newestKey) ?? []
+    if hasMaxAge, repositories.count > 1 {
+      warnings.append(
+        "the repository holds \(repositories.count) clusters, and --max-age passes if any of them is recent enough: "
+          + "name the running one with --cluster-id")
+    }
+    return warnings
   }
 
   // MARK: The trial restore
@@ -212,6 +253,7 @@ enum BackupVerifyCommand {
       "key_file_checked": .bool(findings.hasCheckedKeyFile),
       "took_ms": .integer(took.milliseconds),
       "notes": .array(verdict.notes.map { .string($0) }),
+      "warnings": .array(findings.warnings.map { .string($0) }),
       "faults": .array(faults),
     ]
   }

@@ -37,7 +37,13 @@ enum RestoreCommand {
       cluster refuses retries of them. Access that was removed in that period (by a revocation, an isolation or a \
       withdrawn grant) stays removed. The report says what may be lost, and is kept as report.txt.
 
-      --plan prints that report, and writes nothing. If a source is a node's data directory, --plan makes a temporary \
+      If a repository holds several clusters, name the directory of the one to restore. Every other cluster in the \
+      given repositories that wrote after the recovery point counts as later. The restore lists its requests as undone \
+      too, keeps its revocations, and starts above its revisions. Backups are not signed, so it first shows those \
+      clusters and asks; without a terminal it needs --yes. --without leaves a cluster out. Exit code 75: the files \
+      are written, but the report names something that could not be read.
+
+      --plan prints the report, asks nothing, and writes nothing. If a source is a node's data directory, --plan makes a temporary \
       copy of it. After the theft of an administrator's key, read the plan's "Who has access" first.
       """,
     arguments: [ArgumentSpec("SOURCE", "A backup repository, or the data directory of a stopped node.", .any)],
@@ -52,7 +58,10 @@ enum RestoreCommand {
       OptionSpec("--at", "POINTS", "Recovery points by keyspace, such as england:412000, comma-separated."),
       OptionSpec("--keyspace", "NAME", "Only this nation and 'system'. The others start empty.", .keyspace),
       OptionSpec("--writer", "NODE", "Use only the backups of this node."),
-      OptionSpec("--without", "SERIES", "Leave out these series (KEYSPACE/SERIES) or writers, comma-separated."),
+      OptionSpec(
+        "--without", "SERIES", "Leave out these series (KEYSPACE/SERIES), writers or clusters (by id), comma-separated."
+      ),
+      OptionSpec("--yes", nil, "Accept the later clusters without asking."),
       OptionSpec("--administrator", "NAME", "The new cluster's only administrators, comma-separated."),
       OptionSpec(
         "--distrust", "NAME",
@@ -87,6 +96,7 @@ enum RestoreCommand {
 
     let report: RestoreReport
     if let target, !isPlan {
+      restoring.confirm = { try OtherCluster.confirm($0, restoring: $1, invocation) }
       report = try restore(restoring, into: target, keys, invocation)
     } else {
       report = try plan(restoring, keys, invocation)
@@ -101,7 +111,8 @@ enum RestoreCommand {
     } else {
       invocation.console.write(report.text)
     }
-    return report.undone.unreadable == 0 && report.keyMisfits.isEmpty ? .ok : .partly
+    let isComplete = report.undone.unreadable == 0 && report.keyMisfits.isEmpty && report.outcome.omissions.isEmpty
+    return isComplete ? .ok : .partly
   }
 
   private static func restore(
@@ -222,6 +233,7 @@ enum RestoreCommand {
   private static func addSources(to restoring: inout RestoreJob, _ invocation: Invocation) throws {
     let paths = Set(try invocation.command.arguments.map(LocalFiles.absolute))
     let expectsOnlyNodes = invocation.has("--from-node") && !invocation.has("--key")
+    var repositories: [String] = []
     for path in paths.sorted() {
       if RestoreJob.isNodeDirectory(path) {
         restoring.nodeDirectories.append(path)
@@ -232,9 +244,10 @@ enum RestoreCommand {
         throw CommandFailure.badData(
           "'\(path)' is not a node's data directory: it has no raft.db. Give its path, such as .quartet/wales-1")
       } else {
-        restoring.repositories += try BackupRepository.all(in: path)
+        repositories.append(path)
       }
     }
+    restoring.repositories = try BackupRepository.inSight(of: repositories)
   }
 
   static func keys(_ invocation: Invocation) throws -> [PrivateKey] {

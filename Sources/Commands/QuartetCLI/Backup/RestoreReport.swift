@@ -67,7 +67,7 @@ struct RestoreReport {
   }
 
   private var warnings: [String] {
-    var lines = keyMisfits + outcome.warnings + keyspaces.flatMap(\.warnings)
+    var lines = keyMisfits + outcome.omissions + outcome.warnings + keyspaces.flatMap(\.warnings)
     for report in keyspaces where points[report.keyspace] == nil {
       lines.append(
         "\(report.keyspace) is not restored and starts empty. Its earlier requests would run again if retried")
@@ -102,6 +102,7 @@ struct RestoreReport {
     lines += table.lines
     lines += ["", "What is lost:"]
     lines += restored.map { "  \(Self.statement(of: $0))" }
+    if !outcome.others.isEmpty { lines += ["", "Other clusters:"] + outcome.others.flatMap(\.reportLines) }
     lines += undoneLines
     if let access { lines += [""] + access.lines }
 
@@ -188,6 +189,7 @@ struct RestoreReport {
       "rows": unlessPlan(.integer(rows)),
       "took_ms": .integer(took.milliseconds),
       "keyspaces": .array(restored.map { json(of: $0) }),
+      "other_clusters": .array(outcome.others.map(\.json)),
       "undone_requests": .integer(undone.requests),
       "undone": .object(effects),
       "warnings": .array(warnings.map { .string($0) }),

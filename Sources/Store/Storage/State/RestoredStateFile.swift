@@ -120,6 +120,10 @@ package final class RestoredStateFile {
     try writing { (_, _, requests) throws(SQLiteError) in try requests.remember(request, remembered) }
   }
 
+  package func remembers(_ request: Identifier) throws(StorageError) -> Bool {
+    try writing { (_, _, requests) throws(SQLiteError) in try requests.get(request) != nil }
+  }
+
   package func record(_ compaction: Compaction) throws(StorageError) {
     content.update(compaction.revision.rawValue)
     try writing { (_, rows, _) throws(SQLiteError) in try rows.stamps.record(compaction) }
