@@ -44,8 +44,8 @@ extension OtherCluster {
 
     guard invocation.console.isInteractive, isatty(STDIN_FILENO) == 1 else {
       let choices: [String] = [
-        "Nothing was written. To go on, run:", "  " + command(invocation, setting: "--yes", to: ""),
-        "To leave \(later.count == 1 ? "it" : "them all") out, run:", "  " + leavingOut,
+        "To go on, run:", "  " + command(invocation, setting: "--yes", to: ""),
+        "To leave \(later.count == 1 ? "it" : "them all") out, run:", "  " + leavingOut, "Nothing was written",
       ]
       throw CommandFailure(.notApplied, "notConfirmed", String((lines + choices).page.dropLast()))
     }
