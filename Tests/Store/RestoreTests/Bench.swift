@@ -22,6 +22,8 @@ final class Bench {
   let directory: TemporaryDirectory
   let key: PrivateKey
   let mount = Mount()
+  /// The disk of a ``BenchCluster``'s states. It is in memory, because syncs would take most of a test's time.
+  let states = MemoryFiles()
   var disk: MemoryFiles {
     get { mount.disk }
     set { mount.state.withLock { $0.disk = newValue } }
@@ -37,6 +39,7 @@ final class Bench {
     key = pair.key
     try LocalFiles.replace(directory.path + "/backup.pem", with: pair.certificate.pem)
     try disk.createDirectory(Self.repository)
+    try states.createDirectory(directory.path)
   }
 
   func newPath() -> String {
@@ -68,11 +71,11 @@ final class Bench {
     /// - Parameter state: the path of a restored state to go on from.
     init(
       _ name: String, of keyspace: String = "wales", in cluster: Identifier = Bench.cluster, state: String? = nil,
-      level: UInt16 = 2, _ bench: Bench
+      on files: any Files = PosixFiles(), level: UInt16 = 2, _ bench: Bench
     ) throws {
       (self.bench, self.name, self.level) = (bench, name, level)
       (self.keyspace, self.cluster, certificate) = (keyspace, cluster, bench.directory.path + "/backup.pem")
-      let (path, files) = (state ?? bench.newPath(), PosixFiles())
+      let path = state ?? bench.newPath()
       let vfs = try VFS.sealing(files)
       let header = StateHeader(
         applied: 1, appliedTerm: 1, base: 0, logTime: .zero, compacted: .zero, chainHead: .zero, setHash: .zero,

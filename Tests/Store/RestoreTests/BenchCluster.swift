@@ -6,7 +6,6 @@ import QuartetReplica
 import QuartetRestore
 import QuartetRig
 import QuartetStorage
-import QuartetSystem
 import Testing
 
 /// A cluster of the keyspaces `wales` and `system`. All clusters of one ``Bench`` back up into its repository.
@@ -41,7 +40,7 @@ final class BenchCluster {
     let id = Identifier(high: 9, low: UInt64(number))
     func node(_ keyspace: String) throws -> Bench.Node {
       let state = restored.map { "\($0.directory)/\(RestoreJob.fileName(keyspace))" }
-      return try Bench.Node("\(keyspace)-1", of: keyspace, in: id, state: state, bench)
+      return try Bench.Node("\(keyspace)-1", of: keyspace, in: id, state: state, on: bench.states, bench)
     }
     (self.bench, self.id, wales, system) = (bench, id, try node("wales"), try node("system"))
     bench.time += 60_000
@@ -117,7 +116,8 @@ final class BenchCluster {
     try change(&job)
 
     let target = bench.newPath()
-    try PosixFiles().createDirectory(target)
+    try bench.states.createDirectory(target)
+    job.files = bench.states
     let outcome = try job.run(in: target)
     return Restored(outcome: outcome, directory: target, listed: listed, asked: asked)
   }

@@ -116,6 +116,42 @@ struct LaterClusterTests {
     #expect(try #require(try store.remembered(request)).keepUntil - store.header.logTime == .seconds(3_600))
   }
 
+  @Test("A request that a later cluster knows only as undone stays refused, and is not listed again")
+  func inheritedMarkers() throws {
+    let requests = [try second.request(2), try second.request(3)]
+    second.backUp()
+    try BenchCluster(3, from: try first.restore(), bench).backUp()
+    let restored = try first.restore(.end) { $0.leftOut = [second.id.hex] }
+    let new = try BenchCluster(4, from: restored, bench)
+    #expect(try restored.listed.isEmpty && requests.map(new.knowledge) == [.undone, .undone])
+  }
+
+  @Test("The new cluster can back up the keys of later clusters that used the same revisions")
+  func overlappingRevisions() throws {
+    var requests = [try second.request(3), try second.request(5)]
+    second.backUp()
+    let third = try BenchCluster(3, from: try first.restore(.end) { $0.leftOut = [second.id.hex] }, bench)
+    requests.append(try third.request(7))
+    third.backUp()
+
+    let node = try BenchCluster(4, from: try first.restore(), bench).wales
+    for request in requests {
+      let revision = try #require(try node.store.remembered(request)).revision
+      #expect(try node.reader.export(after: Revision(revision.rawValue - 1)).batch.requests.first?.id == request)
+    }
+  }
+
+  @Test("A grant stays withdrawn although the later cluster has compacted the withdrawal")
+  func compactedWithdrawal() throws {
+    for name in ["gone/", "kept/"] { try second.change(.grant(name, roles: ["records"])) }
+    second.backUp()
+    let third = try BenchCluster(3, from: try second.restore(), bench)
+    try third.change(.deletion(.grant("gone/")))
+    try third.compactAndPrune()
+    let grants = try BenchCluster(4, from: try second.restore(), bench).metadata().grants
+    #expect(grants.keys.sorted() == [BenchCluster.administrator, "kept/"])
+  }
+
   @Test("What one later cluster refuses, another cannot let back in")
   func siblings() throws {
     let name = try #require(Principal("c/service/x"))

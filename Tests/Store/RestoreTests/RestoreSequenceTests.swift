@@ -13,7 +13,7 @@ struct RestoreSequenceTests {
   private static var seeds: ClosedRange<UInt64> {
     let bounds = getenv("RESTORE_SEEDS").map { String(cString: $0).split(separator: ".").compactMap { UInt64($0) } }
     if let first = bounds?.first, let last = bounds?.last { return first...last }
-    return 1...(getenv("QUARTET_LONG") == nil ? 3 : 500)
+    return 1...(getenv("QUARTET_LONG") == nil ? 8 : 500)
   }
 
   @Test("Up to four restores, of any earlier cluster, to any point, with some clusters left out")
