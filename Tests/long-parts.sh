@@ -12,8 +12,8 @@ part members 'the steps from every configuration of seven nodes to every other' 
   run_matching MembershipTests
 part specification 'the models of eras and the rejoin protocol, with larger bounds' \
   stage specification Tests/Specification/run --long
-part damage 'every byte of a log corrupted in turn, many losses of power on simulated disks, mishandled backups' \
-  run_matching '^StorageTests\.|MishandledStorageTests'
+part damage 'every byte of a log corrupted in turn, many losses of power on simulated disks, mishandled backups, sequences of restores' \
+  run_matching '^StorageTests\.|MishandledStorageTests|RestoreSequenceTests'
 part sqlite-3.46 "the tests of corruption on SQLite 3.46, as in Debian 13, which reads overflow pages in parts" \
   run_on_sqlite 3.46.1 '^SQLiteTests\.|^StorageTests\.|ClusterScenarios/Damage/'
 part sanitizer 'the buffers, decoders and SQLite bindings under AddressSanitizer, with malformed frames' \
