@@ -37,6 +37,16 @@ groups:
           summary: Most nodes cannot reach each other's client ports. Services may be cut off too.
           runbook: RECOVERY.md#client-ports-are-blocked
 
+      - alert: QuartetAllNodesAreDown
+        # A job counts as that of the nodes if one of its targets has answered as a node in the last week.
+        expr: max by (job) (up) == 0 and on (job) max_over_time(quartet_node_alive[7d])
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: All nodes are down, or Prometheus is cut off from all of them.
+          runbook: RECOVERY.md#a-node-is-down
+
       - alert: QuartetIsNotWatched
         expr: absent(quartet_node_alive)
         for: 2m

@@ -51,6 +51,26 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuartetIsNotWatched"}', value: 1}
 
+  - name: the loss of all nodes alerts, but not that of some, a short gap, another job or a cluster that never ran
+    interval: 1m
+    input_series:
+      - {series: 'up{job="q", instance="a"}', values: 1 0x8}
+      - {series: 'up{job="q", instance="b"}', values: 1 1 1 0 1 0x4}
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1 stale}
+      - {series: 'quartet_node_alive{job="q", instance="b"}', values: 1 1 1 stale 1 stale}
+      - {series: 'up{job="other", instance="c"}', values: 0x9}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: QuartetAllNodesAreDown}
+      - {eval_time: 3m, alertname: QuartetAllNodesAreDown}
+      - {eval_time: 4m, alertname: QuartetAllNodesAreDown}
+      - eval_time: 9m
+        alertname: QuartetAllNodesAreDown
+        exp_alerts:
+          - exp_labels: {job: q, severity: critical}
+            exp_annotations:
+              summary: All nodes are down, or Prometheus is cut off from all of them.
+              runbook: RECOVERY.md#a-node-is-down
+
   - name: blocked client ports alert once for the cluster, and not for a moment
     interval: 1m
     input_series:
@@ -342,6 +362,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x14}
+      - {series: 'up{job="q", instance="a"}', values: 1x14}
       - {series: 'up{job="q", instance="b", node="wales-1", supplier="B"}', values: 1 0x4}
       - {series: 'quartet_peer_connected{job="q", instance="a", peer="wales-1"}', values: 1x5}
       - {series: 'quartet_peer_responding{job="q", instance="a", peer="wales-1", peer_supplier="B"}', values: 1 0x4}

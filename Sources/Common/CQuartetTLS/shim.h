@@ -10,4 +10,7 @@
 #include <openssl/cms.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+/* Swift cannot import these options, because a function-like macro defines them. */
+static const uint64_t QUARTET_SSL_OP_NO_TICKET = SSL_OP_NO_TICKET;
+static const uint64_t QUARTET_SSL_OP_NO_RENEGOTIATION = SSL_OP_NO_RENEGOTIATION;
 #endif

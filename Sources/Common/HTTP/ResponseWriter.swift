@@ -28,6 +28,8 @@ enum ResponseWriter {
     }
     if !hasDate { append("date", date, to: &bytes) }
     if response.stream != nil {
+      // Without this field, nginx holds a stream's pieces back until its buffer is full.
+      append("x-accel-buffering", "no", to: &bytes)
       if context.isHTTP11 { append("transfer-encoding", "chunked", to: &bytes) }
     } else if response.status.allowsBody {
       append("content-length", String(response.body.count), to: &bytes)

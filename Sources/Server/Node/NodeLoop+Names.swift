@@ -34,6 +34,6 @@ extension NodeContext {
     guard let certificate = tls?.credentials.context.chain.first,
       let http = HostAndPort(configuration.advertised.httpAddress)
     else { return nil }
-    return NodeWarnings.certificate(having: certificate.addresses, lacks: http)
+    return Certificate.addressWarning(having: certificate.addresses, lacks: http)
   }
 }

@@ -77,7 +77,7 @@ public final class NodeServer: Sendable {
   ) throws -> NodeServer {
     let log = NodeLog(node: configuration.node.id.name, level: configuration.logLevel, isJSON: configuration.logsJSON)
     log.info("starting with the data directory '\(configuration.dataDirectory)'")
-    let tls = try configuration.tls.map { try NodeTLS($0, of: configuration.node, log: log) }
+    let tls = try configuration.tls.map { try NodeTLS($0, of: configuration.advertised, log: log) }
     var random = SystemRandomNumberGenerator()
     let (record, stores) = try storage.open(configuration) { log.warning($0) }
     if !record.damage.isEmpty { log.error("this node will not vote or stand for election until it has caught up: \(record.damage)") }

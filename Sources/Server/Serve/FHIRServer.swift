@@ -34,7 +34,7 @@ package final class FHIRServer: Sendable {
     package init(address: Address) { self.address = address }
 
     /// All certificates that the server presents to nodes and callers, including their authorities.
-    package var certificates: [Certificate] { [credentials, https].flatMap { $0?.context.chain ?? [] } }
+    package var certificates: [Certificate] { [credentials, https].flatMap { $0?.context.neededCertificates ?? [] } }
   }
 
   private struct RunningServer {
@@ -115,7 +115,12 @@ package final class FHIRServer: Sendable {
     limits.stopTimeout = .seconds(2)
     limits.socketsMax = OpenFiles.socketsMax(ofListeners: 1)
     limits.connectionsMax = min(limits.connectionsMax, OpenFiles.connections(within: limits.socketsMax))
-    var tls = settings.https.map { HTTPServer.TLS($0) { _, _ in } }
+    let handshakes = HandshakeLog()
+    var tls = settings.https.map { credentials in
+      HTTPServer.TLS(credentials) { [log] peer, error in
+        if let line = handshakes.line(for: error, from: peer, at: Clock.now()) { log(line) }
+      }
+    }
     tls?.shown = { [callers] in callers?.note($0) }
     let server = HTTPServer(
       address: settings.address, limits: limits, tls: tls,

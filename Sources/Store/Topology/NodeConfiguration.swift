@@ -97,13 +97,13 @@ public struct NodeConfiguration: Hashable, Sendable {
   /// All `[[node]]` tables.
   public var listedNodes: [NodeDescription] { (listed.map { [$0] } ?? []) + peers }
 
-  /// This node as clients are told it. Its own `[[node]]` decides where it listens on all addresses of its machine, and
-  /// where one of the two is a host name.
+  /// This node as clients are told it. Its own `[[node]]` decides, because behind NAT the node listens at another
+  /// address. If the node listens at one IP address, and either address is on loopback, that IP address decides.
   public var advertised: NodeDescription {
     var told = node
     for port in [\NodeDescription.clientAddress, \.peerAddress, \.httpAddress] {
-      guard let listed, let own = HostAndPort(node[keyPath: port]),
-        own.isWildcard || own.isName || HostAndPort(listed[keyPath: port])?.isName == true
+      guard let listed, let own = HostAndPort(node[keyPath: port]), let other = HostAndPort(listed[keyPath: port]),
+        own.isWildcard || own.isName || other.isName || !(own.isLoopback || other.isLoopback)
       else { continue }
       told[keyPath: port] = listed[keyPath: port]
     }
@@ -226,6 +226,14 @@ public struct NodeConfiguration: Hashable, Sendable {
         address?.isLoopback == true || address?.isName == true, "listen", key,
         "the \(key) address is not on loopback, and there is no [tls] table",
         "add [tls] with the files of 'quartet cert node', or listen at 127.0.0.1")
+    }
+    for (first, second) in [("client", "peer"), ("client", "http"), ("peer", "http")] {
+      let (one, other) = (settings["listen"].text(first), settings["listen"].text(second))
+      // Without the node's own [[node]] table, the check of the list of nodes reports equal addresses.
+      guard listed != nil || one != other, let address = HostAndPort(one) else { continue }
+      require(
+        HostAndPort(other)?.conflicts(with: address) != true, "listen", second,
+        "port \(address.port) is used twice, by \(first) and \(second)", "give each listener its own port")
     }
     return problems
   }

@@ -274,6 +274,16 @@ import Testing
     #expect(credentials.context.chain[0].keyHash == hash)
   }
 
+  @Test("A node keeps a working certificate if the new one drops the address of its HTTP clients")
+  func reloadWithoutAddress() async throws {
+    let credentials = try TLSCredentials(node)
+    try await cert(Self.makeNode + " --address one.a.example")
+    let refusal = #expect(throws: TLSError.self) { try credentials.reload(reachedAt: "10.1.3.2") }
+    #expect(refusal?.description.contains("does not name 10.1.3.2") == true)
+    // The old certificate does not name this address either.
+    #expect(try credentials.reload(reachedAt: "10.1.3.3"))
+  }
+
   @Test("Settings are checked with the certificate that they name, and nothing is started")
   func checkedSettings() async throws {
     try await cert(Self.makeNode)

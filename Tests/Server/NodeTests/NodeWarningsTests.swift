@@ -24,7 +24,7 @@ struct NodeWarningsTests {
       (["10.0.0.1"], "0.0.0.0:1", false), ([], "a.test:1", false),
     ] as [([String], String, Bool)])
   func certificate(certified: [String], http: String, warns: Bool) throws {
-    #expect((NodeWarnings.certificate(having: certified, lacks: try #require(HostAndPort(http))) != nil) == warns)
+    #expect((Certificate.addressWarning(having: certified, lacks: try #require(HostAndPort(http))) != nil) == warns)
   }
 
   @Test("Settings without TLS that list an address beyond loopback are warned of")

@@ -1,5 +1,6 @@
 import Glibc
 import QuartetBase
+import QuartetLogging
 import QuartetTopology
 import Testing
 

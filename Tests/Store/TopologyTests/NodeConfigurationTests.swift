@@ -29,6 +29,28 @@ private let identity = """
     let tls = "[tls]\nroot = \"r\"\ncertificate = \"c\"\nkey = \"k\"\n"
     let told = try NodeConfiguration(parsing: identity + tls + listen + own).advertised
     #expect([told.clientAddress, told.peerAddress, told.httpAddress] == ["10.0.0.1:1", "10.0.0.1:2", "127.0.0.1:3"])
+    let behindNAT = identity + tls + listen.replacing("0.0.0.0", with: "192.168.0.1") + own
+    #expect(try NodeConfiguration(parsing: behindNAT).advertised.clientAddress == "10.0.0.1:1")
+  }
+
+  @Test(
+    "A port that is used twice is refused, also beside the node's own [[node]]",
+    arguments: [
+      ("10.0.0.1:1", "10.0.0.1:1", true), ("0.0.0.0:1", "127.0.0.1:1", true), ("10.0.0.1:1", "[::]:1", true),
+      ("localhost:1", "127.0.0.1:1", true), ("10.0.0.1:1", "10.0.0.2:1", false), ("0.0.0.0:1", "[::1]:1", false),
+      ("0.0.0.0:0", "0.0.0.0:0", false),
+    ], [false, true])
+  func portUsedTwice(listen: (client: String, http: String, isRefused: Bool), isListed: Bool) throws {
+    let addresses = "client = \"10.0.0.1:1\"\npeer = \"10.0.0.1:2\"\nhttp = \"10.0.0.1:3\""
+    let own = isListed ? "[[node]]\n" + identity.replacing("data = \"d\"", with: addresses) : ""
+    let tls = "[tls]\nroot = \"r\"\ncertificate = \"c\"\nkey = \"k\"\n"
+    let text = identity + tls + "[listen]\nclient = \"\(listen.client)\"\nhttp = \"\(listen.http)\"\n" + own
+    do {
+      _ = try NodeConfiguration(parsing: text)
+      #expect(!listen.isRefused)
+    } catch {
+      #expect(listen.isRefused && error.problems.map { $0.what.contains("used twice") } == [true])
+    }
   }
 
   @Test("Four lines make a node, and the rest has the published defaults")

@@ -28,9 +28,11 @@ enum CertShowCommand {
       // Put the authorities last, so that the remaining checks can run despite the file's wrong order.
       chain = chain.filter { !$0.isAuthority } + chain.filter(\.isAuthority)
     }
+    var key: PrivateKey?
     if invocation.has("--tls-key") || LocalFiles.exists(files.key) {
       do {
-        if try !PrivateKey(path: files.key).belongs(to: chain[0]) {
+        key = try PrivateKey(path: files.key)
+        if key?.belongs(to: chain[0]) == false {
           problems.append("the key '\(files.key)' does not belong to this certificate")
         }
       } catch {
@@ -38,7 +40,13 @@ enum CertShowCommand {
       }
     }
     do {
-      let verified = try TrustedRoots(path: files.root).verify(chain)
+      let roots = try TrustedRoots(path: files.root)
+      let verified: [Certificate] =
+        if let key, problems.isEmpty, !chain[0].isAuthority {
+          try TLSContext(roots: roots, chain: chain, key: key).verify()
+        } else {
+          try roots.verify(chain)
+        }
       if !chain[0].isRoot { chain = verified }
     } catch {
       problems.append("\(error)")

@@ -8,6 +8,7 @@ import QuartetNetwork
 import QuartetOperating
 import QuartetServe
 import QuartetSystem
+import QuartetTopology
 
 /// `quartet serve`
 enum ServeCommand {
@@ -29,8 +30,12 @@ enum ServeCommand {
       OptionSpec("--url", "URL", "Its public URL, such as https://fhir.example.org."),
       OptionSpec(
         "--http-certificate", "FILE",
-        "Serve HTTPS with this certificate from any CA. It is reloaded when it changes."),
+        "Serve HTTPS with this certificate from any CA. It is reloaded when it changes, unless callers would refuse it."
+      ),
       OptionSpec("--http-key", "FILE", "Its key."),
+      OptionSpec(
+        "--http-min-tls", "VERSION", "The oldest TLS version that callers may use: 1.2 or 1.3. Default 1.3.",
+        .word(["1.2", "1.3"])),
       otherServer,
       OptionSpec("--oidc", "FILE", "Accept OpenID Connect sign-ins by these settings. It is reloaded when it changes."),
       OptionSpec("--guard-restricted", nil, "Require a reason in X-Break-Glass to show a restricted patient's record."),
@@ -87,12 +92,9 @@ enum ServeCommand {
     Signals.ignore(SIGPIPE)
     Signals.ignore(SIGHUP)
     OpenFiles.raiseLimit()
-    if let own, let certificate = invocation.text("--http-certificate"), let key = invocation.text("--http-key") {
-      let shown = TLSCredentials(own.context, name: own.name)
-      try shown.show(certificate: certificate, key: key, trustingAs: own)
-      settings.https = shown
-    }
-    if invocation.has("--check") { return try check(settings, invocation) }
+    let https: ServerHTTPS? = try ServerHTTPS(invocation, settings)
+    settings.https = https?.credentials
+    if invocation.has("--check") { return try check(settings, https, found.cluster, invocation) }
     let options = QuartetClient.Options(
       name: "quartet serve", preferredNode: invocation.text("--prefer-node"), timeout: .seconds(1))
     let client = try QuartetClient(
@@ -108,7 +110,7 @@ enum ServeCommand {
       throw CommandFailure(
         .notApplied, "portBusy", "cannot listen at \(settings.address): \(error). Choose another --listen address")
     }
-    try ServerFileReloader(server, settings, invocation, openID: openID, log: log).keepReloading()
+    try ServerFileReloader(server, settings, invocation, https: https, openID: openID, log: log).keepReloading()
     let url = settings.url ?? "\(settings.https == nil ? "http" : "https")://\(address)"
     _ = invocation.report(
       ["fhir": .string("\(url)/fhir/R4"), "board": .string("\(url)/board"), "cluster": .string("\(url)/cluster")],
@@ -152,15 +154,16 @@ enum ServeCommand {
     return survey
   }
 
-  /// Completes `--check`, after all files have loaded, by checking the certificates' dates. The server would start with
-  /// an expired certificate, but nodes and callers would reject it.
-  private static func check(_ settings: FHIRServer.Settings, _ invocation: Invocation) throws(CommandFailure)
-    -> ExitCode
-  {
-    for certificate in settings.certificates {
-      guard let problem = certificate.validity.problem(at: Clock.wall()) else { continue }
-      throw .badData("\(certificate.title) \(problem)")
+  /// Completes `--check`, after all files have loaded. The server would start with a certificate that nodes or callers
+  /// refuse, because a renewal needs no restart, but the check fails.
+  private static func check(
+    _ settings: FHIRServer.Settings, _ https: ServerHTTPS?, _ cluster: ClusterFile, _ invocation: Invocation
+  ) throws -> ExitCode {
+    try settings.credentials?.context.verify()
+    if let problems = https?.problems, !problems.isEmpty {
+      throw CommandFailure.badData(problems.map(\.description).joined(separator: "; "))
     }
+    try checkPort(settings.address, against: cluster)
     // These do not fail the check, because a provider's outage must not keep a server from being restarted.
     if let warnings = settings.openID?.warnings, !warnings.isEmpty {
       for warning in warnings { invocation.console.warn(warning) }
@@ -168,7 +171,24 @@ enum ServeCommand {
         ["valid": true, "warnings": .array(warnings.map { .string($0) })],
         ["The server can start, but signing in will fail as the warnings say."])
     }
-    return invocation.report(["valid": true], ["The options are valid, and their files can be used."])
+    var lines: [String] = ["The options are valid, and their files can be used."]
+    if https?.certificate.isTrusted == false {
+      lines.append(
+        "This machine does not trust the web certificate's root, so it cannot tell if the chain is complete.")
+    }
+    return invocation.report(["valid": true], lines)
+  }
+
+  /// Fails if a node listens at the server's address. It cannot try the port, because the server may be running.
+  private static func checkPort(_ address: Address, against cluster: ClusterFile) throws(CommandFailure) {
+    guard let own = HostAndPort(address.description) else { return }
+    for node in cluster.nodes {
+      for other in [node.client, node.peer, node.http].compactMap(HostAndPort.init) where own.conflicts(with: other) {
+        // A wildcard includes only this machine's addresses, and only loopback is known to be one of them.
+        guard !own.isWildcard || other.isLoopback else { continue }
+        throw .usage("port \(own.port) is used twice, by --listen and by node \(node.name): choose another")
+      }
+    }
   }
 
   private static func settings(_ invocation: Invocation, hasTLS: Bool) throws(CommandFailure) -> FHIRServer.Settings {
@@ -183,6 +203,7 @@ enum ServeCommand {
     guard hasHTTPS == invocation.has("--http-key") else {
       throw .usage("--http-certificate and --http-key must be given together")
     }
+    guard hasHTTPS || !invocation.has("--http-min-tls") else { throw .usage("--http-min-tls needs --http-certificate") }
     if let url = invocation.text("--url")?.trimmed {
       let parts = url.split(separator: "/")
       guard parts.count > 1, url.hasPrefix("https://") || url.hasPrefix("http://"),

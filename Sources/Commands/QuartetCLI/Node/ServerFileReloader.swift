@@ -10,23 +10,23 @@ import QuartetSystem
 struct ServerFileReloader: Sendable {
   private let server: FHIRServer
   private let settings: FHIRServer.Settings
-  private let invocation: Invocation
   private let log: LogWriter
   /// The key file to reload. Nil for the development keys, and for a pipe, which can be read only once.
   private let keyPath: String?
   /// The hash of the key file when it was last loaded, used to detect a change.
   private var keysInUse: Digest?
+  private var https: ServerHTTPS?
   private var openID: OpenIDFiles?
 
   init(
-    _ server: FHIRServer, _ settings: FHIRServer.Settings, _ invocation: Invocation, openID: OpenIDFiles?,
-    log: LogWriter
+    _ server: FHIRServer, _ settings: FHIRServer.Settings, _ invocation: Invocation, https: ServerHTTPS?,
+    openID: OpenIDFiles?, log: LogWriter
   ) {
+    self.https = https
     self.openID = openID
     self.log = log
     self.server = server
     self.settings = settings
-    self.invocation = invocation
     keyPath = IndexKeyFile.path(in: invocation).flatMap { Self.isRegularFile($0) ? $0 : nil }
   }
 
@@ -35,6 +35,8 @@ struct ServerFileReloader: Sendable {
     _ = try WorkerThread(name: "files") {
       var files = self
       var told: [String] = []
+      // Wrong dates are left out here, because the expiry warnings below report them.
+      for problem in https?.problems ?? [] where problem.kind != .dates { log.write(LogLine(.warning, "\(problem)")) }
       while true {
         let warnings = files.reloadCertificates() + files.reloadKeys() + files.reloadOpenID() + server.expiryWarnings
         for warning in warnings where !told.contains(warning) { log.write(LogLine(.warning, warning)) }
@@ -45,7 +47,7 @@ struct ServerFileReloader: Sendable {
   }
 
   /// Reloads the certificates. If one fails to load, the previous one stays in use and a warning is returned.
-  private func reloadCertificates() -> [String] {
+  private mutating func reloadCertificates() -> [String] {
     guard let own = settings.credentials else { return [] }
     var warnings: [String] = []
     func attempt(_ reload: () throws -> Void) {
@@ -54,8 +56,8 @@ struct ServerFileReloader: Sendable {
       }
     }
     attempt { try own.reload() }
-    if let certificate = invocation.text("--http-certificate"), let key = invocation.text("--http-key") {
-      attempt { try settings.https?.show(certificate: certificate, key: key, trustingAs: own) }
+    attempt {
+      if try https?.reload() == true { log.write(LogLine(.info, "reloaded the web certificate")) }
     }
     return warnings
   }

@@ -10,7 +10,7 @@ enum SettingsCheck {
   static func run(_ configuration: NodeConfiguration, at path: String, _ invocation: Invocation) throws -> ExitCode {
     var warnings: [String] = []
     do throws(TLSError) {
-      if let files = configuration.tls { warnings += try check(files, of: configuration.node) }
+      if let files = configuration.tls { warnings += try check(files, of: configuration.advertised) }
       for file in configuration.backup?.certificates(for: "system") ?? [] { _ = try Certificate.all(in: file) }
     } catch {
       throw CommandFailure.badData("'\(path)' names a file that cannot be used: \(error)")
@@ -30,14 +30,19 @@ enum SettingsCheck {
       ["'\(path)' has valid settings for node \(configuration.node.id)."])
   }
 
-  /// Validates the node's TLS files, and returns expiry warnings. An expired certificate is an error: the node would
+  /// Validates the node's TLS files, and returns warnings. An expired certificate is an error: the node would
   /// start with it, but no peer would accept the node.
   private static func check(_ files: NodeConfiguration.TLS, of node: NodeDescription) throws(TLSError) -> [String] {
     let credentials = try TLSCredentials(TLSFiles(root: files.root, certificate: files.certificate, key: files.key))
     let mismatch = credentials.name.mismatch(node: node.id.name, nation: "\(node.nation)", supplier: node.supplier.name)
     if let mismatch { throw TLSError("'\(files.certificate)' does not match the settings: \(mismatch)") }
-    return try credentials.context.roots.verify(credentials.context.chain).compactMap { certificate in
+    let chain: [Certificate] = try credentials.context.verify()
+    let expiries: [String] = chain.compactMap { certificate in
       certificate.validity.warning(at: Clock.wall()).map { "\(certificate.title) \($0)" }
     }
+    let address: String? = HostAndPort(node.httpAddress).flatMap {
+      Certificate.addressWarning(having: chain[0].addresses, lacks: $0)
+    }
+    return expiries + [address].compactMap(\.self)
   }
 }

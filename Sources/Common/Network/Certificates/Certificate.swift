@@ -86,6 +86,17 @@ package final class Certificate: @unchecked Sendable {
   /// The IP addresses and DNS names among the subject's alternative names.
   package var addresses: [String] { alternativeNames(of: [GEN_IPADD, GEN_DNS]) }
 
+  /// Whether a client that connects to this DNS name or IP address accepts the certificate's names.
+  package func isValid(for host: String) -> Bool {
+    defer { ERR_clear_error() }
+    if IPNetwork.isAddress(host) { return X509_check_ip_asc(pointer, host, 0) == 1 }
+    let name: String = host.hasSuffix(".") ? String(host.dropLast()) : host
+    return X509_check_host(pointer, name, 0, UInt32(X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS), nil) == 1
+  }
+
+  /// Whether the certificate has Certificate Transparency timestamps (RFC 6962), which only public CAs can get.
+  var isFromPublicAuthority: Bool { X509_get_ext_by_NID(pointer, NID_ct_precert_scts, -1) >= 0 }
+
   /// The hosts to which an authority's name constraint limits URIs. Empty if it has no such limit.
   package var permittedHosts: [String] {
     guard let found = X509_get_ext_d2i(pointer, NID_name_constraints, nil, nil) else { return [] }

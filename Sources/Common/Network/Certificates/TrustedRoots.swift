@@ -63,6 +63,11 @@ package final class TrustedRoots: @unchecked Sendable {
           code: X509_V_ERR_INVALID_PURPOSE,
           reason: "\(chain[0].title) needs the key usage clientAuth\(isNode ? " and serverAuth" : "")")
       }
+      for authority in whole.dropFirst() {
+        guard purposes.contains(where: { X509_check_purpose(authority.pointer, $0, 1) == 0 }) else { continue }
+        throw Refusal(
+          code: X509_V_ERR_INVALID_PURPOSE, reason: "the key usage of \(authority.title) excludes \(chain[0].title)")
+      }
       return whole
     } catch {
       throw TLSError(error.reason, isRefusal: true)

@@ -5,6 +5,17 @@ enum TLSAlert {
   /// The fatal alert protocol_version: the answer to a client that speaks plaintext.
   static let notTLS: [UInt8] = [21, 3, 3, 0, 2, 2, 70]
 
+  /// Turns an alert from a caller of a server with a ``WebCertificate`` into an error.
+  static func errorOfWebCaller(_ alert: Int32) -> TLSError {
+    let words: String = String(cString: SSL_alert_desc_string_long(alert))
+    let refusals: [Int32] = [
+      SSL3_AD_BAD_CERTIFICATE, SSL3_AD_UNSUPPORTED_CERTIFICATE, SSL3_AD_CERTIFICATE_REVOKED,
+      SSL3_AD_CERTIFICATE_EXPIRED, SSL3_AD_CERTIFICATE_UNKNOWN, TLS1_AD_UNKNOWN_CA,
+    ]
+    guard refusals.contains(alert) else { return TLSError("the other side ended TLS: \(words)") }
+    return TLSError("the other side refuses the web certificate: \(words)", isRefusal: true)
+  }
+
   /// Turns an alert from the peer into an error. `chain` is this side's own certificate chain.
   static func error(_ alert: Int32, own chain: [Certificate]) -> TLSError {
     let why: String

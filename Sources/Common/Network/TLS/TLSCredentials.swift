@@ -69,7 +69,11 @@ public final class TLSCredentials: Sendable {
   /// - Returns: whether they have changed.
   /// - Throws: why the new files are not valid now. The old ones stay in force.
   @discardableResult
-  public func reload() throws(TLSError) -> Bool {
+  public func reload() throws(TLSError) -> Bool { try reload(reachedAt: nil) }
+
+  /// - Parameter host: where HTTP clients reach the holder. A working certificate that names this host is not replaced
+  ///   by one that does not.
+  package func reload(reachedAt host: String?) throws(TLSError) -> Bool {
     guard let files else { return false }
     let contents = try PEMFileContents(files)
     guard contents != state.withLock({ $0.contents }) else { return false }
@@ -77,8 +81,11 @@ public final class TLSCredentials: Sendable {
     guard loaded.name == name else {
       throw TLSError("'\(files.certificate)' names \(loaded.name.uri), not \(name.uri)")
     }
-    let chain = try loaded.context.roots.verify(loaded.context.chain)
+    let chain = try loaded.context.verify()
     if let reason = try? TrustedRoots.identity(of: chain).revocation(among: revocations) { throw TLSError(reason) }
+    if let host, !chain[0].isValid(for: host), context.chain[0].isValid(for: host), isAccepted {
+      throw TLSError("'\(files.certificate)' does not name \(host), at which HTTP clients reach this node")
+    }
     state.withLock {
       $0.context = loaded.context
       $0.contents = contents
@@ -86,19 +93,14 @@ public final class TLSCredentials: Sendable {
     return true
   }
 
-  /// Replaces the certificate that new handshakes present. It may come from any CA, such as a public one that browsers
-  /// trust. Client certificates are verified against the roots of `own`.
-  package func show(certificate: String, key: String, trustingAs own: TLSCredentials) throws(TLSError) {
-    let (chain, secret) = (
-      try Certificate.chain(in: try SmallFileContents(certificate)),
-      try PrivateKey(try SmallFileContents(key, isSecret: true))
-    )
-    guard secret.belongs(to: chain[0]) else {
-      throw TLSError("the key '\(key)' does not belong to the certificate '\(certificate)'")
-    }
-    let context = try TLSContext(roots: own.context.roots, chain: chain, key: secret)
-    state.withLock { $0.context = context }
+  /// Whether peers accept the current certificate.
+  private var isAccepted: Bool {
+    guard let chain = try? context.verify(), let identity = try? TrustedRoots.identity(of: chain) else { return false }
+    return identity.revocation(among: revocations) == nil
   }
+
+  /// Replaces the context of new handshakes.
+  package func use(_ context: TLSContext) { state.withLock { $0.context = context } }
 
   /// The hashes of the revoked public keys.
   public var revoked: Set<Digest> {

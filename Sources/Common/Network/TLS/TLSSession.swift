@@ -127,6 +127,7 @@ final class TLSSession {
     let words = OpenSSL.takeError()
     if let refusal { return refusal }
     if let alert {
+      guard context.web == nil else { return TLSAlert.errorOfWebCaller(alert) }
       var error = TLSAlert.error(alert, own: context.chain)
       // Trust a "revoked" alert only after the handshake is complete. Before that, anybody could have sent it.
       error.isOwnRevoked = alert == SSL3_AD_CERTIFICATE_REVOKED && isComplete
@@ -135,7 +136,13 @@ final class TLSSession {
     switch code {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
       return TLSError("the other side presented no certificate", isRefusal: true)
-    case SSL_R_UNSUPPORTED_PROTOCOL: return TLSError("the other side does not speak TLS 1.3", isRefusal: true)
+    case SSL_R_UNSUPPORTED_PROTOCOL, SSL_R_VERSION_TOO_LOW:
+      let version: String = context.web?.acceptsTLS12 == true ? "1.2 or 1.3" : "1.3"
+      let advice: String = context.web?.acceptsTLS12 == false ? ": to accept TLS 1.2, use --http-min-tls 1.2" : ""
+      return TLSError("the other side does not speak TLS \(version)\(advice)", isRefusal: true)
+    case SSL_R_NO_SHARED_CIPHER, SSL_R_NO_SHARED_GROUPS, SSL_R_NO_SUITABLE_KEY_SHARE,
+      SSL_R_NO_SHARED_SIGNATURE_ALGORITHMS, SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
+      return TLSError("the two sides have no algorithm in common: \(words)", isRefusal: true)
     default: return TLSError("the other side sent data that is not valid TLS: \(words)")
     }
   }

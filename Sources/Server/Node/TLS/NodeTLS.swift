@@ -12,6 +12,7 @@ final class NodeTLS: Sendable {
   let gatewayRefusals = GatewayRefusals()
   let seen = SeenCertificates()
   private let principal: Principal
+  private let httpHost: String?
   private let log: NodeLog
   private let state: Mutex<State>
 
@@ -33,6 +34,7 @@ final class NodeTLS: Sendable {
 
   init(_ files: NodeConfiguration.TLS, of node: NodeDescription, log: NodeLog) throws(TLSError) {
     self.log = log
+    httpHost = HostAndPort(node.httpAddress)?.host
     credentials = try TLSCredentials(TLSFiles(root: files.root, certificate: files.certificate, key: files.key))
     if let reason = credentials.name.mismatch(
       node: node.id.name, nation: "\(node.nation)", supplier: node.supplier.name)
@@ -54,7 +56,7 @@ final class NodeTLS: Sendable {
   /// Verifies and returns the certificate chain, ignoring validity dates. They must not prevent a start, because the
   /// clock may not be set yet and a renewal needs no restart.
   private static func chain(of context: TLSContext) throws(TLSError) -> [ChainCertificate] {
-    try context.roots.verify(context.chain, checksDates: false).map {
+    try context.verify(checksDates: false).map {
       ChainCertificate(title: $0.title, validity: $0.validity, keyHash: $0.keyHash)
     }
   }
@@ -62,7 +64,7 @@ final class NodeTLS: Sendable {
   /// Loads renewed TLS files and logs any warnings. This reads the disk, so it must not run on the event loop.
   func reloadCertificates() {
     do {
-      if try credentials.reload() {
+      if try credentials.reload(reachedAt: httpHost) {
         let chain = try Self.chain(of: credentials.context)
         state.withLock { $0.chain = chain }
         noteOwnCertificate()

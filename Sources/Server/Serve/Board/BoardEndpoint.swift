@@ -168,10 +168,7 @@ final class BoardEndpoint: Sendable {
       defer { leave(id) }
       await send(views, stream)
     }
-    // Without `x-accel-buffering: no`, nginx holds the events back until its buffer is full.
-    let headers: HTTPHeaders = [
-      "content-type": "text/event-stream", "x-caller": caller?.description ?? "desk", "x-accel-buffering": "no",
-    ]
+    let headers: HTTPHeaders = ["content-type": "text/event-stream", "x-caller": caller?.description ?? "desk"]
     var response = HTTPResponse(.ok, headers: headers)
     response.stream = stream
     return response

@@ -1,10 +1,10 @@
-import QuartetBase
+package import QuartetBase
 
 /// Throttles repeated log messages with exponential backoff.
 ///
 /// The first occurrence is logged at once, the next after 10 s, the next after a further 20 s, and so on, down to one
 /// an hour. A message that has not occurred for two minutes starts afresh.
-struct Repetitions {
+package struct Repetitions: Sendable {
   private struct MessageState {
     var lastSeen: Moment
     var nextLine: Moment
@@ -22,11 +22,13 @@ struct Repetitions {
   /// The maximum number of distinct messages to track. Beyond it, the least recently seen one is evicted.
   private static let factsMax = 256
 
-  var count: Int { facts.count }
+  package init() {}
+
+  package var count: Int { facts.count }
 
   /// Records an occurrence of a message.
   /// - Returns: nil if it should be suppressed, or else the number of occurrences suppressed since it was last logged.
-  mutating func tell(_ fact: String, at now: Moment) -> Int? {
+  package mutating func tell(_ fact: String, at now: Moment) -> Int? {
     guard var known = facts[fact], now - known.lastSeen <= Self.memory else {
       if facts[fact] == nil, facts.count >= Self.factsMax {
         let oldest = facts.min { $0.value.lastSeen < $1.value.lastSeen }
