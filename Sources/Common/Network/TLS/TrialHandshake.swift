@@ -34,8 +34,8 @@ enum TrialHandshake {
     }
     guard SSL_is_init_finished(server) == 1 else {
       throw TLSError(
-        "a TLS handshake with \(context.chain[0].title) fails (\(OpenSSL.takeError())): "
-          + "use a key on the curve P-256 or P-384, or an RSA key")
+        "TLS cannot use the key of \(context.chain[0].title): use a key on the curve P-256 or P-384, or an RSA key "
+          + "(a trial handshake ended with '\(OpenSSL.takeError())')")
     }
   }
 }
