@@ -183,7 +183,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "ServeTests",
       [
         "Serve", "Import", "Encounters", "FHIR", "Identifiers", "Gateway", "Rights", "QuartetClient", "QuartetTesting",
-        "HTTP", "Network", "JSON", "Wire", "Model", "Base", "System", "TestSupport", "ServerSupport",
+        "HTTP", "Network", "JSON", "Wire", "Model", "Base", "System", "TestSupport", "ServerSupport", "Logging",
       ]),
     tests(
       "OpenIDTests",
