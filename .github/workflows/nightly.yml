@@ -18,7 +18,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      # CI does not use the quick build, so 'plain' does.
+      # CI runs only the tour and the rehearsal on the quick build, so 'plain' runs the rest.
       - id: list
         run: |
           part() { echo "$1"; }

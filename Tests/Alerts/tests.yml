@@ -51,6 +51,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuartetIsNotWatched"}', value: 1}
 
+  - name: the alert for the loss of all nodes lasts as long as the loss
+    interval: 1m
+    input_series:
+      - {series: 'up{job="q", instance="a"}', values: 1 0x180 1x5}
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1 stale}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="QuartetAllNodesAreDown", alertstate="firing"})
+        eval_time: 179m
+        exp_samples:
+          - {labels: '{}', value: 1}
+      - expr: count(ALERTS{alertname="QuartetAllNodesAreDown"})
+        eval_time: 184m
+
   - name: the loss of all nodes alerts, but not that of some, a short gap, another job or a cluster that never ran
     interval: 1m
     input_series:
