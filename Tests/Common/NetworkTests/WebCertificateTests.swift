@@ -38,7 +38,7 @@ import Testing
     _ validity: Validity = valid, names: String = "DNS:\(host)", key: PrivateKey? = nil,
     by issuer: CertificateIssuer? = nil, with extensions: CertificateIssuer.Extensions = []
   ) throws -> Certificate {
-    let made = try CertificateIssuer.draft("a server", .key(key ?? self.key), validity)
+    let made = try CertificateIssuer.draft(Self.host, .key(key ?? self.key), validity)
     try (issuer ?? intermediate).sign(made, [(NID_subject_alt_name, names)] + extensions)
     return made
   }
@@ -105,6 +105,7 @@ import Testing
       ([try leaf(Validity(fromDay: 2, days: 9)), issuer], [.dates]),
       ([try leaf(), oldIssuer], [.dates]),
       ([try leaf(names: "DNS:other.example.org"), issuer], [.names]),
+      ([try leaf(names: "URI:urn:only-the-common-name-has-the-host"), issuer], [.names]),
       ([try leaf(with: [(NID_ext_key_usage, "clientAuth")]), issuer], [.usage]),
       ([try leaf(with: [(NID_key_usage, "keyAgreement")]), issuer], [.usage]),
       ([try leaf(), root.certificate], [.chain]),

@@ -244,6 +244,17 @@ class Servers(unittest.TestCase):
             self.assertIn(f"== {FIRST}", done.stdout)
             self.assertIn(f"{lost} was down, and was skipped", done.stdout.splitlines()[-1])
 
+        # Now ssh reaches the server, but its certificate is refused, and it has no installation to restart.
+        Path(f"hosts/{lost}").mkdir()
+        self.addCleanup(shutil.rmtree, f"hosts/{lost}")
+        certify(f"servers/{lost}", "other.example.org")
+        for command in ["servers", "restart"]:
+            done = deploy(f"{command} {lost} {FIRST}")
+            self.assertNotIn(done.returncode, [0, 75], done.stdout)
+            self.assertIn(f"== {FIRST}", done.stdout)
+            self.assertIn(f"{lost} was down, and its change failed", done.stdout.splitlines()[-1])
+        self.assertFalse(Path(f"hosts/{lost}/index-keys.json").exists())
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

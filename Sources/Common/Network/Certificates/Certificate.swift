@@ -91,7 +91,9 @@ package final class Certificate: @unchecked Sendable {
     defer { ERR_clear_error() }
     if IPNetwork.isAddress(host) { return X509_check_ip_asc(pointer, host, 0) == 1 }
     let name: String = host.hasSuffix(".") ? String(host.dropLast()) : host
-    return X509_check_host(pointer, name, 0, UInt32(X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS), nil) == 1
+    // Browsers and Go ignore the subject's common name, to which OpenSSL would fall back.
+    let flags: Int32 = X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT
+    return X509_check_host(pointer, name, 0, UInt32(flags), nil) == 1
   }
 
   /// Whether the certificate has Certificate Transparency timestamps (RFC 6962), which only public CAs can get.
