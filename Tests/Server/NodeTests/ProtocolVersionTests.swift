@@ -74,7 +74,7 @@ struct ProtocolVersionTests {
 
   @Test(
     "Each client is answered in the highest version that it knows: a status has its detail from version 2 on, its facts from 3 on",
-    arguments: [(1...1, 1), (1...2, 2), (1...3, 3), (1...4, 4), (1...5, 5), (1...6, 6), (2...9, 7)]
+    arguments: [(1...1, 1), (1...2, 2), (1...3, 3), (1...4, 4), (1...5, 5), (1...6, 6), (1...7, 7), (2...10, 8)]
       as [(ClosedRange<UInt16>, UInt16)])
   func status(_ offered: ClosedRange<UInt16>, _ agreed: UInt16) throws {
     let node = try NodeServer.start(try NodeConfiguration(parsing: Self.settings), storage: .memory)
@@ -86,8 +86,8 @@ struct ProtocolVersionTests {
     let greeting = try ClientReply(decoding: try client.ask(.hello(ClientHello(versions: offered, name: "test"))))
     #expect(greeting.body == .hello(version: agreed))
     let bytes = try client.ask(.status)
-    // Bytes 1 and 2 of a reply, after its kind, hold its format version. The status format last changed in version 4.
-    #expect(bytes[1...2] == [UInt8(min(agreed, 4)), 0])
+    // Bytes 1 and 2 of a reply, after its kind, hold its format version. The status format last changed in versions 4 and 8.
+    #expect(bytes[1...2] == [UInt8(agreed >= 8 ? 8 : min(agreed, 4)), 0])
     guard case .status(let status) = try ClientReply(decoding: bytes).body else {
       Issue.record("no status")
       return
@@ -106,12 +106,12 @@ struct ProtocolVersionTests {
       _ = node.wait()
     }
     let client = try PlainClient(node.client)
-    let reply = try ClientReply(decoding: try client.ask(.hello(ClientHello(versions: 8...9, name: "test"))))
+    let reply = try ClientReply(decoding: try client.ask(.hello(ClientHello(versions: 9...10, name: "test"))))
     guard case .failed(let failure) = reply.body else {
       Issue.record("it was greeted")
       return
     }
     #expect(failure.code == .unsupported)
-    #expect(failure.message.contains("1 to 7"))
+    #expect(failure.message.contains("1 to 8"))
   }
 }

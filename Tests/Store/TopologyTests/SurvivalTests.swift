@@ -60,10 +60,11 @@ import QuartetTopology
     #expect(shortfalls.map(\.description) == ["losing supplier A would leave only witnesses, which hold no data"])
   }
 
-  @Test("Nodes without a label count as one value of it")
+  @Test("Nodes without a label meet no goal, and count as one value of it")
   func labels() {
     let split = nodes("england-1 A b=x, scotland-1 B b=y, wales-1 C b=z, wales-2 D, wales-3 E")
-    #expect(electorate(split).survives(SurvivalGoal(.label("b"))))
+    #expect(!electorate(split).survives(SurvivalGoal(.label("b"))))
+    #expect(electorate(split).shortfalls(of: SurvivalGoal(.label("b"))).isEmpty)
     let bare = nodes("england-1 A b=x, scotland-1 B b=y, wales-1 C, wales-2 D, wales-3 E")
     #expect(
       electorate(bare).shortfalls(of: SurvivalGoal(.label("b"))).map(\.description)
