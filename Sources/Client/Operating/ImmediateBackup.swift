@@ -105,9 +105,12 @@ package struct ImmediateBackup: Sendable {
         (seen, deadline) = (copied, Clock.now() + patience)
       }
       guard Clock.now() < deadline else {
-        throw OperatingError(
-          .unavailable, "backupStalled",
-          backup.problem.isEmpty ? "the backup storage is not responding" : backup.problem)
+        let isBehind = status.groups.contains { group in
+          revisions.contains { $0.keyspace == group.keyspace && $0.revision > Revision(group.applied) }
+        }
+        let cause =
+          isBehind ? "its replicas are behind: see 'quartet cluster status'" : "the backup storage is not responding"
+        throw OperatingError(.unavailable, "backupStalled", backup.problem.isEmpty ? cause : backup.problem)
       }
       // Ask again, because a follower may not have applied the target revisions the first time. Ask a failing writer
       // only every two seconds, because each attempt may leave a file behind.

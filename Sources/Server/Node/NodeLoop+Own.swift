@@ -197,7 +197,7 @@ extension NodeLoop {
 
   private func warnings(_ groups: [NodeStatus.Group], _ details: [NodeStatus.GroupDetail]) -> [String] {
     var warnings = (context.tls?.warnings ?? []) + addressWarnings + healthWarnings + context.directoryWarnings
-    warnings += monitoring.silentPeers.map { "\($0) is connected but not responding, so it may be frozen: restart it" }
+    warnings += NodeWarnings.silent(monitoring.silentPeers, of: monitoring.peerCount)
     let drain = "'quartet cluster drain \(context.configuration.node.id)' moves leadership away"
     if relays.hasRelayedClients(at: reactor.now), !hasNetworkFault {
       warnings.append("some clients reach this node only through relays, which older clients cannot use. Check their network; \(drain)")

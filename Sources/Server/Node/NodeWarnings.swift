@@ -12,6 +12,14 @@ enum NodeWarnings {
       + "Restoring to an earlier time from it may fail: see 'The storage was replaced' in BACKUP.md"
   }
 
+  /// Warns of peers that send nothing. If most of them do so, the likely fault is this node's, and restarting them would
+  /// cost the quorum.
+  static func silent(_ peers: [String], of count: Int) -> [String] {
+    let isOwnFault: Bool = peers.count > 1 && 2 * peers.count > count
+    let advice: String = isOwnFault ? "like most peers: check this node's peer port" : "so it may be frozen: restart it"
+    return peers.map { "\($0) is connected but not responding, \(advice)" }
+  }
+
   /// Warns of a plaintext HTTP listener that other machines can reach. Returns nil for a loopback address.
   static func plaintext(_ http: Address) -> String? {
     guard !http.isLoopback else { return nil }

@@ -90,8 +90,8 @@ package struct RestoredAccessReport {
     let trusted = ends.reduce(atPoint.tokens) { $0.merging($1.tokens) { _, newer in newer } }
     let tokens = trusted.merging(ignored.tokens) { old, _ in old }
     for (hash, token) in tokens where kept.tokens[hash] == nil {
-      let isUnchanged = atPoint.tokens[hash] == token
-      let cause = Self.cause(wasAtPoint: isUnchanged, isNewest: ends.allSatisfy { $0.tokens[hash] != nil })
+      let wasAtPoint = atPoint.tokens[hash]?.roles == token.roles
+      let cause = Self.cause(wasAtPoint: wasAtPoint, isNewest: ends.allSatisfy { $0.tokens[hash] != nil })
       droppedTokens.append(
         DroppedRoles(
           name: token.principal.description, roles: token.roles, cause: cause, by: writers[.token(hash)] ?? ""))

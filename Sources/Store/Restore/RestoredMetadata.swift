@@ -79,9 +79,8 @@ struct RestoredMetadata {
       rows[key] = revocation(of: name, key)
     case .supplier(let label):
       rows[key] = isolation(of: label, key)
-    case .token:
-      let isUnchanged = history.ends.allSatisfy { $0[key] == atPoint[key] }
-      rows[key] = isUnchanged ? atPoint[key] : nil
+    case .token(let hash):
+      rows[key] = token(hash, key)
     case .role(let name):
       decideRole(name, key)
     case .grant(let grantee):
@@ -91,6 +90,18 @@ struct RestoredMetadata {
 
   /// Returns the row's newest value, or the last that it had at the end of a cluster or at the recovery point.
   private func lastKnown(_ key: ControlKey) -> Value? { history.ends.compactMap { $0[key] }.last ?? atPoint[key] }
+
+  /// Returns the row of a token's secret, if it is valid at the recovery point and was not withdrawn. A renewal only
+  /// shortens the old secret's life, so the earliest expiry applies.
+  private func token(_ hash: Digest, _ key: ControlKey) -> Value? {
+    guard let first = parsedAtPoint.tokens[hash] else { return nil }
+    var (value, expires) = (atPoint[key], first.expires)
+    for (end, parsed) in zip(history.ends, parsedEnds) {
+      guard let later = parsed.tokens[hash], later.roles == first.roles else { return nil }
+      if later.expires.milliseconds < expires.milliseconds { (value, expires) = (end[key], later.expires) }
+    }
+    return value
+  }
 
   /// Returns the revocation row for a name. If the name is revoked at several of the recovery point and the clusters'
   /// ends, only keys that all of those exempt stay accepted.

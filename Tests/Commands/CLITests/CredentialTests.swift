@@ -30,6 +30,14 @@ struct CredentialTests {
     return ClusterView(nodes: nodes)
   }
 
+  @Test("The callers below an authority's key are known, without nodes and those that have moved to another key")
+  func certified() {
+    var moved = holder("a/service/moved", days: 90)
+    for place in moved.chain.indices { moved.chain[place].keyHash = Digest(of: [1]) }
+    let holders = ["a/service/x", "a/node/z", "a/service/moved"].map { holder($0, days: 50) }
+    #expect(view(holders, [moved]).callers(certifiedBy: .zero) == ["a/service/x"])
+  }
+
   @Test("One line names the first caller that is due, and counts the others")
   func summary() {
     let holders = [holder("a/service/x", days: 20), holder("a/person/y", days: 10), holder("a/node/z", days: 5)]

@@ -1,4 +1,6 @@
+import QuartetAdministration
 import QuartetBase
+import QuartetModel
 import QuartetNetwork
 import QuartetSystem
 import QuartetTestSupport
@@ -79,6 +81,19 @@ import Testing
     let text = try await cert("renew @/a --offline", ends: .partly)
     #expect(text.contains("one/service.pem") && text.contains("not signed by the authority"))
     #expect(try daysLeft("two/service") >= 90 && daysLeft("three/service") == 35)
+  }
+
+  @Test("A certificate that is not due counts as revoked if its authority's former key is")
+  func formerKey() async throws {
+    let former = try certificate("authority").keyHash
+    try await cert("authority a --root @ --new-key")
+    try await cert("service two --authority @/a")
+    let row = Value(RevokedRow(name: "a", by: "", at: "", reason: "").bytes)
+    let rows = try ControlRows([
+      KeyValue(key: ControlKey.revoked(former).key, value: row, createRevision: .zero, modRevision: .zero, version: 1)
+    ])
+    let plan = try RenewalPlan([CertificateFolder("\(pki)/a", stem: "authority")], people: [], rows: rows)
+    #expect(plan.items.filter { $0.action != .exclude("it is revoked") }.map(\.name.name) == ["two"])
   }
 
   @Test("A short life that somebody chose is not extended, but one that the authority cut short is")

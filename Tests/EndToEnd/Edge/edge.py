@@ -164,15 +164,20 @@ class Servers(unittest.TestCase):
     def await_log(self, host, text):
         eventually(f"{host} logs '{text}'", lambda: text in Path(f"hosts/{host}/log").read_text())
 
-    def test_the_manuals_nginx_passes_reads_feeds_and_watches(self):
-        (configuration,) = code_blocks(page("SERVE"), "nginx")
-        Path("/etc/nginx/nginx.conf").write_text(configuration)
+    def start_nginx(self, path):
+        """Starts nginx, waits until it serves the path, and returns a client's context."""
         certify("/etc/nginx", "fhir.example.org", "nodes.example.org")
         shutil.copy("pki/root.pem", "/etc/nginx")
         shell("nginx -t")
         start(["nginx", "-g", "daemon off;"], "/etc/nginx", self.addCleanup)
         context = self.trusting()
-        eventually("nginx serves", lambda: status("fhir.example.org", QUEUE, context=context) == 200)
+        eventually("nginx serves", lambda: status("fhir.example.org", path, context=context) == 200)
+        return context
+
+    def test_the_manuals_nginx_passes_reads_feeds_and_watches(self):
+        (configuration,) = code_blocks(page("SERVE"), "nginx")
+        Path("/etc/nginx/nginx.conf").write_text(configuration)
+        context = self.start_nginx(QUEUE)
         with request("fhir.example.org", QUEUE.replace("?", "/$feed?"), context=context) as feed:
             self.assertIn(b"event: queue\n", iter(feed.readline, b""))
 
@@ -183,6 +188,19 @@ class Servers(unittest.TestCase):
                 row = {"key": key, "value": value}
                 self.assertEqual(status("nodes.example.org", f"{keyspace}/kv/put", row, context), 200)
                 self.assertEqual(json.loads(watch.readline())["result"]["events"][0]["kv"]["value"], value)
+
+    def test_the_manuals_nginx_avoids_a_failing_server_but_never_both(self):
+        # Two further blocks of nginx stand in for the servers. Only the first fails /one, and both fail /both.
+        (configuration,) = code_blocks(page("SERVE"), "nginx")
+        stubs = ""
+        for port, host, code in [(444, FIRST, 503), (445, SECOND, 200)]:
+            configuration = configuration.replace(f"{host}:443", f"127.0.0.1:{port}")
+            stubs += f"""server {{ listen {port} ssl; location /one {{ return {code}; }}
+                location /both {{ return 503; }} location / {{ return 200; }} }}"""
+        Path("/etc/nginx/nginx.conf").write_text(configuration.rstrip().removesuffix("}") + stubs + "}")
+        context = self.start_nginx("/")
+        for path, code in [("/one", 200), ("/both", 503), ("/", 200), ("/one", 200)]:
+            self.assertEqual([status("fhir.example.org", path, context=context) for _ in range(6)], [code] * 6, path)
 
     def test_tls_1_2_needs_the_option_ecdhe_and_aead(self):
         for cipher in ["ECDHE+AESGCM", "ECDHE+CHACHA20"]:
@@ -227,12 +245,15 @@ class Servers(unittest.TestCase):
         self.assertEqual(Path(f"hosts/{SECOND}/web.crt").read_text(), before)
 
         # The first server is now down, and the next run repairs it.
-        self.await_log(FIRST, "reloaded the web certificate")
+        def logs_refusal():
+            shell(f"curl https://{FIRST}/readyz", check=False)
+            return "the other side refuses the web certificate: unknown CA" in Path(f"hosts/{FIRST}/log").read_text()
+
+        eventually(f"{FIRST} logs that curl refuses it", logs_refusal)
         for host in SERVERS:
             certify(f"servers/{host}", host, "fhir.example.org")
         done = deploy("servers")
         self.assertEqual(done.returncode, 0, done.stdout)
-        self.await_log(FIRST, "the other side refuses the web certificate: unknown CA")
 
     def test_deploy_skips_and_reports_a_server_that_is_down(self):
         lost = "fhir-0.example.org"

@@ -27,6 +27,13 @@ struct NodeWarningsTests {
     #expect((Certificate.addressWarning(having: certified, lacks: try #require(HostAndPort(http))) != nil) == warns)
   }
 
+  @Test("A node that hears nothing from most peers does not advise restarting them")
+  func silentPeers() {
+    #expect(NodeWarnings.silent(["a"], of: 2).map { $0.hasSuffix("restart it") } == [true])
+    #expect(NodeWarnings.silent(["a", "b"], of: 4).map { $0.hasSuffix("restart it") } == [true, true])
+    #expect(NodeWarnings.silent(["a", "b"], of: 2).map { $0.hasSuffix("peer port") } == [true, true])
+  }
+
   @Test("Settings without TLS that list an address beyond loopback are warned of")
   func missingTLS() throws {
     func warning(_ host: String) throws -> String? {

@@ -50,6 +50,28 @@ struct RestoredControlTests {
       ])
   }
 
+  @Test("A token that was renewed after the point keeps its old secret until the overlap ends")
+  func renewed() throws {
+    let (old, new, holder) = (Digest(of: [1]), Digest(of: [2]), try #require(Principal("h/token/board")))
+    func secrets(_ expiries: [Digest: Int64]) -> RestoredMetadata.Rows {
+      var rows: RestoredMetadata.Rows = [:]
+      for (hash, time) in expiries {
+        let token = AccessRules.Token(principal: holder, roles: ["dispatch"], expires: WallTime(milliseconds: time))
+        guard case .put(_, let value, _)? = ControlRows().transaction([.token(hash, token)]).success.first else {
+          continue
+        }
+        rows[.token(hash)] = value
+      }
+      return rows
+    }
+    let atPoint = secrets([old: 90_000])
+    let overlapping = RestoredMetadata(atPoint: atPoint, newest: secrets([old: 7_000, new: 99_000]))
+    #expect(overlapping.rows == secrets([old: 7_000]) && overlapping.rows.count == 1)
+    #expect(overlapping.access.droppedTokens.map(\.cause) == [.givenLater])
+    #expect(RestoredMetadata(atPoint: atPoint, newest: secrets([old: 95_000])).rows == atPoint)
+    #expect(RestoredMetadata(atPoint: atPoint, newest: secrets([new: 99_000])).rows.isEmpty)
+  }
+
   @Test("A drain is dropped with the members, and the report says so")
   func drain() {
     let rows: RestoredMetadata.Rows = [.drain(.supplier("b")): #"{"name":"B","by":"","at_ms":1,"nodes":[]}"#]

@@ -22,6 +22,13 @@ extension ClusterView {
 
   package func hasSeen(_ name: Principal) -> Bool { certificateHolders.contains { $0.name == name.description } }
 
+  /// The services and people whose current certificate was signed by this key of an authority.
+  package func callers(certifiedBy key: Digest) -> [String] {
+    certificateHolders.filter { holder in
+      Principal(holder.name)?.kind != .node && !holder.isGone && holder.chain.dropFirst().contains { $0.keyHash == key }
+    }.map(\.name).sorted()
+  }
+
   /// Expiry warnings for clients' certificates. Nodes are left out, because each warns about its own certificate.
   var certificateWarnings: [String] {
     let now = Clock.wall()

@@ -163,6 +163,9 @@ enum CertIssueCommands {
     if let replaced = issued.replaced {
       invocation.console.line(
         "The old key stays valid unless it or its authority is revoked: quartet cert revoke \(replaced) --reason TEXT")
+      if issued.certificate.isAuthority {
+        invocation.console.line("That locks out all who still have its certificates, so first give them new ones.")
+      }
     }
     return .ok
   }

@@ -82,7 +82,7 @@ struct RenewalPlan {
 
   private func action(for item: PlannedCertificate, people: [String], rows: ControlRows) throws -> Action {
     guard let authority = try item.authority.present() else { return .fail("its authority's certificate is missing") }
-    if let reason = Self.exclusion(of: item, under: authority, rows: rows) { return .exclude(reason) }
+    if let reason = try Self.exclusion(of: item, under: authority, rows: rows) { return .exclude(reason) }
     guard daysLeft(item.certificate) < Self.dueDays else { return .keep }
     if item.name.kind == .person {
       let isNamed = people.contains { Self.isPerson(item.name, called: $0) }
@@ -114,11 +114,14 @@ struct RenewalPlan {
     return days < lifetimes.lowerBound && !authorities.contains { $0.validity.until == validity.until }
   }
 
-  private static func exclusion(of item: PlannedCertificate, under authority: Certificate, rows: ControlRows) -> String?
-  {
+  private static func exclusion(
+    of item: PlannedCertificate, under authority: Certificate, rows: ControlRows
+  ) throws -> String? {
     if rows.suppliers[item.name.supplier]?.state == .isolated { return "its supplier is isolated" }
+    // The file's own chain counts too, because a former key of the authority may have signed the certificate.
+    let authorities = try [authority] + Certificate.all(in: item.folder.files.certificate).filter(\.isAuthority)
     let identity = TLSIdentity(
-      name: item.name, keyHash: item.certificate.keyHash, authorityHashes: [authority.keyHash],
+      name: item.name, keyHash: item.certificate.keyHash, authorityHashes: authorities.map(\.keyHash),
       expires: item.certificate.validity.until, isAdministrator: false)
     if identity.revocation(among: rows.revocations) != nil { return "it is revoked" }
 

@@ -94,6 +94,14 @@ enum RevokeCommands {
           "Only this key is refused. To refuse every certificate of \(holder), "
             + "run 'quartet cert revoke \(holder) --reason TEXT'.")
       }
+      if certificate?.isAuthority != false {
+        let callers = await ClusterView.ask(client, cluster).callers(certifiedBy: hash)
+        if !callers.isEmpty {
+          invocation.console.warn(
+            "these callers are refused until they have new certificates: \(callers.joined(separator: ", ")). "
+              + "If you did not intend that, repeat this command with --undo")
+        }
+      }
       return report(hash, "\(name) is revoked", true, out, invocation)
     }
   }

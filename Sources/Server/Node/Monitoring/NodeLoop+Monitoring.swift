@@ -13,6 +13,7 @@ struct MonitoringState {
   var lastHeard: [String: Moment] = [:]
   /// The peers that were connected at the last check, but had sent nothing for too long.
   var silentPeers: [String] = []
+  var peerCount: Int = 0
   var closeReasons: [String: String] = [:]
   var leaders: [GroupID: (name: String, changes: Int)] = [:]
   var commitTimers: [GroupID: CommitTimer] = [:]
@@ -54,6 +55,7 @@ extension NodeLoop {
     let status: NodeStatus = briefStatus(at: now)
     let peers: [NodeOutageReporter.Peer] = record.genesis == nil ? [] : status.peers.map { condition(of: $0, at: now) }
     monitoring.silentPeers = peers.filter { $0.silentSince != nil }.map(\.name)
+    monitoring.peerCount = peers.count
     var gauges = LocalMetrics.Gauges()
     gauges.hasNetworkFault = hasNetworkFault
     gauges.connections = clients.count
