@@ -62,7 +62,7 @@ package struct WebCertificate: Sendable {
     func add(_ kind: Problem.Kind, _ text: String) { problems.append(Problem(kind: kind, description: text)) }
     if let dateProblem { add(.dates, dateProblem) }
     if let host = hosts.first, !hosts.contains(where: leaf.isValid(for:)) {
-      let names: String = leaf.addresses.isEmpty ? "no host in a subjectAltName" : leaf.addresses.joined(separator: ", ")
+      let names: String = leaf.addresses.isEmpty ? "no subjectAltName" : leaf.addresses.joined(separator: ", ")
       add(.names, "\(title) names \(names), so callers that connect to \(host) refuse it")
     }
     // OpenSSL's purpose also accepts a key that may only encrypt, but every handshake here needs a signature.
