@@ -109,24 +109,26 @@ extension ClusterScenarios {
         // More than a reader's cache holds.
         try await lab.put(3_000, in: "wales") { (Key("k/\($0)"), [UInt8](repeating: 0x61, count: 3_000)) }
         try await lab.untilCaughtUp()
+        // The periodic check of the files' headers reads too, and stops the node if it meets the fault first.
         try lab.setFaults(victim, "eio-read once in state-wales\n")
+        _ = try await lab.end(of: victim)
+        #expect(lab.log(victim).contains("input or output failed"), "\(lab.log(victim).suffix(400))")
+
         let stale = lab.client.keyspace("wales").stale(maxAge: .seconds(600))
-        // Other rows each time: those of the time before are in the readers' caches, and the node may not have seen the file yet.
-        var first = 0
-        _ = try await eventually("it stops") { () -> Bool? in
-          first = (first + 1) % 100
-          for number in stride(from: first, to: 3_000, by: 100) {
-            // Each read of a node that is gone takes its whole time.
-            if !lab.isRunning(victim) { return true }
-            let options = ReadOptions(timeout: .milliseconds(200), node: victim)
-            _ = try? await stale.get(Key("k/\(number)"), options: options)
+        _ = try await eventually("a reader stops it") { () -> Bool? in
+          try lab.setFaults(victim, "")
+          try lab.start(victim)
+          try await lab.untilCaughtUp()
+          if lab.log(victim).contains("stopping: state file: input or output failed") { return true }
+          try lab.setFaults(victim, "eio-read once in state-wales\n")
+          // Other rows each time, because earlier ones are in the readers' caches. Each read of a node that is gone takes
+          // its whole time.
+          for number in 0..<3_000 where lab.isRunning(victim) {
+            _ = try? await stale.get(Key("k/\(number)"), options: ReadOptions(timeout: .milliseconds(200), node: victim))
           }
+          _ = try await lab.end(of: victim)
           return nil
         }
-        #expect(lab.log(victim).contains("stopping: state file: input or output failed"), "\(lab.log(victim).suffix(400))")
-        try lab.setFaults(victim, "")
-        try lab.start(victim)
-        try await lab.untilCaughtUp()
       }
     }
   }

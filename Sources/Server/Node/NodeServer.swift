@@ -238,7 +238,8 @@ public final class NodeServer: Sendable {
       }
       // The start may have found no room.
       context.logQueue.put(.takeReserve)
-      let usageThread = Handover(value: UsageThread(stores: stores, context: context, waker: reactor.waker))
+      let usageThread = Handover(
+        value: UsageThread(stores: stores, context: context, waker: reactor.waker, mailbox: mailbox))
       workers.append(try WorkerThread(name: "usage") { usageThread.value.run() })
       return workers
     }

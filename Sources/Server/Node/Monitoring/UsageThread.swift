@@ -9,6 +9,7 @@ struct UsageThread {
   let stores: any NodeStore
   let context: NodeContext
   let waker: Waker
+  let mailbox: Mailbox<ReactorMessage>
 
   private var lowSpaceBytes: UInt64 { UInt64(context.configuration.storage.lowSpaceBytes) }
 
@@ -20,7 +21,10 @@ struct UsageThread {
       let headers: (overwritten: [String], failure: StorageError?) = stores.checkHeaders()
       usage.missingFiles = Set(check.missing + headers.overwritten).sorted()
       if !headers.overwritten.isEmpty { context.warnings.report(NodeWarnings.overwritten(headers.overwritten)) }
-      if let failure = check.failure ?? headers.failure {
+      if let failure = headers.failure, case .io(EIO, _) = failure {
+        // A read that the disk fails stops the node, whichever thread made it.
+        mailbox.put(.storageFailed(StorageFailure(failure, of: "data file")))
+      } else if let failure = check.failure ?? headers.failure {
         context.warnings.report("cannot check that its data files exist: \(failure)")
       }
       do throws(StorageError) {
