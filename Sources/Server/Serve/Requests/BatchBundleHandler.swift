@@ -26,19 +26,18 @@ struct BatchBundleHandler: Sendable {
     let end = Clock.now() + call.timeout + call.timeout
     var bytes: Int = 0
     var answers: [JSONValue] = []
-    // The ids and identifiers that earlier entries have shown to lead to something else than was sent.
-    var strangers: Set<SourceID> = []
+    var failedPuts: FailedPuts = FailedPuts(in: call)
     for (place, entry) in entries.enumerated() {
       let response: HTTPResponse
       var asked: HTTPRequest?
-      do {
+      let resource: JSONValue = entry["resource"] ?? [:]
+      do throws(Problem) {
         let request = try request(of: entry, named: name.map { "batch \($0) \(place)" })
         asked = request
-        if !strangers.isEmpty, !strangers.isDisjoint(with: ownNames(referredToBy: entry["resource"] ?? [:])) {
-          let message: String =
-            "this entry refers to one whose id was refused as already in use, so it could join the wrong record: "
-            + "correct that entry first"
-          response = Problem(EncounterError(.anothersRecord, message)).response(to: request)
+        if failedPuts.areNamed(by: request, sending: resource) {
+          response = FailedPuts.refusal.response(to: request)
+        } else if ![.get, .head].contains(request.method), entry["request"]?["ifModifiedSince"] != nil {
+          throw Problem.notServed("'ifModifiedSince' is not supported in an entry that writes: leave it out")
         } else if bytes < Self.answerBytesMax, Clock.now() < end {
           response = await answer(request)
         } else {
@@ -53,50 +52,14 @@ struct BatchBundleHandler: Sendable {
       call.oversight?.noteRefusal(in: response, to: asked, of: call.pass?.name)
       bytes += response.body.count
       answers.append(Self.entry(of: response))
-      if let asked, await isReusedID(of: asked, sending: entry["resource"] ?? [:], answers[place], response.status) {
-        strangers.formUnion(ownNames(referredToBy: ["reference": .string(String(asked.path.dropFirst()))]))
-        strangers.formUnion(call.sender.names(ofIdentifiersIn: entry["resource"] ?? [:]))
-      }
+      if let asked { await failedPuts.note(asked, sending: resource, answer: answers[place], status: response.status) }
     }
     return .fhir(.ok, .object(present: ["resourceType": "Bundle", "type": "batch-response", "entry": .list(answers)]))
-  }
-
-  /// Whether a PUT was refused because its id belongs to another person, call, medicine or attachment.
-  private func isReusedID(of asked: HTTPRequest, sending resource: JSONValue, _ answer: JSONValue, _ status: HTTPStatus)
-    async -> Bool
-  {
-    guard asked.method == .put, let outcome = answer["response"]?["outcome"], answer["response"]?["location"] == nil
-    else { return false }
-    let code: JSONValue? = outcome["issue"]?[0]?["details"]?["coding"]?[0]?["code"]
-    if code?.string == EncounterError.Code.anothersRecord.name { return true }
-    guard asked.query == nil, let path = asked.pathSegments, path.count == 2 else { return false }
-    if [R4.Patient.type, R4.Encounter.type].contains(path[0]) {
-      return status == .preconditionFailed && asked.headers["if-none-match"] == "*"
-    }
-    // Senders may repeat a medicine or an attachment on purpose, so only other content counts.
-    guard let field = ["Medication": "code", "Binary": "data"][path[0]], let own = ResourceID(path[1]) else {
-      return false
-    }
-    // A 412 shows that the id is taken, so it counts as reused if the stored resource cannot be read.
-    guard let id = try? await call.cluster.locate(path[0], call.storedID(path[0], own), timeout: call.timeout),
-      let stored = try? await call.cluster.current(path[0], id, timeout: call.timeout)
-    else { return status == .preconditionFailed }
-    return stored.json[field]?.withSortedMembers != resource[field]?.withSortedMembers
-  }
-
-  private func ownNames(referredToBy resource: JSONValue) -> [SourceID] {
-    let links: [String] = resource.references + ReferenceScanner.attachments(in: resource)
-    let references: [JSONValue] =
-      links.map { ["reference": .string($0)] } + [PatientReference(in: resource)?.json ?? [:]]
-    return references.compactMap { call.sender.name(in: $0, base: call.base) }
   }
 
   private func request(of entry: JSONValue, named name: String?) throws(Problem) -> HTTPRequest {
     guard let method = entry["request"]?["method"]?.string, let url = entry["request"]?["url"]?.string else {
       throw .invalid("Bundle.entry.request", "an entry of a batch needs 'request.method' and 'request.url'")
-    }
-    guard ["GET", "HEAD"].contains(method) || entry["request"]?["ifModifiedSince"] == nil else {
-      throw .notServed("'ifModifiedSince' is not supported in an entry that writes: leave it out")
     }
     let relative = url.trimmingPrefix(call.base).trimmingPrefix("/")
     let parts = relative.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
