@@ -142,9 +142,13 @@ struct ImportCatalogue {
   struct Bundle {
     /// SHA-256 over the entries in order; identifies the bundle.
     var digest = Digest.zero
+    /// For a nested bundle, the path of the entry that holds it.
+    var parentEntry: String?
     /// The home nations that the bundle's resources state or imply.
     var homes: Set<Nation> = []
     var home: Nation? { homes.count == 1 ? homes.first : nil }
+
+    func path(ofEntry number: Int) -> String { (parentEntry.map { $0 + ".resource." } ?? "") + "entry[\(number)]" }
   }
 
   /// Names of the inputs.
@@ -440,7 +444,8 @@ struct ImportCatalogue {
 
   func place(of node: Int) -> ImportPlace {
     let one = nodes[node]
-    return ImportPlace(source: inputs[one.input], line: one.line, entry: one.entry.map { "entry[\($0)]" } ?? "")
+    let bundle: Bundle = one.bundle.map { bundles[$0] } ?? Bundle()
+    return ImportPlace(source: inputs[one.input], line: one.line, entry: one.entry.map(bundle.path) ?? "")
   }
 
   mutating func refuse(_ node: Int, _ code: String, _ reason: String) {

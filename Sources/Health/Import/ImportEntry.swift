@@ -15,6 +15,8 @@ struct ImportEntry {
   var condition: String?
   /// The name of a condition in the entry's request that no import evaluates, such as `ifMatch`.
   private var unsupportedCondition: String?
+  /// True for `"ifNoneMatch": "*"`: the entry must not replace another version.
+  private(set) var isCreateOnly: Bool = false
   /// If set, the id that the resource has in its source system. The import then uses it instead of taking the id from
   /// the resource or its `fullUrl`.
   var assignedID: String?
@@ -31,9 +33,20 @@ struct ImportEntry {
     let queries: [String] = [request["ifNoneExist"]?.string, query.map(String.init)].compactMap(\.self)
     let conditions: [String] = queries.filter { !Self.criteria(in: $0).isEmpty }
     if !conditions.isEmpty { condition = conditions.joined(separator: "&") }
+    isCreateOnly = method == "PUT" && condition == nil && request["ifNoneMatch"] == "*"
     let unsupported: [String] =
-      ["ifMatch", "ifNoneMatch", "ifModifiedSince"] + (method == "PUT" ? ["ifNoneExist"] : [])
+      ["ifMatch", "ifModifiedSince"] + (isCreateOnly ? [] : ["ifNoneMatch"]) + (method == "PUT" ? ["ifNoneExist"] : [])
     unsupportedCondition = unsupported.first { request[$0] != nil }
+  }
+
+  /// Returns the Bundle that a bundle's entry holds, if the import unpacks it. Stored whole, its medicines and allergies
+  /// would be in no patient's record.
+  static func nestedBundle(in entry: JSONValue) -> JSONValue? {
+    guard let resource = entry["resource"], resource["resourceType"]?.string == "Bundle",
+      ImportScanner.bundleTypes.contains(resource["type"]?.string ?? ""),
+      [nil, "POST", "PUT"].contains(entry["request"]?["method"]?.string)
+    else { return nil }
+    return resource
   }
 
   var isConditionalCreate: Bool { condition != nil && method != "PUT" }

@@ -38,6 +38,8 @@ struct ImportItem: Sendable {
   var link: SourceLink?
   /// True for a conditional create (`ifNoneExist`), for which an existing resource is not an error.
   var isConditional: Bool
+  /// True for `"ifNoneMatch": "*"`. If the id has other content, it was reused, and may be another patient's.
+  var isCreateOnly: Bool = false
   /// For a patient who was matched to another source's record: the details to add to that record.
   var addition: AdditionalPatientDetails?
   /// The number of identifiers that are indexed for a sender.

@@ -178,23 +178,43 @@ struct ImportScanner {
     }
     if let bundle = map.bundle {
       catalogue.bundles[bundle].digest = Self.chain(catalogue.bundles[bundle].digest, own)
-      add(take(json, text.entry ?? 0, place, order, map, bundle), place, order, &map)
-      return
+      return add(entry: json, text.entry ?? 0, place, order, &map, bundle)
     }
     guard json["resourceType"]?.string == "Bundle" else {
       add(take(ImportEntry(json, place, order), map, nil), place, order, &map)
       return reportPendingRefusals()
     }
     if let refusal = Self.refusal(ofBundle: json["type"]?.string, place, order) { return refuse(refusal) }
-    catalogue.bundles.append(ImportCatalogue.Bundle(digest: own))
     let first = map.nodes.count
-    for (number, entry) in (json["entry"]?.array ?? []).enumerated() {
-      place.entry = "entry[\(number)]"
-      if shouldStop(at: place, order) { break }
-      add(take(entry, number, place, order, map, catalogue.bundles.count - 1), place, order, &map)
-    }
-    place.entry = ""
+    add(entriesOf: json, as: ImportCatalogue.Bundle(digest: own), place, order, &map)
     endBundle(map.nodes[first...], place, order)
+  }
+
+  private mutating func add(
+    entriesOf json: JSONValue, as bundle: ImportCatalogue.Bundle, _ start: ImportPlace, _ order: Int,
+    _ map: inout InputResourceIndex
+  ) {
+    let index = catalogue.bundles.count
+    catalogue.bundles.append(bundle)
+    var place = start
+    for (number, entry) in json.elements("entry").enumerated() {
+      place.entry = bundle.path(ofEntry: number)
+      if shouldStop(at: place, order) { break }
+      add(entry: entry, number, place, order, &map, index)
+    }
+  }
+
+  /// Adds an entry's resource or, if that is a Bundle, the resources in it. A nested Bundle has its own `fullUrl`s.
+  private mutating func add(
+    entry: JSONValue, _ number: Int, _ place: ImportPlace, _ order: Int, _ map: inout InputResourceIndex, _ bundle: Int
+  ) {
+    guard let inner = ImportEntry.nestedBundle(in: entry) else {
+      return add(take(entry, number, place, order, map, bundle), place, order, &map)
+    }
+    let nested = ImportCatalogue.Bundle(digest: Digest(of: inner.serialized()), parentEntry: place.entry)
+    // Release 0.7.0 numbered the resources of this input differently, so its checkpoint must not be resumed.
+    digest = Self.chain(digest, nested.digest)
+    add(entriesOf: inner, as: nested, place, order, &map)
   }
 
   private mutating func add(_ node: Int, _ place: ImportPlace, _ order: Int, _ map: inout InputResourceIndex) {
@@ -293,6 +313,12 @@ struct ImportScanner {
     }
     if entry["search"]?["mode"]?.string == "outcome" {
       report.skipped += 1
+      return -1
+    }
+    if resource["resourceType"]?.string == "Bundle",
+      let refusal = Self.refusal(ofBundle: resource["type"]?.string, place, order)
+    {
+      found.append(refusal)
       return -1
     }
     return take(ImportEntry(resource, place, order, entry: entry, number: number), map, bundle)

@@ -86,6 +86,7 @@ struct ImportWriter<Store: KeyValueStore>: Sendable {
         }
         if item.isConditional, isKept { return }
         if isKept || error.code == .notOwner { done.kept.insert(range.lowerBound) }
+        if item.isCreateOnly { done.kept.remove(range.lowerBound) }
         done.refusals[range.lowerBound] = ImportRefusal(
           item.place, item.order, error.code.name, error.message + Self.about(error), path: item.type)
         return

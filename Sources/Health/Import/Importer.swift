@@ -259,12 +259,15 @@ public struct Importer<Store: KeyValueStore> {
       let json = try? JSONValue(parsing: bytes, limits: .input)
     else { throw .unreadable("'\(input.name)' changed while it was being read: import it again") }
     let place = ImportPlace(source: input.name, line: text.line, entry: "")
-    func entry(_ json: JSONValue, _ number: Int) -> ImportEntry? {
-      json["resource"].map { ImportEntry($0, place, 0, entry: json, number: number) }
+    func resources(inBundle json: JSONValue) -> [ImportEntry?] {
+      json.elements("entry").enumerated().flatMap { resources(inEntry: $1, $0) }
     }
-    if map.form == .bundle { return [entry(json, text.entry ?? 0)] }
-    guard json["resourceType"]?.string == "Bundle" else { return [ImportEntry(json, place, 0)] }
-    return (json["entry"]?.array ?? []).enumerated().map { entry($1, $0) }
+    func resources(inEntry json: JSONValue, _ number: Int) -> [ImportEntry?] {
+      if let nested = ImportEntry.nestedBundle(in: json) { return resources(inBundle: nested) }
+      return [json["resource"].map { ImportEntry($0, place, 0, entry: json, number: number) }]
+    }
+    if map.form == .bundle { return resources(inEntry: json, text.entry ?? 0) }
+    return json["resourceType"]?.string == "Bundle" ? resources(inBundle: json) : [ImportEntry(json, place, 0)]
   }
 
   private mutating func store(
@@ -296,6 +299,7 @@ public struct Importer<Store: KeyValueStore> {
       link: links.catalogue.conditions[place] == nil ? link(of: node, record) : nil,
       isConditional: node.isConditional)
     let context = links.catalogue.context(of: entry, map.source, map.number, node.bundle)
+    item.isCreateOnly = entry.isCreateOnly
     item.identifierCount = options.sender?.names(ofIdentifiersIn: entry.resource).count ?? 0
     if node.isLinked {
       report.linked += 1
@@ -337,7 +341,8 @@ public struct Importer<Store: KeyValueStore> {
       (item.json, item.bytes, item.digest) = (json, body.count, Digest(of: body))
     }
     guard item.json != nil || item.link != nil || item.addition != nil else { return }
-    try await enqueue(item, BatchKey(nation: nation, replaces: options.replaces || node.isMended), &group)
+    let replaces: Bool = (options.replaces && !item.isCreateOnly) || node.isMended
+    try await enqueue(item, BatchKey(nation: nation, replaces: replaces), &group)
   }
 
   /// Returns the resource without references to parts of archived calls that were never stored.

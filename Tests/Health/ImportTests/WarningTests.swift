@@ -50,6 +50,16 @@ struct ImportWarningTests {
     #expect(report.isAllIn && report.warned.flatMap(\.issues).map(\.code) == ["emptyFile"])
   }
 
+  @Test("A death without a value causes a warning")
+  func absentDeath() async throws {
+    let patient: String = """
+      {"resourceType":"Patient","id":"p","_deceasedDateTime":{"extension":[\
+      {"url":"http://hl7.org/fhir/StructureDefinition/data-absent-reason","valueCode":"unknown"}]}}
+      """
+    let report: ImportReport = try await Shelf().take(lines("a", patient), from: ["a"])
+    #expect(report.isAllIn && report.warned.flatMap(\.issues).contains { $0.code == "incomplete" })
+  }
+
   @Test("A search without results is no empty file")
   func emptySearch() async throws {
     let search: TextInput = TextInput("a.json", #"{"resourceType":"Bundle","type":"searchset"}"#)

@@ -28,7 +28,7 @@ extension R4 {
     public var encounter: ResourceID? { referenced("encounter", Encounter.type) }
 
     /// True if prescribers must be warned of this allergy. An allergy without a status counts as active.
-    public var isActive: Bool { ending == nil && !meansNoKnownAllergy }
+    public var isActive: Bool { ending == nil && !meansNoKnownAllergy && !meansNoInformation }
 
     /// The status code that marks the allergy as ended, or nil if it has not ended.
     var ending: String? {
@@ -59,6 +59,16 @@ extension R4 {
       let words = json["code"]?["text"]?.string?.lowercased() ?? "no "
       let wordsAgree = ["no ", "none", "nil", "nka", "nkda"].contains(where: words.hasPrefix)
       return !codes.isEmpty && codes.isSubset(of: Self.absences) && json["reaction"] == nil && wordsAgree
+    }
+
+    /// Whether the entry only says that nothing is known about allergies, as the International Patient Summary does with
+    /// the code `no-allergy-info`. Any other text or a reaction may name an allergy, so such an entry stays active.
+    var meansNoInformation: Bool {
+      let codes: Set<String> = json["code"]?.codes ?? []
+      guard json["reaction"] == nil, codes.isSubset(of: ["no-allergy-info"]) else { return false }
+      guard let text = json["code"]?["text"]?.string else { return !codes.isEmpty }
+      return ["no information about allergies", "no allergy information"].contains(
+        Self.words(text).joined(separator: " "))
     }
 
     /// What the patient reacts to, as CodeableConcepts.

@@ -52,7 +52,10 @@ struct CallerDetails {
 
   private mutating func normalised(_ value: JSONValue, of member: String) -> JSONValue? {
     switch member {
-    case "birthDate": return .text(value.string.flatMap(BirthDateText.iso))
+    case "birthDate":
+      guard let (date, hadTime) = value.string.flatMap(BirthDateText.entered) else { return nil }
+      if hadTime { warn("the date of birth had a time, so it may be off by a day: check it with the caller") }
+      return .string(date)
     case "gender":
       let word = value.string.map { codeText($0).lowercased() }
       return .text(["male", "female", "other", "unknown"].first { $0 == word || String($0.prefix(1)) == word })

@@ -209,6 +209,7 @@ extension DecisionView {
         after.removeAll(where: \.key.isPatientFiling)
       }
       let owner = "\(staged.type)/\(staged.id)"
+      warnings += EncounterWarning.ofContent(staged.body, before: staged.before?.body, named: owner)
       for entry in before where !after.contains(where: { $0.key == entry.key }) { removed.append((entry, owner)) }
       // An older program that wrote the version before left out rows of these kinds.
       for entry in after

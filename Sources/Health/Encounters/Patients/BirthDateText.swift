@@ -25,6 +25,26 @@ enum BirthDateText {
     return Int(first) == nil ? iso(year, parts[0], parts[1]) : iso(year, parts[1], parts[0])
   }
 
+  /// Reads a date of birth that a caller has entered. One with a time keeps its written date, except that 23:00:00 UTC
+  /// means the next day: clients write midnight of British Summer Time in that way.
+  static func entered(_ text: String) -> (date: String, hadTime: Bool)? {
+    guard let date = iso(text) else { return nil }
+    let parts: [String] = parts(of: text.lowercased())
+    guard parts.count > 3, parts[0].utf8.count == 4 else { return (date, false) }
+
+    var time: ArraySlice<String> = parts.dropFirst(3).drop { $0 == "t" }
+    let namesUTC: Bool = ["z", "utc", "gmt"].contains(time.last)
+    if namesUTC { time.removeLast() }
+    let hasOffset: Bool = text.contains("+") || text.hasSuffix("-00:00")
+    let isSummerMidnight: Bool =
+      (namesUTC || hasOffset) && time.first == "23" && time.dropFirst().allSatisfy { Int($0) == 0 }
+    let numbers: [Int] = date.split(separator: "-").compactMap { Int($0) }
+    guard isSummerMidnight, let written = CivilDate(year: numbers[0], month: numbers[1], day: numbers[2]) else {
+      return (date, true)
+    }
+    return (CivilDate(daysSince1970: written.daysSince1970 + 1).description, true)
+  }
+
   private static func iso(_ year: Int64, _ month: String?, _ day: String?) -> String? {
     guard let month else { return padded(year, 4) }
     let named = months.firstIndex { month.utf8.count >= 3 && $0.hasPrefix(month) }.map { Int64($0 + 1) }

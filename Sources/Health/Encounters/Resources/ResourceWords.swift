@@ -13,6 +13,16 @@ extension JSONValue {
     return ([self["text"]] + codings.map { $0["display"] } + codings.map { $0["code"] }).compactMap { $0?.string }.first
   }
 
+  /// A CodeableConcept's coded display and its text. Either may be the only one that names the substance, as when the
+  /// text is "see note".
+  fileprivate var substanceText: String? {
+    guard let text = self["text"]?.string,
+      let display = elements("coding").compactMap({ $0["display"]?.string?.unlessBlank }).first,
+      !text.lowercased().contains(display.lowercased())
+    else { return conceptText }
+    return "\(display): \(text)"
+  }
+
   /// The reasons why an Encounter was opened, or an empty string if none is recorded.
   package var complaint: String {
     let reasons = elements("reasonCode").map(\.conceptText) + elements("reasonReference").map { $0["display"]?.string }
@@ -56,7 +66,7 @@ extension JSONValue {
   /// An AllergyIntolerance as text: its substances, followed by any high risk and its reactions.
   package var allergyText: String {
     let reactions = elements("reaction")
-    let substances = ([self["code"]] + reactions.map { $0["substance"] }).compactMap { $0?.conceptText }
+    let substances = ([self["code"]] + reactions.map { $0["substance"] }).compactMap { $0?.substanceText }
     let risk = self["criticality"] == "high" ? ["high risk"] : []
     let remarks = risk + reactions.flatMap { $0.elements("manifestation") }.compactMap(\.conceptText)
     let name = substances.isEmpty ? "a substance that is not named" : substances.joined(separator: ", ")

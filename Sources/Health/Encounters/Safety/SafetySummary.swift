@@ -109,7 +109,7 @@ extension PatientRecord.SafetySummary {
     public var resource: StoredJSON
     /// The patient record that the allergy belongs to.
     public var record: ResourceID
-    /// `active`, `possible`, `no-known-allergy` or `ended`.
+    /// `active`, `possible`, `no-known-allergy`, `ended`, or `nothing-recorded` for "no information about allergies".
     public var status: AllergyStatus
     /// The substance, criticality and reactions as recorded. For an entry that is not active, also its date and how it
     /// ended, if it has.
@@ -127,7 +127,7 @@ extension PatientRecord.SafetySummary {
         status = entry.isCertain ? .active : .possible
         return
       }
-      status = allergy.ending == nil ? .noKnownAllergy : .ended
+      status = allergy.meansNoInformation ? .nothingRecorded : allergy.ending == nil ? .noKnownAllergy : .ended
       let date: String? = allergy.json["recordedDate"]?.string.map { "recorded \($0.prefix(10))" }
       text += " [\([date ?? "undated", allergy.ending].compactMap(\.self).joined(separator: ", "))]"
     }

@@ -9,8 +9,8 @@ extension SafetySummary {
     }
     return [
       "status": .string(allergyStatus.name), "text": .string(allergyStatus.text), "active": lines(.active),
-      "possible": lines(.possible), "other": lines(.noKnownAllergy, .ended), "unchecked": gaps(in: .allergies, .alerts),
-      "reasons": reasons(in: .allergies, .alerts),
+      "possible": lines(.possible), "other": lines(.noKnownAllergy, .ended, .nothingRecorded),
+      "unchecked": gaps(in: .allergies, .alerts), "reasons": reasons(in: .allergies, .alerts),
     ]
   }
 

@@ -19,7 +19,7 @@ enum SafetySummaryEndpoint {
     OperationParameter("patient", "Reference").optional, allergyStatus,
     list("allergy", "An active allergy. Those of high criticality come first."),
     list("possibleAllergy", "An active allergy from another record that might belong to the same person."),
-    list("allergyHistory", "An ended allergy, or a recorded 'no known allergy'."),
+    list("allergyHistory", "An ended allergy, or a recorded 'no known allergy' or 'no information'."),
     OperationParameter("alert", "code", "An alert on the patient's record: deceased, restricted or inactive.").times(
       0, .max),
     list("flag", "An active Flag."),
@@ -87,7 +87,7 @@ enum SafetySummaryEndpoint {
     }
     return [
       patients([summary.patient]), [summary.allergyStatus.coding],
-      allergies(.active), allergies(.possible), allergies(.noKnownAllergy, .ended),
+      allergies(.active), allergies(.possible), allergies(.noKnownAllergy, .ended, .nothingRecorded),
       summary.alerts.map { .string($0.name) }, entries(summary.flags), [.text(summary.danger)].compactMap(\.self),
       entries(summary.medicines), entries(summary.calls), patients(summary.possibleRecords),
       summary.gaps.map(\.coding),

@@ -58,6 +58,29 @@ struct SafetySummaryTests {
     try await expect(.unread)
   }
 
+  @Test("'No information' is neither an allergy nor 'no known allergy', unless its text says more")
+  func noInformation() async throws {
+    let code = Coding(system: "http://hl7.org/fhir/uv/ips/CodeSystem/absent-unknown-uv-ips", code: "no-allergy-info")
+    try await ward.run(RecordAllergy(R4.AllergyIntolerance(to: code), of: patient))
+    try await record("No information about allergies.")
+    let before = try await summary()
+    #expect(
+      before.allergyStatus == .nothingRecorded
+        && before.allergies.map(\.status) == [.nothingRecorded, .nothingRecorded])
+    try await ward.run(
+      RecordAllergy(R4.AllergyIntolerance(to: code, text: "no information, but maybe latex"), of: patient))
+    #expect(try await summary().allergyStatus == .active)
+  }
+
+  @Test(
+    "An allergy shows its coded substance as well as its text",
+    arguments: [("see note", "Penicillin: see note"), ("penicillin, as a child", "penicillin, as a child")])
+  func codedDisplay(text: String, shown: String) async throws {
+    let code = Coding(system: "https://example.org/substances", code: "1", display: "Penicillin")
+    try await ward.run(RecordAllergy(R4.AllergyIntolerance(to: code, text: text), of: patient))
+    #expect(try await summary().allergies.map(\.text) == [shown])
+  }
+
   @Test("Every interface has all allergies, ranked by criticality alone, and a duplicate's record gives nothing else")
   func sameEverywhere() async throws {
     try await ward.run(RecordAllergy(Ward.allergy, of: patient))
