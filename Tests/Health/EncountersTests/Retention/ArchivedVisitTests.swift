@@ -201,7 +201,8 @@ struct ArchivedVisitTests {
     #expect(try await send(.put, "Observation/old", moved).verdict == "409 archived")
     #expect(try await send(.post, "Observation", finding("new")).verdict == "409 archived")
     #expect(try await bundle([visit, finding("old")]).verdict == "409 archived")
-    #expect(try await bundle(resent, type: "batch").statuses == [200, 409, 409, 409, 201, 201])
+    // In a batch, the refused visit also stops the entries that name it. They succeed when they are sent alone.
+    #expect(try await bundle(resent, type: "batch").statuses == [200, 409, 409, 409, 409, 409])
     #expect(try await send(.post, "AllergyIntolerance", allergy).status == 201)
   }
 
