@@ -139,7 +139,7 @@ let layers: KeyValuePairs<String, [Target]> = [
     library("FHIR", ["Base", "JSON", "Identifiers"], optimisedOnlyIfFull),
     library("Synthetic", ["Base", "JSON", "Identifiers"], neverOptimised),
     library(
-      "Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "Network", "System", "QuartetClient", "CQuartetZlib"],
+      "Encounters", ["Base", "Model", "Wire", "JSON", "Identifiers", "FHIR", "Network", "System", "QuartetClient", "CQuartetZlib"],
       optimisedOnlyIfFull, exclude: ["README.md", "REFERENCE.md", "Guide"]),
     library(
       "Import", ["Base", "Model", "JSON", "Identifiers", "FHIR", "Encounters", "QuartetClient", "CQuartetZlib"], optimisedOnlyIfFull,
@@ -155,7 +155,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       "EncountersTests",
       [
         "Encounters", "Import", "Simulator", "QuartetTesting", "QuartetClient", "Rights", "Gateway", "Identifiers", "JSON", "Wire", "Model", "Base", "TestSupport", "System",
-        "Retention", "Backup", "Network", "Rig", "Serve", "HTTP",
+        "Retention", "Backup", "Network", "Rig", "Serve", "HTTP", "FHIR",
       ], exclude: ["Engine/Golden"]),
     tests(
       "ImportTests",
@@ -209,6 +209,7 @@ let layers: KeyValuePairs<String, [Target]> = [
       [
         "QuartetCLI", "Import", "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "Synthetic", "Network", "Topology", "JSON", "Wire",
         "Model", "Base", "TestSupport", "Administration", "Rights", "Gateway", "Raft", "Replica", "Rig", "Storage", "System", "Operating",
+        "Serve", "FHIR", "ServerSupport",
       ],
       exclude: ["Golden", "Released.txt"]),
     tests(

@@ -159,6 +159,15 @@ struct Walk {
 
   // MARK: Objects
 
+  /// Whether these members of an object are valid, whatever else the object has or lacks.
+  static func areValid(_ members: [JSONMember], in shape: Schema.Shape) -> Bool {
+    guard let place = Schema.r4.place(shape.name) else { return false }
+    var walk = Walk(ResourceValidator(form: .partial, takesUnknownTypes: true))
+    walk.resources = 1
+    walk.object(members, place)
+    return !walk.hasError
+  }
+
   private mutating func object(_ members: [JSONMember], _ place: Int, isResource: Bool = false) {
     let shape = schema.shapes[place]
     if members.isEmpty { return say(.empty) }
@@ -273,16 +282,19 @@ struct Walk {
   private mutating func check(_ members: [JSONMember], _ shape: Schema.Shape) {
     switch shape.name {
     case "Extension":
-      let values = members.count { $0.name.hasPrefix("value") || $0.name.hasPrefix("_value") }
-      let extensions = members.count { $0.name == "extension" }
-      // A value whose own text is absent has a companion alone; both are one value.
-      if (values > 0) == (extensions > 0) { say(.extensionOfBothOrNone) }
+      if !Self.hasValueOrExtensions(members) { say(.extensionOfBothOrNone) }
     case "Identifier": checkIdentifier(members)
     case "Coding": checkCoding(members)
     case "Patient": checkNumbers(members)
     case "Period": checkPeriod(members)
     default: break
     }
+  }
+
+  /// Whether an extension has a value or extensions, but not both. A value may have only its companion.
+  static func hasValueOrExtensions(_ members: [JSONMember]) -> Bool {
+    members.contains { $0.name.hasPrefix("value") || $0.name.hasPrefix("_value") }
+      != members.contains { $0.name == "extension" }
   }
 
   private func text(_ name: String, _ members: [JSONMember]) -> String? { members.first { $0.name == name }?.value.string }

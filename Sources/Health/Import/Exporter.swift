@@ -6,9 +6,10 @@ import QuartetModel
 
 /// Exports stored resources as NDJSON. Each keyspace is read at a single revision.
 ///
-/// Resources are written as stored, with one exception. If a call was relinked to another patient and one of its
+/// Resources are written as stored, with two exceptions. If a call was relinked to another patient and one of its
 /// resources still refers to the old patient, the export substitutes the new one. A reader could not derive that,
-/// because the call's history is not exported.
+/// because the call's history is not exported. And a resource that an earlier release stored as invalid FHIR is
+/// repaired, so that the export can be imported.
 public struct Exporter<Store: KeyValueStore> {
   /// The filter that chooses which resources to export.
   public struct Selection: Sendable {
@@ -122,12 +123,11 @@ public struct Exporter<Store: KeyValueStore> {
     silent = links.silent.subtracting([home])
     for (resource, standing) in zip(selected, standings) {
       if standing == .unknown { onUnchecked(resource.reference) }
+      var json: JSONValue = StoredContent(resource.json).json
+      if standing.isMisleading, let subject = standing.subject { json = json.naming(patient: subject) }
       // Re-serialise a resource that contains line feeds, because an import would take its lines for separate
       // resources.
-      var line = resource.bytes.contains(0x0A) ? resource.json.serialized() : resource.bytes
-      if standing.isMisleading, let subject = standing.subject {
-        line = resource.json.naming(patient: subject).serialized()
-      }
+      let line: [UInt8] = json == resource.json && !resource.bytes.contains(0x0A) ? resource.bytes : json.serialized()
       try write(line + [0x0A])
       exported.count += 1
     }

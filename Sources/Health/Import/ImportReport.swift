@@ -41,8 +41,6 @@ public struct ImportReport: Sendable {
   /// Adds to the count of rejections without listing them. Use it when one listed rejection summarises several.
   mutating func refuse(unlisted count: Int) { refused += count }
 
-  mutating func warn(unlisted count: Int) { warnings += count }
-
   mutating func warn(_ warning: ImportRefusal) {
     warnings += warning.issues.count
     if warned.count < Self.listedMax { warned.append(warning) }

@@ -37,10 +37,6 @@ struct ImportScanner {
   private let now: Instant
   private var validator: ResourceValidator
   private let homes: HomeNationDetector
-  /// Warnings about valid resources, up to the number that a report lists. A warning is dropped later if its resource
-  /// is rejected.
-  private(set) var warnings: [(node: Int, warning: ImportRefusal)] = []
-  private(set) var unlistedWarnings: [(node: Int32, issues: Int32)] = []
   /// Rejections that are not reported yet. If a whole bundle is rejected, one message replaces those of its entries.
   private var found: [ImportRefusal] = []
   /// The first resource of another FHIR version in the input, and the number of such resources.
@@ -344,7 +340,6 @@ struct ImportScanner {
     validator.suggestsNames = useless < 50 + usable
     let verdict = validator.validate(resource)
     var refusal: ImportRefusal?
-    var warned: [ImportRefusal] = []
     if !verdict.isValid {
       refusal = ImportRefusal(entry.place, entry.order, verdict.errors, looksPartial: verdict.looksPartial)
       if verdict.isSTU3 {
@@ -357,23 +352,12 @@ struct ImportScanner {
       refusal = ImportRefusal(entry.place, entry.order, "condition", reason, path: "request")
     } else if let reason = faultOfID(in: entry, map, bundle) {
       refusal = ImportRefusal(entry.place, entry.order, "foreignID", reason, path: entry.type)
-    } else {
-      if !verdict.issues.isEmpty { warned.append(ImportRefusal(entry.place, entry.order, verdict.issues)) }
-      if let gap = ListingGap(of: resource) {
-        let unlisted = ImportRefusal(entry.place, entry.order, "unlisted", gap.reason, path: entry.type)
-        if gap.isUrgent { refusal = unlisted } else { warned.append(unlisted) }
-      }
+    } else if let gap = ListingGap(of: resource), gap.isUrgent {
+      refusal = ImportRefusal(entry.place, entry.order, "unlisted", gap.reason, path: entry.type)
     }
     if let refusal { found.append(refusal) }
     guard !entry.type.isEmpty else { return -1 }
     let place = add(entry, map, bundle, isValid: verdict.isValid)
-    for warning in warned {
-      if warnings.count < ImportReport.listedMax {
-        warnings.append((place, warning))
-      } else {
-        unlistedWarnings.append((Int32(clamping: place), Int32(clamping: warning.issues.count)))
-      }
-    }
     if let refusal {
       catalogue.refuse(place, refusal)
       catalogue.nodes[place].isTold = true

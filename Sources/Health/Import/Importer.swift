@@ -105,11 +105,6 @@ public struct Importer<Store: KeyValueStore> {
         node, "shared-number", "Patient/\(other) has the same patient number: merge the two if they are the same person"
       )
     }
-    for (node, warning) in survey.warnings where links.catalogue.nodes[node].refusal == nil { report.warn(warning) }
-    for (node, issues) in survey.unlistedWarnings where links.catalogue.nodes[Int(node)].refusal == nil {
-      report.warn(unlisted: Int(issues))
-    }
-
     let read = survey
     var state = self
     links = ReferenceRewriter(ImportCatalogue())
@@ -316,7 +311,6 @@ public struct Importer<Store: KeyValueStore> {
         for warning in EncounterWarning.ofFutureTime(in: linked, now: writer.clock(), named: item.reference) {
           warn(place, warning.code.name, warning.message)
         }
-        if linked.lacksLinkToCall { warn(place, "unlisted", EncounterWarning.unlinkedPartText) }
         linked = linked.withSendersTime(from: linked, now: writer.clock())
       }
       if options.replaces, node.type == R4.Encounter.type, node.isPlaceholder, !node.isThere, entry.condition == nil {
@@ -335,9 +329,6 @@ public struct Importer<Store: KeyValueStore> {
         return refuse(place)
       }
       if !links.notes.isEmpty { report.warn(ImportRefusal(item.place, item.order, links.notes)) }
-      if let reason = unlisted(place, json) {
-        report.warn(ImportRefusal(item.place, item.order, "unlisted", reason, path: node.type))
-      }
       (item.json, item.bytes, item.digest) = (json, body.count, Digest(of: body))
     }
     guard item.json != nil || item.link != nil || item.addition != nil else { return }
@@ -355,18 +346,6 @@ public struct Importer<Store: KeyValueStore> {
     let warning: EncounterWarning = .detached(item.reference)
     if detached != resource { warn(item.node, warning.code.name, warning.message) }
     return detached
-  }
-
-  /// Returns why a Slot, or a Schedule's slots, will not appear in any list of slots, or nil if they will. This check
-  /// needs resolved references. ``ImportScanner`` checks the other types in the first pass.
-  private func unlisted(_ node: Int, _ json: JSONValue) -> String? {
-    switch links.catalogue.nodes[node].type {
-    case R4.Schedule.type: return ListingGap(ofStored: json)?.reason
-    case R4.Slot.type:
-      let isOnRecord = links.catalogue.targets(of: node).contains { links.isOnRecord($0.target) }
-      return isOnRecord ? nil : "the slot's schedule was not found, so the slot will not appear in any list of slots"
-    default: return nil
-    }
   }
 
   /// Returns the mapping from the source's id to the record, by which later imports find it. Nil if none should be
@@ -554,7 +533,10 @@ public struct Importer<Store: KeyValueStore> {
       let warnings = done.warnings.filter { $0.about.first == item.reference }
       let isSkipped = warnings.contains { $0.code == .olderVersion }
       if !warnings.isEmpty {
-        let issues = warnings.map { ImportRefusal.Issue(code: $0.code.name, path: item.type, reason: "\($0)") }
+        let issues = warnings.map { warning in
+          warning.importIssue.value.map { ImportRefusal.Issue(code: $0.code, path: $0.path, reason: $0.reason) }
+            ?? ImportRefusal.Issue(code: warning.code.name, path: item.type, reason: "\(warning)")
+        }
         report.warn(ImportRefusal(item.place, item.order, issues))
       }
       if item.type == R4.Patient.type, isSkipped || done.kept.contains(place) { unchanged.insert(item.node) }

@@ -29,17 +29,14 @@ struct ReferenceRewriter {
     let described = ReferenceScanner.described(in: resource)
     for (_, value, condition) in described {
       guard let record = patient(with: condition, value == subject?.json ? subject : nil, from: context.input) else {
-        note(
-          "noPatient",
-          "the patient reference does not match exactly one stored patient, "
-            + "so the resource is stored outside any patient's record")
+        note("noPatient", "\(EncounterWarning.noPatientText): its number does not match exactly one stored patient")
         continue
       }
       guard value["reference"] == nil else { continue }
       linked[value] = .object(
         [JSONMember("reference", .string("\(R4.Patient.type)/\(record)"))] + (value.members ?? []))
     }
-    if let subject, described.isEmpty { checkSubject(subject, of: resource, context) }
+    if let subject, described.isEmpty { checkSubject(subject, context) }
     var stored = rewritten(resource, context)
     guard var members = stored.members, resource["id"]?.string != record.text else { return stored }
     if let place = members.firstIndex(where: { $0.name == "id" }) {
@@ -90,18 +87,9 @@ struct ReferenceRewriter {
     return fitting.count == 1 ? fitting[0].record : nil
   }
 
-  /// Warns if a resource's subject identifies no patient, or if its `reference` and `identifier` point to different
-  /// patients.
-  private mutating func checkSubject(_ subject: PatientReference, of resource: JSONValue, _ context: ReferenceContext) {
-    guard let reference = catalogue.reference(subject.json, .patient, context) else {
-      guard subject.number == nil, ReferenceScanner.encounterMembers.allSatisfy({ resource[$0]?["reference"] == nil })
-      else {
-        return
-      }
-      return note(
-        "noPatient", "the resource has no patient id or patient number, so it is stored outside any patient's record")
-    }
-    guard let beside = reference.beside,
+  /// Warns if the `reference` and `identifier` of a resource's subject point to different patients.
+  private mutating func checkSubject(_ subject: PatientReference, _ context: ReferenceContext) {
+    guard let reference = catalogue.reference(subject.json, .patient, context), let beside = reference.beside,
       let named = catalogue.record(of: catalogue.target(of: reference, from: context.input)),
       let numbered = catalogue.record(
         of: catalogue.target(of: ImportCatalogue.Reference(role: .described, name: beside), from: context.input)),
@@ -138,16 +126,13 @@ struct ReferenceRewriter {
     }
   }
 
-  /// Warns if a `urn:` reference stays unresolved, or a reference loses its version. Each warning appears once per
+  /// Warns if a sender's reference stays unresolved, or a reference loses its version. Each warning appears once per
   /// resource.
   private mutating func noteLosses(from given: String, to stored: String) {
     func noteOnce(_ code: String, _ reason: String) {
       if !notes.contains(where: { $0.code == code }) { note(code, reason) }
     }
-    if stored.hasPrefix("urn:") {
-      noteOnce(
-        "danglingReference", "a 'urn:' reference does not match exactly one imported entry, so it is stored unresolved")
-    } else if catalogue.sender != nil, stored != given, stored.hasPrefix(SourceID.base) {
+    if catalogue.sender != nil, stored != given, stored.hasPrefix(SourceID.base) {
       noteOnce(
         "danglingReference",
         "a reference matches none of the caller's resources: store its target, and import this one again with --replace"
@@ -168,8 +153,6 @@ struct ReferenceRewriter {
     return reference(
       to: catalogue.target(of: ImportCatalogue.Reference(role: .other, alias: alias), from: context.input))
   }
-
-  func isOnRecord(_ target: ImportCatalogue.ResolvedReference) -> Bool { reference(to: target) != nil }
 
   private func reference(to target: ImportCatalogue.ResolvedReference) -> String? {
     guard let record = catalogue.record(of: target) else { return nil }

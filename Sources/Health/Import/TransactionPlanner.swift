@@ -152,7 +152,7 @@ package struct TransactionPlanner<Store: KeyValueStore> {
           throw EncounterError(
             .invalid, "entry \(node) writes the same resource as an earlier entry: send only one of them")
         }
-        // Leave out the warning about dangling references, because the operation adds its own.
+        // Leave out the warning about dangling references, because the loop below names their types.
         operation.warnings += Set(links.notes.filter { $0.code != "danglingReference" }.map(\.reason)).sorted().map {
           EncounterWarning(.unresolved, $0, about: [entry.reference])
         }

@@ -54,6 +54,7 @@ struct ServeSafetyTests {
     let caller = try caller()
     let patient = try await caller.create(Sample.patient("9434765919").with("deceasedBoolean", true))
     let encounter = Sample.encounter.with("status", "arrived").with("subject", ["reference": .string(patient)])
+      .with("serviceProvider", ["identifier": ["system": .string(Vocabulary.odsCode), "value": "X26"]])
     #expect(
       try await caller.send("POST", "Encounter", encounter).headers["x-warning-text"]?.contains("is deceased") == true)
     let entry: JSONValue = ["resource": encounter, "request": ["method": "POST", "url": "Encounter"]]

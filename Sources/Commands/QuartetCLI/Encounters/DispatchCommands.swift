@@ -49,11 +49,9 @@ enum DispatchCommands {
     examples: [.init("quartet dispatch claim TASK --user 'desk 7'",
       "Reserve the task for this dispatcher for two minutes.")],
     make: { desk in
-      let claim = ClaimTask(
+      ClaimTask(
         try await desk.subject(R4.Task.type, "TASK"), holder: try desk.holder(),
         seconds: try desk.seconds("--for") ?? 120)
-      try await desk.settleHandOver(of: claim.task)
-      return claim
     },
     answer: { _, claimed in DeskAnswer("task", claimed) })
 
@@ -230,11 +228,6 @@ extension EncounterDesk {
       throw .usage("\(option) must be a duration in whole seconds, such as 90s or 2m")
     }
     return time.milliseconds / 1_000
-  }
-
-  /// Before a claim: what was left half way over a border more than a minute ago is settled for the nation that claims.
-  func settleHandOver(of task: ResourceID) async throws(CommandFailure) {
-    await store.settleHandOver(of: task, by: try agent(), at: try time(), timeout: try invocation.timeout())
   }
 
   func neededLease() throws(CommandFailure) -> UInt64 {

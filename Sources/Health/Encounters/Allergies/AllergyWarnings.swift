@@ -36,21 +36,26 @@ extension EncounterWarning {
   }
 }
 
-extension EncounterStore {
+extension CheckReader {
   /// Fills in the substance names of allergy warnings that were replayed from a request record. The allergies are read
   /// again, with the permissions of the caller who is retrying the request.
-  func readSubstances(of warnings: inout [EncounterWarning], near nation: Nation, _ clock: Deadline) async {
-    let places = warnings.indices.filter { warnings[$0].substance != nil && warnings[$0].owner.value == nil }
-    guard !places.isEmpty else { return }
-    let clock = Deadline(clock.rest / 2)
-    var reader = RecordReader(self) { clock.rest }
-    reader.takesLastKnown = true
-    for place in places {
-      guard let name = warnings[place].about.first.flatMap({ LocalReference($0) }),
-        let allergy = try? await reader.find(R4.AllergyIntolerance.type, name.id, near: nation),
-        let owner = try? await reader.owner(of: allergy)
-      else { continue }
-      warnings[place].name(substanceOf: allergy.json, on: owner.id)
+  func readSubstances(of warnings: inout [EncounterWarning], near nation: Nation) async {
+    for place in warnings.indices where warnings[place].substance != nil && warnings[place].owner.value == nil {
+      guard let name = warnings[place].about.first.flatMap({ LocalReference($0) }) else { continue }
+      let found: CheckResult<(json: JSONValue, owner: ResourceID)?> = await read(.substances) { store, clock in
+        var reader = RecordReader(store) { clock.rest }
+        guard let allergy = try await reader.find(R4.AllergyIntolerance.type, name.id, near: nation),
+          let owner = try await reader.owner(of: allergy)
+        else { return nil }
+        return (allergy.json, owner.id)
+      }
+      if case let (json, owner)?? = found.value { warnings[place].name(substanceOf: json, on: owner) }
     }
   }
+}
+
+extension Check {
+  static let substances: Check = Check(
+    subject: "the allergies' substances", advice: "read the patient's allergies", isBrief: true,
+    ownCodes: [.allergy, .allergyToItem, .possibleAllergy])
 }

@@ -127,10 +127,9 @@ extension StoreResources: StagedOperation {
   /// The check runs before the import's transaction. A transaction has a limited number of compares, too few to guard
   /// every encounter that the batch refers to. So the check can race with archiving: a resource that arrives just as
   /// its encounter is being archived is accepted, and stays in the cluster.
-  func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
-  {
+  func check<Store>(_ reader: CheckReader<Store>, _ request: Request) async throws(EncounterError) {
     do {
-      try await check(resources, in: store, clock)
+      try await check(resources, reader)
     } catch {
       guard error.code == .archived else { throw error }
       // A resource that stayed in the cluster can always be revised, for example to stop a medicine.
@@ -139,39 +138,54 @@ extension StoreResources: StagedOperation {
         return (type, id)
       }
       guard names.count == resources.count else { throw error }
-      let isStored: [Bool] = try await store.stored(names, at: nation, timeout: clock.rest).map { $0 != nil }
+      let isStored: [Bool] = try await reader.read(.archivedCalls) {
+        try await $0.stored(names, at: nation, timeout: $1.rest).map { $0 != nil }
+      }.get()
       guard isStored.contains(true) else { throw error }
-      try await check(zip(resources, isStored).filter { !$0.1 }.map(\.0), in: store, clock)
+      try await check(zip(resources, isStored).filter { !$0.1 }.map(\.0), reader)
     }
   }
 
-  private func check<Store>(_ resources: [JSONValue], in store: EncounterStore<Store>, _ clock: Deadline)
-    async throws(EncounterError)
-  {
+  /// Returns the rows that would show a resource to be archived, each with that resource's `Type/id`.
+  private func archiveRows(of resources: [JSONValue], _ secrets: IndexKeys) -> [(key: Key, name: String)] {
     // An archived resource is known by the reservation of its imported id, or by the mapping from its source's id.
-    let ids: [(key: Key, name: String)] = resources.compactMap { json in
+    resources.compactMap { json in
       guard let type = json.resourceType, ArchivableResources.types.contains(type),
         let id = ResourceID(json["id"]?.string ?? "")
       else { return nil }
       guard id.isMadeHere else { return (Keys.archivedID(type, id), "\(type)/\(id)") }
       return links?.first { $0.id.type == type && $0.record == id }.map {
-        (store.secrets.key(of: $0.id), "\(type)/\(id)")
+        (secrets.key(of: $0.id), "\(type)/\(id)")
       }
     }
+  }
+
+  private func check<Store>(_ resources: [JSONValue], _ reader: CheckReader<Store>) async throws(EncounterError) {
     let given: [String?] = resources.filter { $0.resourceType == R4.Encounter.type }.map { $0["id"]?.string }
     let calls: [ResourceID] = resources.filter { ArchivableResources.includes($0, isImported: true) }
       .compactMap(\.encounterReferred).filter { !given.contains($0.text) }
     let abroad: [ResourceID] = calls.filter { $0.home ?? nation != nation }
-    // Ignore read failures for calls in other nations, so that an outage there does not stop the import. The resource
-    // is then stored even if its call is archived.
+    // An outage in another nation does not stop the import. The resource is then stored even if its call is archived.
     var warnings: [EncounterWarning] = []
-    if !abroad.isEmpty { warnings = (try? await store.archiveWarnings(about: abroad, timeout: clock.rest / 4)) ?? [] }
-    var reserved: [String] = []
-    if !ids.isEmpty || !calls.isEmpty, try await !store.archiveWarnings(in: [nation], timeout: clock.rest).isEmpty {
-      let rows: [KeyValue?] = try await RecordReader(store) { clock.rest }.rows(ids.map(\.key), of: nation)
-      reserved = zip(ids, rows).filter { $1 != nil }.map(\.0.name)
-      warnings += EncounterWarning.archived(try await store.stubs(among: calls, in: nation, clock.rest))
+    if !abroad.isEmpty {
+      let about: [String] = resources.filter { $0.encounterReferred.map(abroad.contains) == true }.map {
+        "\($0.resourceType ?? "")/\($0["id"]?.string ?? "")"
+      }
+      warnings =
+        await reader.read(.archivedCalls, about: about) {
+          try await $0.archiveWarnings(about: abroad, timeout: $1.rest / 2)
+        }.value ?? []
     }
+    let (reserved, stubs): ([String], [ResourceID]) = try await reader.read(.archivedCalls) { store, clock in
+      let ids: [(key: Key, name: String)] = archiveRows(of: resources, store.secrets)
+      guard !ids.isEmpty || !calls.isEmpty, try await !store.archiveWarnings(in: [nation], timeout: clock.rest).isEmpty
+      else { return ([], []) }
+      let rows: [KeyValue?] = try await RecordReader(store) { clock.rest }.rows(ids.map(\.key), of: nation)
+      return (
+        zip(ids, rows).filter { $1 != nil }.map(\.0.name), try await store.stubs(among: calls, in: nation, clock.rest)
+      )
+    }.get()
+    warnings += EncounterWarning.archived(stubs)
     if let warning = warnings.first { throw .archived(reserved + warning.about) }
     if let name = reserved.first {
       throw EncounterError(
@@ -180,4 +194,9 @@ extension StoreResources: StagedOperation {
         about: [name])
     }
   }
+}
+
+extension Check {
+  static let archivedCalls: Check = Check(
+    subject: "archived calls", advice: "the resource is stored even if its call is archived", ownCodes: [.archived])
 }

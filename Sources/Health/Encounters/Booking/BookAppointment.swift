@@ -92,13 +92,14 @@ public struct BookAppointment: EncounterOperation {
 extension BookAppointment: StagedOperation {
   /// Warns if the call already has a booking. Only the slot's nation is searched, so that an outage elsewhere cannot
   /// delay the booking.
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? {
-    guard let home, let call = encounter ?? appointment.encounter,
-      let others = try? await store.resources(R4.Appointment.self, of: call, in: home, Deadline(clock.rest / 2))
-    else { return Advice() }
-    let about = others.filter { $0.resource.status == .booked }.map { "\(R4.Appointment.type)/\($0.id)" }
+  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+    guard let home, let call = encounter ?? appointment.encounter else { return nil }
+    let others = await reader.read(.otherBookings) {
+      try await $0.resources(R4.Appointment.self, of: call, in: home, $1)
+    }
+    let about = (others.value ?? []).filter { $0.resource.status == .booked }.map { "\(R4.Appointment.type)/\($0.id)" }
     let text = "the call has another booking: cancel the other booking unless both are needed"
-    return Advice(warnings: about.isEmpty ? [] : [EncounterWarning(.orderStands, text, about: about)])
+    return about.isEmpty ? nil : [EncounterWarning(.orderStands, text, about: about)]
   }
 }
 
@@ -242,4 +243,9 @@ extension IndexEntries {
     }
     return entries
   }
+}
+
+extension Check {
+  static let otherBookings: Check = Check(
+    subject: "the call's other bookings", advice: "ask whether the patient is booked already")
 }

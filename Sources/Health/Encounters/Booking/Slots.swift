@@ -85,13 +85,19 @@ public struct PublishSlots: EncounterOperation {
 }
 
 extension PublishSlots: StagedOperation {
-  func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
+  func check<Store>(_ reader: CheckReader<Store>, _ request: Request) async throws(EncounterError) {
+    let other = await reader.read(.overlappingSlots) { try await overlappingSlot(in: $0, request, $1) }
+    if let slot = try other.get() { throw Self.overlap(slot) }
+  }
+
+  private func overlappingSlot<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline)
+    async throws -> ResourceID?
   {
     guard case .existing(let given) = schedule, let id = ResourceID(given.text, at: nation),
       let first = times.map(\.start).min(), let last = times.map(\.end).max(), first < last,
       let plan = try await store.bodies(R4.Schedule.type, [id], near: nation, clock)[id],
       let service = keyPart(R4.Schedule(json: plan)?.dosService)
-    else { return }
+    else { return nil }
     // Slots are indexed by start time, so search from a day earlier. This assumes that no slot lasts longer than a day.
     let near = try await store.slots(
       ofService: service, at: nation, from: first.adding(seconds: -86_400), before: last, status: nil, limit: .max,
@@ -102,12 +108,10 @@ extension PublishSlots: StagedOperation {
     let other = overlapping.map(\.slot).first { other in
       slots[other].flatMap { R4.Slot(json: $0) }.map { $0.schedule == id && $0.isOffered } ?? false
     }
-    guard let other else { return }
-    // A retry overlaps the slots that its first attempt created, so throw only if the request has no record yet.
-    let record = try await store.reading { () async throws(QuartetError) in
-      try await store.store(of: nation).get(Keys.request(request.id), options: clock.reading).value
-    }
-    if record == nil { throw Self.overlap(other) }
+    guard let other else { return nil }
+    // A retry overlaps the slots that its first attempt created, so only a request without a record is refused.
+    return try await store.store(of: nation).get(Keys.request(request.id), options: clock.reading).value == nil
+      ? other : nil
   }
 }
 
@@ -193,4 +197,9 @@ extension SlotFound: ListItem {
     let end = row.json?["end"]?.int64.flatMap { Instant(milliseconds: $0) }
     self.init(slot: row.id, start: start, end: end, status: status)
   }
+}
+
+extension Check {
+  static let overlappingSlots: Check = Check(
+    subject: "overlapping slots", advice: "compare the schedule's slots")
 }

@@ -60,25 +60,30 @@ extension EncounterStore {
     return wasDue
   }
 
-  /// Resolves an unfinished handover of `task` to or from another nation, so that the task can be claimed. Call this
-  /// before claiming it.
+  /// Resolves an unfinished handover of `task` to or from another nation, so that the task can be claimed.
+  /// ``ClaimTask`` does this by itself.
   ///
   /// The handover is rolled back if `task` is the original, and completed if it is the replacement. This can take up to
   /// a third of the timeout. Failures are ignored, because the claim itself reports whether the task is available.
   public func settleHandOver(
     of task: ResourceID, by agent: Agent, at: Instant, timeout: Interval = .seconds(5)
   ) async {
-    let clock = Deadline(timeout)
-    guard let left = try? await unfinished(R4.Task.self, task, timeout: clock.rest) else { return }
-    guard let at = await now(orElse: at, of: left.id.home, within: clock) else { return }
+    _ = await settleHandOver(of: task, by: agent, at: at, within: Deadline(timeout))
+  }
+
+  /// - Returns: true if the task had a handover, and that was settled.
+  func settleHandOver(of task: ResourceID, by agent: Agent, at: Instant, within clock: Deadline) async -> Bool {
+    guard let left = try? await unfinished(R4.Task.self, task, timeout: clock.rest),
+      let at = await now(orElse: at, of: left.id.home, within: clock)
+    else { return false }
     if !left.isDue(at: at) {
       // The handover is not yet overdue. Roll it back early only if the destination is known to be partitioned, so that
       // the patient does not wait a minute for nothing.
       let patience = min(clock.rest, AbsenceWatch.timeoutMax)
-      guard left.intent.origin == task, await isAway(left.intent.nation, before: patience) else { return }
+      guard left.intent.origin == task, await isAway(left.intent.nation, before: patience) else { return false }
     }
     let beginning: BorderCrossing.Beginning = left.intent.origin == task ? .takingBack : .marked
-    _ = try? await settle(left, from: beginning, by: agent, at: at, within: Deadline(clock.rest / 3))
+    return (try? await settle(left, from: beginning, by: agent, at: at, within: Deadline(clock.rest / 3))) != nil
   }
 
   /// Returns the unfinished cross-nation request stored in a resource, or nil if there is none.

@@ -77,12 +77,10 @@ extension DecisionView {
 }
 
 extension RequestCallback: StagedOperation {
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
-  ) async {
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>) async {
     guard !performed.result.wasMerged, let made = performed.result.task else { return }
-    await store.warnOfFirstTask(made, of: provider, clock, &performed)
-    performed.warnings += await store.warningsOfLostWait(of: made, in: encounter, of: performed.nation, request, clock)
+    await reader.warnOfFirstTask(made, of: provider, &performed)
+    performed.warnings += await reader.warningsOfLostWait(of: made, in: encounter, of: performed.nation, request)
   }
 }
 
@@ -194,10 +192,10 @@ public struct MoveCallback: EncounterOperation {
 }
 
 extension MoveCallback: StagedOperation {
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
-  ) async {
-    await store.warnOfFirstTask(performed.result.id, of: provider, clock, &performed)
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+    async
+  {
+    await reader.warnOfFirstTask(performed.result.id, of: provider, &performed)
   }
 }
 

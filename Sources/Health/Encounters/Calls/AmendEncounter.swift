@@ -110,9 +110,7 @@ extension AmendEncounter: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
-  ) async {
-    await store.updateTasks(of: &performed, priority: nil, request, clock)
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>) async {
+    await reader.updateTasks(of: &performed, priority: nil, request)
   }
 }

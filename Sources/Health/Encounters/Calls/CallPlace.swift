@@ -21,15 +21,17 @@ extension R4.Encounter {
   }
 }
 
-extension EncounterStore {
-  /// Reads all ServiceRequests of a call, or none if the read fails. They must be fetched in advance, because an
-  /// operation's `decide` cannot find the requests of tasks that have ended.
-  func requests(of encounter: ResourceID, _ clock: Deadline) async -> [JSONValue] {
+extension CheckReader {
+  /// Reads all ServiceRequests of a call. They must be fetched in advance, because an operation's `decide` cannot find
+  /// the requests of tasks that have ended.
+  func requests(of encounter: ResourceID) async -> [JSONValue] {
     guard let home = encounter.home else { return [] }
-    return (try? await resources(R4.ServiceRequest.self, of: encounter, in: home, Deadline(clock.rest / 2)))?.map(
-      \.resource.json) ?? []
+    let found = await read(.address) { try await $0.resources(R4.ServiceRequest.self, of: encounter, in: home, $1) }
+    return found.value?.map(\.resource.json) ?? []
   }
+}
 
+extension EncounterStore {
   /// Returns each call's address as one line, which is empty if it has none. It leaves out a call if the read fails.
   package func addresses(of calls: [ResourceID: R4.Encounter], in home: Nation, timeout: Interval) async -> [ResourceID:
     String]
@@ -149,7 +151,7 @@ extension R4.Location {
   }
 
   func isSamePlace(as other: R4.Location) -> Bool {
-    let both = [json, other.json].map { json in
+    let both = [json, other.json].map { StoredContent($0).json }.map { json in
       JSONValue.object((json.members ?? []).filter { !["id", "meta", "status"].contains($0.name) }).withSortedMembers
     }
     return both[0] == both[1]
@@ -167,4 +169,9 @@ extension JSONValue {
     }
     return result
   }
+}
+
+extension Check {
+  static let address: Check = Check(
+    subject: "the call's latest address", advice: "confirm it with the caller")
 }

@@ -70,21 +70,28 @@ extension EncounterStore {
     }
     return parts
   }
+}
+
+extension CheckReader {
+  func callParts(of encounter: ResourceID, types: [String]? = nil, for check: Check) async -> CallResources {
+    await read(check) { await $0.callParts(of: encounter, types: types, $1) }.value
+      ?? CallResources(silent: Nation.allCases)
+  }
 
   /// Warns that a call which has become more urgent still has open bookings, if the decision left that step.
-  func warnOfBookings<Result>(_ clock: Deadline, _ performed: inout Performed<Result>) async {
+  func warnOfBookings<Result>(_ performed: inout Performed<Result>) async {
     guard let call = performed.takeCallToFinish() else { return }
     performed.warnings += await warnings(
       ofOrdersIn: call.home == nil ? ResourceID(call.text, at: performed.nation) ?? call : call,
-      types: [R4.Appointment.type], although: CallChange.reason, clock)
+      types: [R4.Appointment.type], although: CallChange.reason)
   }
 
   /// Returns warnings about the call's prescriptions or bookings that remain open despite the change described by
   /// `cause`.
-  func warnings(ofOrdersIn encounter: ResourceID, types: [String], although cause: String, _ clock: Deadline) async
+  func warnings(ofOrdersIn encounter: ResourceID, types: [String], although cause: String) async
     -> [EncounterWarning]
   {
-    let parts = await callParts(of: encounter, types: types, clock)
+    let parts = await callParts(of: encounter, types: types, for: .openOrders)
     let groups = [
       (parts.read.filter(\.isOpenOrder).map(\.reference), "is still active"),
       (parts.unread.map(\.description), "may still be active"),
@@ -97,4 +104,10 @@ extension EncounterStore {
         about: about)
     } + parts.warnings(ofSilence: .orderStands, "a prescription or booking may still be active in that nation")
   }
+}
+
+extension Check {
+  static let openOrders: Check = Check(
+    subject: "open prescriptions and bookings", advice: "have any that are not needed cancelled",
+    ownCodes: [.orderStands])
 }

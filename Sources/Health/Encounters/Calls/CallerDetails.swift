@@ -18,7 +18,7 @@ struct CallerDetails {
     "contact", "communication", "generalPractitioner", "managingOrganization",
   ]
 
-  init(_ stated: R4.Patient, isValid: (JSONValue) -> Bool) {
+  init(_ stated: R4.Patient) {
     for member in stated.json.members ?? [] where patient.json[member.name] != member.value {
       guard Self.storedMembers.contains(member.name) else {
         warn("a 'Patient' field was ignored, because fields such as 'id' and 'link' cannot be set on a new record")
@@ -26,11 +26,7 @@ struct CallerDetails {
       }
       let given = member.value.array ?? [member.value]
       let limit = ["identifier", "name", "address"].contains(member.name) ? Self.elementsMax : 4 * Self.elementsMax
-      let kept = given.prefix(limit).compactMap { normalised($0, of: member.name) }.filter { value in
-        var alone = JSONValue.resource(R4.Patient.type)
-        alone.setMember(member.name, to: member.value.array == nil ? value : [value])
-        return Self.isStorable(value) && isValid(alone)
-      }
+      let kept = given.prefix(limit).compactMap { normalised($0, of: member.name) }.filter(Self.isStorable)
       if kept.count < given.count {
         warn(
           member.name == "birthDate"
@@ -54,7 +50,7 @@ struct CallerDetails {
     switch member {
     case "birthDate":
       guard let (date, hadTime) = value.string.flatMap(BirthDateText.entered) else { return nil }
-      if hadTime { warn("the date of birth had a time, so it may be off by a day: check it with the caller") }
+      if hadTime { warnings.append(.birthDateHadTime) }
       return .string(date)
     case "gender":
       let word = value.string.map { codeText($0).lowercased() }

@@ -82,23 +82,6 @@ extension EncounterStore {
     return (resources.filter { $0.json.contextEncounters.contains(call.id) }, withheld)
   }
 
-  /// Returns a warning that lists the documents and medication records which are left unmarked when their encounter is
-  /// entered in error.
-  func warnings(ofUnmarkedContextPartsOf encounter: ResourceID, _ clock: Deadline) async -> [EncounterWarning] {
-    do {
-      let call: Found<R4.Encounter> = try await read(
-        R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
-      guard let patient = call.resource.patient else { return [] }
-      let parts: [String] = try await contextParts(of: encounter, filedUnder: patient, clock)
-      let text: String =
-        "these documents or medication records were not marked as entered in error: "
-        + "ask their senders to mark any that belong to this call"
-      return parts.isEmpty ? [] : [EncounterWarning(.notMarked, text, about: parts)]
-    } catch {
-      return [EncounterWarning(.notMarked, "the call's documents could not be looked up: repeat the request")]
-    }
-  }
-
   /// Returns references to the resources whose `context` is the call, but which name a patient that it had earlier.
   package func contextParts(ofEarlierPatientsOf call: ResourceID, timeout: Interval) async throws(EncounterError)
     -> [String]
@@ -136,5 +119,24 @@ extension EncounterStore {
       }
     }
     return parts.sorted()
+  }
+}
+
+extension CheckReader {
+  /// Returns a warning that lists the documents and medication records which are left unmarked when their encounter is
+  /// entered in error.
+  func warnings(ofUnmarkedContextPartsOf encounter: ResourceID) async -> [EncounterWarning] {
+    let found: CheckResult<[String]> = await read(.partsOfCall) { store, clock in
+      let call = try await store.read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
+      guard let patient = call.resource.patient else { return [] }
+      return try await store.contextParts(of: encounter, filedUnder: patient, clock)
+    }
+    guard let parts = found.value else {
+      return [EncounterWarning(.notMarked, "the call's documents could not be looked up: repeat the request")]
+    }
+    let text: String =
+      "these documents or medication records were not marked as entered in error: "
+      + "ask their senders to mark any that belong to this call"
+    return parts.isEmpty ? [] : [EncounterWarning(.notMarked, text, about: parts)]
   }
 }

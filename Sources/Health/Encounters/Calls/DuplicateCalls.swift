@@ -178,19 +178,18 @@ extension MergeDuplicateCall: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> MergeDuplicateCall {
-    let clock = Deadline(clock.rest * 3 / 4)
+  func prepared<Store>(_ reader: CheckReader<Store>) async -> MergeDuplicateCall {
     var join: MergeDuplicateCall = self
-    async let reading = store.callParts(of: duplicate, types: [R4.Task.type], clock)
-    async let otherDetails = try? details(of: kept, in: store, clock)
-    join.own = try? await details(of: duplicate, in: store, clock)
+    async let reading = reader.callParts(of: duplicate, types: [R4.Task.type], for: .duplicateTasks)
+    async let otherDetails = details(of: kept, reader)
+    join.own = await details(of: duplicate, reader)
     join.other = await otherDetails
     join.mayCopyDetails = join.own?.patient == join.other?.patient
     if !join.mayCopyDetails {
       let subject = Access.Subject.encounter(duplicate, near: .england)
-      async let restrictions = store.restrictions(of: [subject], timeout: clock.rest)
-      join.patientWarning = await join.otherPatientWarning(in: store, clock)
-      join.mayCopyDetails = await restrictions[subject] == .unrestricted
+      async let restrictions = reader.read(.duplicateDetails) { await $0.restrictions(of: [subject], timeout: $1.rest) }
+      join.patientWarning = await join.otherPatientWarning(reader)
+      join.mayCopyDetails = await restrictions.value?[subject] == .unrestricted
     }
     let parts: CallResources = await reading
     let tasks: [R4.Task] = parts.read.compactMap { R4.Task(json: $0.json) }
@@ -200,18 +199,15 @@ extension MergeDuplicateCall: StagedOperation {
     return join
   }
 
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Written>
-  ) async {
-    await store.updateTasks(of: &performed, priority: nil, request, clock)
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Written>) async {
+    await reader.updateTasks(of: &performed, priority: nil, request)
   }
 
   /// Returns a warning that the duplicate has a different Patient record. Returns nil if that record is anonymous and
   /// has no allergies, because the kept call then loses nothing.
-  private func otherPatientWarning<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> EncounterWarning?
-  {
+  private func otherPatientWarning<Store>(_ reader: CheckReader<Store>) async -> EncounterWarning? {
     guard let own, let patient = own.patientID else { return nil }
-    let summary: SafetySummary = await store.safetySummary(about: .call(duplicate), adding: [], clock)
+    let summary: SafetySummary = await reader.safetySummary(about: .call(duplicate), adding: [], for: .duplicatePatient)
     guard own.isPatientKnown || !summary.activeAllergies.isEmpty || !summary.warnings.isEmpty else { return nil }
     let text =
       "the two calls have different patient records. "
@@ -221,16 +217,21 @@ extension MergeDuplicateCall: StagedOperation {
       .notMoved, text, about: ["\(R4.Patient.type)/\(patient)"] + allergies.prefix(SafetySummary.namedMax))
   }
 
-  private func details<Store>(of id: ResourceID, in store: EncounterStore<Store>, _ clock: Deadline)
-    async throws(EncounterError) -> ComparedCallDetails
+  private func details<Store>(of id: ResourceID, _ reader: CheckReader<Store>) async -> ComparedCallDetails? {
+    await reader.read(.duplicateDetails) { try await details(of: id, in: $0, $1) }.value ?? nil
+  }
+
+  private func details<Store>(of id: ResourceID, in store: EncounterStore<Store>, _ clock: Deadline) async throws
+    -> ComparedCallDetails?
   {
     var reader = RecordReader(store) { clock.rest / 2 }
     reader.takesLastKnown = true
     guard let stored = try await reader.find(R4.Encounter.type, id, near: duplicate.home),
       let call = R4.Encounter(json: stored.json)
-    else { throw .notFound(R4.Encounter.type, id) }
+    else { return nil }
     var details = ComparedCallDetails(call: call)
-    if let latest = call.latestPlace(among: await store.requests(of: stored.id, clock)) {
+    let requests = try await store.resources(R4.ServiceRequest.self, of: stored.id, in: stored.nation, clock)
+    if let latest = call.latestPlace(among: requests.map(\.resource.json)) {
       details.place = try await reader.find(R4.Location.type, latest, near: stored.nation)?.json.placeText
     }
     if let owner = try await reader.owner(of: stored), let record = try await reader.patient(owner.id, near: owner.home)
@@ -309,4 +310,13 @@ extension RequestRecord {
     operation == CancelEncounter.name && !writes.isEmpty
       && pendingSteps.contains { if case .finish = $0 { true } else { false } }
   }
+}
+
+extension Check {
+  static let duplicateDetails: Check = Check(
+    subject: "details that only the duplicate has", advice: "compare the two calls")
+  static let duplicateTasks: Check = Check(
+    subject: "the duplicate's tasks", advice: "compare the two calls", ownCodes: [.belowTriage])
+  static let duplicatePatient: Check = Check(
+    subject: "the duplicate's patient", advice: "compare the two calls' patients", ownCodes: [.notMoved])
 }

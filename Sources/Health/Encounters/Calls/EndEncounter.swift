@@ -54,11 +54,9 @@ public struct CloseEncounter: EncounterOperation {
 }
 
 extension CloseEncounter: StagedOperation {
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
-  ) async {
-    await store.confirmMissingHelp(&performed, request, clock)
-    performed.warnings += await store.warningsOfLostBookings(ofEnded: encounter, in: performed.nation, clock)
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>) async {
+    await reader.confirmMissingHelp(&performed, request)
+    performed.warnings += await reader.warningsOfLostBookings(ofEnded: encounter, in: performed.nation)
   }
 }
 
@@ -170,14 +168,15 @@ public struct CancelEncounter: EncounterOperation {
 }
 
 extension CancelEncounter: StagedOperation {
-  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> CancelEncounter {
+  func prepared<Store>(_ reader: CheckReader<Store>) async -> CancelEncounter {
     guard let duplicateOf else { return self }
-    let clock = Deadline(clock.rest / 2)
     var prepared: CancelEncounter = self
-    prepared.join = await MergeDuplicateCall(encounter, into: duplicateOf).prepared(in: store, clock)
+    prepared.join = await MergeDuplicateCall(encounter, into: duplicateOf).prepared(reader)
     if let call = prepared.join?.duplicateAsRead, call.status == .cancelled, call.duplicateOf == duplicateOf {
-      let records = try? await store.records(thatWrote: R4.Encounter.type, encounter, clock)
-      prepared.resumed = records?.last(where: \.defersDuplicateMerge)?.request
+      let records = await reader.read(.duplicateDetails) {
+        try await $0.records(thatWrote: R4.Encounter.type, encounter, $1)
+      }
+      prepared.resumed = records.value?.last(where: \.defersDuplicateMerge)?.request
     }
     return prepared
   }
@@ -193,21 +192,23 @@ extension CancelEncounter: StagedOperation {
     return (plain, request)
   }
 
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
-  ) async {
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+    async
+  {
     let isUnfinished: Bool = performed.takeCallToFinish() != nil
-    await store.updateTasks(of: &performed, priority: nil, request, clock)
+    await reader.updateTasks(of: &performed, priority: nil, request)
     if isUnfinished, let duplicateOf {
-      var cancelling: Request = request.within(Deadline(clock.rest * 2 / 3))
+      var cancelling: Request = request.within(Deadline(reader.clock.rest * 2 / 3))
       cancelling.id = resumed ?? request.id
-      performed.warnings += await store.join(encounter, into: duplicateOf, after: cancelling)
+      performed.warnings += await reader.write { [cancelling] in
+        await $0.join(encounter, into: duplicateOf, after: cancelling)
+      }
     }
     if isUnfinished || duplicateOf != nil {
-      performed.warnings += await store.warnings(
-        ofOrdersIn: encounter, types: CallResources.orderTypes, although: "the call is cancelled", clock)
+      performed.warnings += await reader.warnings(
+        ofOrdersIn: encounter, types: CallResources.orderTypes, although: "the call is cancelled")
     }
-    await store.confirmMissingHelp(&performed, request, clock)
-    performed.warnings += await store.warningsOfLostBookings(ofEnded: encounter, in: performed.nation, clock)
+    await reader.confirmMissingHelp(&performed, request)
+    performed.warnings += await reader.warningsOfLostBookings(ofEnded: encounter, in: performed.nation)
   }
 }

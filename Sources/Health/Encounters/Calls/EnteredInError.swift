@@ -31,11 +31,11 @@ public struct MarkEnteredInError: EncounterOperation {
 }
 
 extension MarkEnteredInError: StagedOperation {
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
-  ) async {
-    performed.warnings += await store.withdrawParts(of: encounter, as: request.within(clock))
-    await store.confirmMissingHelp(&performed, request, clock)
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+    async
+  {
+    performed.warnings += await reader.write { await $0.withdrawParts(of: encounter, as: request.within(reader.clock)) }
+    await reader.confirmMissingHelp(&performed, request)
   }
 }
 
@@ -103,14 +103,12 @@ extension EncounterStore {
   package func withdrawParts(of encounter: ResourceID, as request: Request) async -> [EncounterWarning] {
     guard let home = encounter.home else { return [] }
     let damage = CorruptRowLog()
-    let withdrawal = EnteredInErrorCleanup(
-      store: reportingDamage { damage.note($0) }, encounter: encounter, request: request,
-      clock: Deadline(request.deadline))
+    let reader = CheckReader(reportingDamage { damage.note($0) }, home: home, Deadline(request.deadline))
+    let withdrawal = EnteredInErrorCleanup(reader: reader, encounter: encounter, request: request)
     var warnings: [EncounterWarning] = []
     // Search all nations: a booking is stored in its slot's nation, and a clinical finding may be stored in any.
     for nation in [home] + Nation.allCases.filter({ $0 != home }) { warnings += await withdrawal.run(in: nation) }
-    warnings += await self.warnings(
-      ofUnmarkedContextPartsOf: encounter, Deadline(min(withdrawal.clock.rest, .seconds(1))))
+    warnings += await reader.warnings(ofUnmarkedContextPartsOf: encounter)
     warnings += await withdrawal.warningsOfRelatedEncounters(in: home)
     for row in damage.rows {
       let isOrder = row.key.parts.contains { EnteredInErrorCleanup<Store>.orderTypes.contains($0) }
@@ -120,6 +118,7 @@ extension EncounterStore {
           : EncounterWarning(
             .notMarked, "a resource may not have been marked as entered in error, because \(row.warning)"))
     }
+    warnings.append(gaps: reader.gaps)
     var seen: Set<EncounterWarning> = []
     return warnings.filter { seen.insert($0).inserted }
   }
@@ -127,26 +126,30 @@ extension EncounterStore {
 
 /// Cancels or marks the resources of an encounter that was entered in error, each in its own transaction.
 private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
-  let store: EncounterStore<Store>
+  let reader: CheckReader<Store>
   let encounter: ResourceID
   let request: Request
-  let clock: Deadline
 
   static var orderTypes: [String] { [R4.MedicationRequest.type, R4.Appointment.type] }
   private static var reason: String { "its encounter was entered in error" }
   private static var markingsAtOnce: Int { 16 }
 
   func run(in nation: Nation) async -> [EncounterWarning] {
-    let patience = nation == encounter.home ? clock : Deadline(min(clock.rest, .seconds(1)))
-    var ids: [String: [ResourceID]] = [:]
-    do throws(EncounterError) {
-      if try await hasEncounterWithSameID(in: nation, patience) { return [] }
-      try await store.scan(Keys.ofEncounter(encounter), of: nation, patience.rest) { row in
+    let listed: CheckResult<[String: [ResourceID]]> = await reader.read(.partsOfCall) { store, clock in
+      if try await hasEncounterWithSameID(in: nation, store, clock) { return [:] }
+      var ids: [String: [ResourceID]] = [:]
+      try await store.scan(Keys.ofEncounter(encounter), of: nation, clock.rest) { row in
         if let name = row.key.resource(at: nation) { ids[name.type, default: []].append(name.id) }
       }
-    } catch {
-      return [Self.warning(ofOrdersIn: nation, after: error)]
+      return ids
     }
+    switch listed {
+    // Nothing can be cancelled in a nation of which only the last known copy answers.
+    case .stale(_, let error) where error.code != .damaged, .unread(let error):
+      return [Self.warning(ofOrdersIn: nation, after: error)]
+    case .found, .stale: break
+    }
+    let ids: [String: [ResourceID]] = listed.value ?? [:]
     let untouched = [R4.Encounter.type, R4.Task.type, R4.MedicationDispense.type]
     let types = ids.keys.filter { !untouched.contains($0) }.sorted()
     // Handle each type separately, because the caller may have permission for only some of them.
@@ -163,7 +166,7 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
   /// mistake may concern only one of them.
   func warningsOfRelatedEncounters(in home: Nation) async -> [EncounterWarning] {
     let type: String = R4.Encounter.type
-    do throws(EncounterError) {
+    let found: CheckResult<[EncounterWarning]> = await reader.read(.partsOfCall) { store, clock in
       let call = try await store.read(R4.Encounter.self, encounter, includingHidden: true, timeout: clock.rest)
       let later = try await store.resources(R4.Encounter.self, of: encounter, in: home, clock)
       let ids: [ResourceID] = later.map(\.id) + [call.resource.partOf].compactMap(\.self)
@@ -172,16 +175,15 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
         "this call was reopened, so it has another encounter. That encounter and its orders were not changed: "
         + "if that encounter is also a mistake, mark it as entered in error too"
       return standing.keys.sorted().map { EncounterWarning(.notMarked, text, about: ["\(type)/\($0)"]) }
-    } catch {
-      return [
-        EncounterWarning(
-          .notMarked, "the call's other encounters could not be read, and may not be marked as entered in error")
-      ]
     }
+    let text: String = "the call's other encounters could not be read, and may not be marked as entered in error"
+    return found.value ?? [EncounterWarning(.notMarked, text)]
   }
 
   /// Returns true if `nation` has a different encounter with the same imported id.
-  private func hasEncounterWithSameID(in nation: Nation, _ clock: Deadline) async throws(EncounterError) -> Bool {
+  private func hasEncounterWithSameID(in nation: Nation, _ store: EncounterStore<Store>, _ clock: Deadline)
+    async throws(EncounterError) -> Bool
+  {
     guard nation != encounter.home, !encounter.isMadeHere, let id = ResourceID(encounter.text, at: nation) else {
       return false
     }
@@ -189,23 +191,22 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
   }
 
   private func withdraw(_ type: String, _ ids: [ResourceID], in nation: Nation) async -> [EncounterWarning] {
-    let bodies: [ResourceID: JSONValue]
-    do {
-      bodies = try await store.bodies(type, ids, near: nation, clock)
+    let parts: [(id: ResourceID, json: JSONValue)]
+    do throws(EncounterError) {
+      parts = try await reader.read(.partsOfCall) { store, clock in
+        let bodies: [ResourceID: JSONValue] = try await store.bodies(type, ids, near: nation, clock)
+        return ids.compactMap { id in
+          if let json = bodies[id], json.resourceType == type { return (id: id, json: json) }
+          store.reportDamage(Keys.body(type, id), of: nation)
+          return nil
+        }
+      }.get()
     } catch {
       if Self.orderTypes.contains(type) {
         let untold = type == R4.MedicationRequest.type ? await queuePharmacyCancellations(in: nation) : []
         return [Self.warning(ofOrdersIn: nation, after: error)] + untold
       }
       return [Self.notMarked(ids.map { "\(type)/\($0)" }, after: error)]
-    }
-    var parts: [(id: ResourceID, json: JSONValue)] = []
-    for id in ids {
-      if let json = bodies[id], json.resourceType == type {
-        parts.append((id, json))
-      } else {
-        store.reportDamage(Keys.body(type, id), of: nation)
-      }
     }
     switch type {
     case R4.MedicationRequest.type: return await cancelItems(parts, in: nation)
@@ -224,8 +225,7 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
     var warnings: [EncounterWarning] = []
     var failures: [EncounterWarning] = []
     // A role that may not change the items has queued the pharmacy's cancellation already.
-    let messages = (try? await store.resources(R4.Communication.self, of: encounter, in: nation, clock)) ?? []
-    let told: [String] = messages.filter { $0.resource.topic == .cancel }.compactMap {
+    let told: [String] = await messages(in: nation).filter { $0.resource.topic == .cancel }.compactMap {
       $0.resource.json["about"]?[0]?.referenced(R4.MedicationRequest.type)?.text
     }
     for (_, items) in prescriptions.sorted(by: { $0.key < $1.key }) {
@@ -251,12 +251,16 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
     return failures.isEmpty ? warnings : await warnings + failures + queuePharmacyCancellations(in: nation)
   }
 
+  private func messages(in nation: Nation) async -> [(id: ResourceID, resource: R4.Communication)] {
+    await reader.read(.pharmacyMessages) {
+      try await $0.resources(R4.Communication.self, of: encounter, in: nation, $1)
+    }.value ?? []
+  }
+
   /// Queues a cancellation message to the pharmacy for each issued prescription that does not have one yet. This works
   /// even for a role that may not change the prescription items.
   private func queuePharmacyCancellations(in nation: Nation) async -> [EncounterWarning] {
-    guard let messages = try? await store.resources(R4.Communication.self, of: encounter, in: nation, clock) else {
-      return []
-    }
+    let messages = await messages(in: nation)
     let cancelled: [JSONValue?] = messages.filter { $0.resource.topic == .cancel }.map { $0.resource.json["about"] }
     var warnings: [EncounterWarning] = []
     for message in messages
@@ -361,13 +365,21 @@ private struct EnteredInErrorCleanup<Store: KeyValueStore>: Sendable {
   private func failure(of operation: some EncounterOperation, _ type: String, _ id: ResourceID) async
     -> EncounterError?
   {
-    var step = request.step("withdraw \(type)/\(id)").within(clock)
+    var step = request.step("withdraw \(type)/\(id)").within(reader.clock)
     step.isNew = false
     do {
-      try await store.perform(operation, as: step)
+      try await reader.perform(operation, as: step)
       return nil
     } catch {
       return error
     }
   }
+}
+
+extension Check {
+  static let partsOfCall: Check = Check(
+    subject: "what was ordered or recorded in the call", advice: "repeat the request",
+    ownCodes: [.notWithdrawn, .notMarked])
+  static let pharmacyMessages: Check = Check(
+    subject: "messages to the pharmacy", advice: "ring the pharmacy to cancel any prescription")
 }

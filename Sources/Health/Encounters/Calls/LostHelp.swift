@@ -9,7 +9,7 @@ extension EncounterStore {
   private static var soonSeconds: Int64 { 600 }
 
   /// Returns a resource as the operation that has just committed saw it, which usually takes no read.
-  private func recentlySeen<Resource: R4Resource>(
+  fileprivate func recentlySeen<Resource: R4Resource>(
     _ type: Resource.Type, _ id: ResourceID, in home: Nation, _ clock: Deadline
   ) async throws(EncounterError) -> Resource? {
     if let bytes = recent.row(RowAddress(home, Keys.body(type.type, id)))?.bytes,
@@ -22,61 +22,37 @@ extension EncounterStore {
 
   /// Warns if a new task replaces one of its call that ended in vain after a longer wait, as after a mistaken stand-down.
   /// If a call is reopened soon after a task was completed, that may have been a mistake too.
-  func warningsOfLostWait(
+  fileprivate func warningsOfLostWait(
     of id: ResourceID, in encounter: ResourceID, of home: Nation, _ request: Request, _ clock: Deadline
-  ) async -> [EncounterWarning] {
-    let clock = Deadline(min(clock.rest / 2, .seconds(2)))
-    do throws(EncounterError) {
-      guard let call = try await recentlySeen(R4.Encounter.self, encounter, in: home, clock),
-        call.partOf != nil || request.at.seconds(since: call.start ?? request.at) > Self.uncheckedSeconds,
-        let task = try await recentlySeen(R4.Task.self, id, in: home, clock), let start = task.clockStart
-      else { return [] }
-      var calls: [ResourceID] = [encounter]
-      var earlier: ResourceID? = call.partOf
-      while let id = earlier, calls.count <= DecisionView.reopeningsMax {
-        calls.append(id)
-        earlier = try await recentlySeen(R4.Encounter.self, id, in: home, clock)?.partOf
-      }
-      var ended: [(key: ResourceID, value: R4.Task)] = []
-      for call in calls {
-        ended += try await tasks(of: call, besides: id, in: home, clock).byID.filter { _, other in
-          other.kind == task.kind && other.need == task.need && other.status?.isOpen == false && other.successor == nil
-        }
-      }
-      guard let (lost, last) = ended.max(by: { $0.value.changed ?? start < $1.value.changed ?? start }),
-        last.hasEndedInVain
-          || last.encounter?.text != encounter.text && start.seconds(since: last.changed ?? start) <= Self.soonSeconds,
-        let waited = last.clockStart, start.seconds(since: waited) > DecisionView.clockSlackSeconds
-      else { return [] }
-      let text: String =
-        "an earlier task for this patient may have ended unserved, and the new one does not count its wait. "
-        + "To keep the patient's place, request the same help once more, with the time \(waited)"
-      return [EncounterWarning(.clockStartsNow, text, about: ["\(R4.Task.type)/\(lost)"])]
-    } catch {
-      let text: String = "the call's earlier tasks could not be read: if one was stood down, its wait does not count"
-      return [EncounterWarning(.clockStartsNow, text, about: ["\(R4.Encounter.type)/\(encounter)"])]
-    }
-  }
-
-  /// Warns if a call that has just ended was triaged for primary care, and all its bookings were cancelled or missed.
-  func warningsOfLostBookings(ofEnded id: ResourceID, in home: Nation, _ clock: Deadline) async -> [EncounterWarning] {
-    guard let call = try? await recentlySeen(R4.Encounter.self, id, in: home, clock) else { return [] }
-    return await warningsOfLostBookings(of: call, ResourceID(id.text, at: home) ?? id, clock)
-  }
-
-  /// The same, for the call of a booking that has just been cancelled or missed.
-  func warningsOfLostBookings(afterEnding booking: ResourceID, in home: Nation, _ clock: Deadline) async
-    -> [EncounterWarning]
-  {
-    guard let id = try? await recentlySeen(R4.Appointment.self, booking, in: home, clock)?.encounter,
-      let json = try? await details(R4.Encounter.type, [id], near: home, clock).found[id],
-      let call = R4.Encounter(json: json),
-      call.status != .enteredInError
+  ) async throws(EncounterError) -> [EncounterWarning] {
+    guard let call = try await recentlySeen(R4.Encounter.self, encounter, in: home, clock),
+      call.partOf != nil || request.at.seconds(since: call.start ?? request.at) > Self.uncheckedSeconds,
+      let task = try await recentlySeen(R4.Task.self, id, in: home, clock), let start = task.clockStart
     else { return [] }
-    return await warningsOfLostBookings(of: call, ResourceID(id.text, at: home) ?? id, clock)
+    var calls: [ResourceID] = [encounter]
+    var earlier: ResourceID? = call.partOf
+    while let id = earlier, calls.count <= DecisionView.reopeningsMax {
+      calls.append(id)
+      earlier = try await recentlySeen(R4.Encounter.self, id, in: home, clock)?.partOf
+    }
+    var ended: [(key: ResourceID, value: R4.Task)] = []
+    for call in calls {
+      ended += try await tasks(of: call, besides: id, in: home, clock).byID.filter { _, other in
+        other.kind == task.kind && other.need == task.need && other.status?.isOpen == false && other.successor == nil
+      }
+    }
+    guard let (lost, last) = ended.max(by: { $0.value.changed ?? start < $1.value.changed ?? start }),
+      last.hasEndedInVain
+        || last.encounter?.text != encounter.text && start.seconds(since: last.changed ?? start) <= Self.soonSeconds,
+      let waited = last.clockStart, start.seconds(since: waited) > DecisionView.clockSlackSeconds
+    else { return [] }
+    let text: String =
+      "an earlier task for this patient may have ended unserved, and the new one does not count its wait. "
+      + "To keep the patient's place, request the same help once more, with the time \(waited)"
+    return [EncounterWarning(.clockStartsNow, text, about: ["\(R4.Task.type)/\(lost)"])]
   }
 
-  private func warningsOfLostBookings(of call: R4.Encounter, _ id: ResourceID, _ clock: Deadline) async
+  fileprivate func warningsOfLostBookings(of call: R4.Encounter, _ id: ResourceID, _ clock: Deadline) async
     -> [EncounterWarning]
   {
     guard [Priority(.primaryCareWithin6Hours), Priority(.primaryCareWithin24Hours)].contains(call.triage) else {
@@ -89,6 +65,35 @@ extension EncounterStore {
       "the call was triaged as needing primary care, but its booking was cancelled or missed: "
       + "have the patient booked again if they still need it"
     return [EncounterWarning(.belowTriage, text, about: bookings.map(\.reference))]
+  }
+}
+
+extension CheckReader {
+  func warningsOfLostWait(of id: ResourceID, in encounter: ResourceID, of home: Nation, _ request: Request) async
+    -> [EncounterWarning]
+  {
+    let found = await read(.lostWait) { try await $0.warningsOfLostWait(of: id, in: encounter, of: home, request, $1) }
+    let text: String = "the call's earlier tasks could not be read: if one was stood down, its wait does not count"
+    return found.value ?? [EncounterWarning(.clockStartsNow, text, about: ["\(R4.Encounter.type)/\(encounter)"])]
+  }
+
+  /// Warns if a call that has just ended was triaged for primary care, and all its bookings were cancelled or missed.
+  func warningsOfLostBookings(ofEnded id: ResourceID, in home: Nation) async -> [EncounterWarning] {
+    await read(.lostBooking) { store, clock in
+      guard let call = try await store.recentlySeen(R4.Encounter.self, id, in: home, clock) else { return [] }
+      return await store.warningsOfLostBookings(of: call, ResourceID(id.text, at: home) ?? id, clock)
+    }.value ?? []
+  }
+
+  /// The same, for the call of a booking that has just been cancelled or missed.
+  func warningsOfLostBookings(afterEnding booking: ResourceID, in home: Nation) async -> [EncounterWarning] {
+    await read(.lostBooking) { store, clock in
+      guard let id = try await store.recentlySeen(R4.Appointment.self, booking, in: home, clock)?.encounter,
+        let json = try await store.details(R4.Encounter.type, [id], near: home, clock).found[id],
+        let call = R4.Encounter(json: json), call.status != .enteredInError
+      else { return [] }
+      return await store.warningsOfLostBookings(of: call, ResourceID(id.text, at: home) ?? id, clock)
+    }.value ?? []
   }
 }
 
@@ -108,9 +113,17 @@ extension TaskChains {
 }
 
 extension CancelAppointment: StagedOperation {
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
-  ) async {
-    performed.warnings += await store.warningsOfLostBookings(afterEnding: appointment, in: performed.nation, clock)
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+    async
+  {
+    performed.warnings += await reader.warningsOfLostBookings(afterEnding: appointment, in: performed.nation)
   }
+}
+
+extension Check {
+  static let lostWait: Check = Check(
+    subject: "the call's earlier tasks", advice: "if one was stood down, its wait does not count", isBrief: true,
+    ownCodes: [.clockStartsNow])
+  static let lostBooking: Check = Check(
+    subject: "a cancelled or missed booking", advice: "make sure that the patient has the care that they need")
 }

@@ -54,14 +54,18 @@ extension DecisionView {
   }
 }
 
-extension EncounterStore {
+extension CheckReader {
   /// Completes each step `confirm` for which the help is found.
-  func confirmMissingHelp<Result>(_ performed: inout Performed<Result>, _ request: Request, _ clock: Deadline) async {
+  func confirmMissingHelp<Result>(_ performed: inout Performed<Result>, _ request: Request) async {
     for case .confirm(let help, let named) in performed.pendingSteps {
       let calls: [ResourceID] = named.map { ResourceID($0.text, at: performed.nation) ?? $0 }
-      let search = HelpSearch(store: self, now: performed.clusterTime ?? request.at, clock: clock)
-      guard let tasks = try? await search.tasks(of: calls), (try? await search.finds(help, in: calls, tasks)) == true
-      else { continue }
+      let now: Instant = performed.clusterTime ?? request.at
+      let result: CheckResult<TaskChains?> = await read(.help) { store, clock in
+        let search = HelpSearch(store: store, now: now, clock: clock)
+        let tasks: TaskChains = try await search.tasks(of: calls)
+        return try await search.finds(help, in: calls, tasks) ? tasks : nil
+      }
+      guard case let tasks?? = result.value else { continue }
       performed.complete(.confirm(help, calls: named))
       if help == .ambulance { performed.warnings += tasks.warningsOfLostAmbulances }
     }
@@ -90,8 +94,7 @@ private struct HelpSearch<Store: KeyValueStore> {
     return TaskChains(tasks)
   }
 
-  func finds(_ help: PendingStep.Help, in calls: [ResourceID], _ tasks: TaskChains) async throws(EncounterError) -> Bool
-  {
+  func finds(_ help: PendingStep.Help, in calls: [ResourceID], _ tasks: TaskChains) async throws -> Bool {
     let triage: LatestTriage = help == .clinician ? LatestTriage(rank: .max) : try await latestTriage(of: calls)
     for (id, task) in tasks.byID where try await answers(task, id, help, triage) { return true }
     guard help != .ambulance else { return false }
@@ -100,14 +103,12 @@ private struct HelpSearch<Store: KeyValueStore> {
   }
 
   /// Returns the latest triage of the first call that has one.
-  private func latestTriage(of calls: [ResourceID]) async throws(EncounterError) -> LatestTriage {
+  private func latestTriage(of calls: [ResourceID]) async throws -> LatestTriage {
     for id in calls {
-      async let reading = try? store.records(thatWrote: R4.Encounter.type, id, clock)
+      async let reading = store.records(thatWrote: R4.Encounter.type, id, clock)
       let call = try await store.read(R4.Encounter.self, id, includingHidden: true, timeout: clock.rest)
       guard call.resource.json["priority"] != nil else { continue }
-      guard let records = await reading else {
-        throw EncounterError(.unavailable, "the call's history could not be read")
-      }
+      let records: [RequestRecord] = try await reading
       // If the history is cut short, the triage was no later than its oldest known change.
       let bound: Instant? = call.version > records.count ? records.first?.at : nil
       var time: Instant? = records.filter { $0.operation == SetDisposition.name }.map(\.at).max()
@@ -182,4 +183,9 @@ private struct HelpSearch<Store: KeyValueStore> {
       return record?.operation == IssuePrescription.name && record?.encounter?.text == call.text
     }
   }
+}
+
+extension Check {
+  static let help: Check = Check(
+    subject: "help that the call has had", advice: "look at the call's tasks")
 }

@@ -76,15 +76,13 @@ extension TransferCare: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
-  ) async {
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>) async {
     // Warn if the receiving nation is partitioned. `isAway` returns false for a timeout above `timeoutMax`, assuming
     // that the client prefers to wait. A transfer never waits for the receiving nation, so cap the timeout to get a
     // real answer.
-    let patience = min(clock.rest, AbsenceWatch.timeoutMax)
-    guard service.nation != home, await store.isAway(service.nation, before: patience) else {
-      performed.warnings += await store.warningsOfUnknown(service, given: encounter, clock)
+    let patience = min(reader.clock.rest, AbsenceWatch.timeoutMax)
+    guard service.nation != home, await reader.isAway(service.nation, before: patience) else {
+      performed.warnings += await reader.warningsOfUnknown(service, given: encounter)
       return
     }
     performed.warnings.append(

@@ -131,9 +131,9 @@ public struct ReopenEncounter: EncounterOperation {
 }
 
 extension ReopenEncounter: StagedOperation {
-  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> ReopenEncounter {
+  func prepared<Store>(_ reader: CheckReader<Store>) async -> ReopenEncounter {
     var prepared = self
-    prepared.requests = await store.requests(of: encounter, clock)
+    prepared.requests = await reader.requests(of: encounter)
     return prepared
   }
 }

@@ -1,6 +1,6 @@
 public import QuartetBase
 import QuartetClient
-package import QuartetJSON
+import QuartetJSON
 
 /// Opens an encounter for the patient whom the caller describes. Invalid patient details never cause it to fail.
 ///
@@ -13,8 +13,6 @@ public struct TakeCall: EncounterOperation {
   public var patient: R4.Patient
   /// The encounter to open. Its status is kept if it is `planned` or `arrived`, and otherwise becomes `in-progress`.
   public var encounter: R4.Encounter
-  /// An optional FHIR R4 validator for the patient's details. The default accepts everything.
-  package var isValid: @Sendable (JSONValue) -> Bool = { _ in true }
   private var found: PatientSearchOutcome = PatientSearchOutcome()
 
   private enum CodingKeys: CodingKey { case service, patient, encounter }
@@ -40,7 +38,7 @@ public struct TakeCall: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Opened {
     try view.requireNew(encounter, R4.Encounter.type)
-    var details = CallerDetails(patient, isValid: isValid)
+    var details = CallerDetails(patient)
     var call = encounter
     // Store the telephone numbers on the call itself. An existing Patient record may have different ones, and a new
     // record may be replaced when the call is linked.
@@ -89,36 +87,41 @@ extension TakeCall: StagedOperation {
     minimal(request, if: error.code != .deadline && error.code != .requestReused)
   }
 
-  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> TakeCall {
+  func prepared<Store>(_ reader: CheckReader<Store>) async -> TakeCall {
     var prepared = self
-    let described = CallerDetails(patient, isValid: isValid).patient
-    prepared.found.isWhole = RecordReader(store) { .zero }.ranges(relating: described).isEmpty
-    guard !prepared.found.isWhole else { return prepared }
-    let clock = Deadline(clock.rest / 3)
-    // Start searching all nations at once, since they are nearly always reachable. Check reachability in parallel, and
-    // restart the search if one is not.
-    let everywhere = Swift.Task { await Self.search(for: described, in: store, clock) }
-    let nations = try? await store.indexGaps(timeout: clock.rest / 2)
-    guard let nations, !nations.silent.isEmpty else {
-      prepared.found = await everywhere.value
-      return prepared
-    }
-    everywhere.cancel()
-    let reachable = store.without(nations.silent.map(\.nation), lastKnown: nations.stale.map(\.nation))
-    prepared.found = await Self.search(for: described, in: reachable, clock)
-    prepared.found.isWhole = false
+    let described = CallerDetails(patient).patient
+    let result = await reader.read(.existingRecords) { try await Self.searchInReach(for: described, in: $0, $1) }
+    prepared.found = result.value ?? PatientSearchOutcome()
+    if case .stale = result { prepared.found.isWhole = false }
     return prepared
   }
 
-  private static func search<Store>(for patient: R4.Patient, in store: EncounterStore<Store>, _ clock: Deadline) async
-    -> PatientSearchOutcome
+  private static func searchInReach<Store>(for patient: R4.Patient, in store: EncounterStore<Store>, _ clock: Deadline)
+    async throws -> PatientSearchOutcome
+  {
+    guard !RecordReader(store, timeout: { .zero }).ranges(relating: patient).isEmpty else {
+      return PatientSearchOutcome(isWhole: true)
+    }
+    // Start searching all nations at once, since they are nearly always reachable. Check reachability in parallel, and
+    // restart the search if one is not.
+    let everywhere = Swift.Task { try await search(for: patient, in: store, clock) }
+    defer { everywhere.cancel() }
+    let nations: Answers<Bool> = try await store.indexGaps(timeout: clock.rest / 2)
+    guard !nations.silent.isEmpty else { return try await everywhere.value }
+    everywhere.cancel()
+    let reachable = store.without(nations.silent.map(\.nation), lastKnown: nations.stale.map(\.nation))
+    return try await search(for: patient, in: reachable, clock)
+  }
+
+  private static func search<Store>(for patient: R4.Patient, in store: EncounterStore<Store>, _ clock: Deadline)
+    async throws -> PatientSearchOutcome
   {
     var reader = RecordReader(store) { clock.rest }
     // Search with the number marked as unverified, so that a wrongly verified number does not exclude records that
     // match on other details.
-    var untraced = CallerDetails(patient) { _ in true }
+    var untraced = CallerDetails(patient)
     untraced.dropVerification()
-    guard let related = try? await reader.related(to: untraced.patient).records else { return PatientSearchOutcome() }
+    let related = try await reader.related(to: untraced.patient).records
     let usable = related.filter { $0.isCertain && $0.record.identity.isActive }.map(\.record)
     let chosen = usable.first { !$0.identity.verified.isEmpty } ?? usable.first
     let others = related.filter { $0.record.key != chosen?.key }
@@ -130,4 +133,9 @@ extension TakeCall: StagedOperation {
       isNumberOnOtherRecord: others.contains { $0.record.identity.numbers.contains(where: identity.numbers.contains) },
       isWhole: true)
   }
+}
+
+extension Check {
+  static let existingRecords: Check = Check(
+    subject: "the patient's existing records", advice: "search again later, and link or merge any that you find")
 }

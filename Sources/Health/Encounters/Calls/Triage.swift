@@ -108,11 +108,9 @@ extension SetDisposition: StagedOperation {
     return (plain, request)
   }
 
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Disposed>
-  ) async {
-    let told = await store.passOnTasks(of: &performed, priority: priority, request, clock)
-    await store.warnOfBookings(clock, &performed)
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Disposed>) async {
+    let told = await reader.passOnTasks(of: &performed, priority: priority, request)
+    await reader.warnOfBookings(&performed)
     let raised = performed.result.raisedTasks
     performed.result.raisedTasks += told.filter(\.wasRaised).map(\.task).filter { task in
       !raised.contains { $0.id == task.id }

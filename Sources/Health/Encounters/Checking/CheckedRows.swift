@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetFHIR
 import QuartetJSON
 import QuartetModel
 
@@ -16,6 +17,7 @@ struct CheckedRows {
     var references: [LocalReference]
     /// The reason why the resource is missing from the list or queue where it belongs, if it is.
     var gap: ListingGap?
+    var isValid: Bool
   }
 
   /// A parsed head row, which holds the metadata of one version of a resource.
@@ -138,7 +140,7 @@ struct CheckedRows {
     else { return nil }
     return ParsedResource(
       facts: CheckedFields(name.type, bytes, json), entries: index.of(name.type, name.id, json),
-      references: json.localReferences, gap: ListingGap(ofStored: json))
+      references: json.localReferences, gap: ListingGap(ofStored: json), isValid: json.validationReport.isValid)
   }
 
   /// Returns the checked fields of an earlier version. Nil if it is missing or is not JSON.

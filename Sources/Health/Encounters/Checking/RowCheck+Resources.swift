@@ -29,6 +29,11 @@ extension RowCheck {
     }
     checkOwner(name, body.facts)
     checkLink(name, body.facts)
+    if !body.isValid {
+      let text: String =
+        "an earlier release stored this resource, and it is not valid FHIR R4: its next change or an export repairs it"
+      report(5, text, name, isNote: true)
+    }
     if let gap = body.gap { report(gap.isUrgent ? 4 : 15, gap.reason, name, isNote: !gap.isUrgent) }
     switch name.type {
     case R4.Task.type:

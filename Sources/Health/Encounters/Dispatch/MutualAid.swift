@@ -46,7 +46,9 @@ extension EncounterStore {
         Performed(done.made, nation: aid.service.nation, revision: done.revision, isRepeat: done.isRepeat), request)
       performed.warnings = done.warnings
     }
-    await warnOfFirstTask(performed.result.id, of: aid.service, clock, &performed)
+    let reader = CheckReader(self, home: aid.service.nation, clock)
+    await reader.warnOfFirstTask(performed.result.id, of: aid.service, &performed)
+    performed.warnings.append(gaps: reader.gaps)
     return performed
   }
 }

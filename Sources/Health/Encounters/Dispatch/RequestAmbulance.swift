@@ -252,17 +252,16 @@ public struct RequestAmbulance: EncounterOperation {
 }
 
 extension RequestAmbulance: StagedOperation {
-  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> RequestAmbulance {
+  func prepared<Store>(_ reader: CheckReader<Store>) async -> RequestAmbulance {
     var prepared = self
-    if location.isEmpty { prepared.earlier = await store.requests(of: encounter, clock) }
+    if location.isEmpty { prepared.earlier = await reader.requests(of: encounter) }
     return prepared
   }
 
   /// Fails fast if the call is stored in another nation that is partitioned, so that the user can open a new call
   /// instead of waiting. A transferred call remains in its original nation's keyspace.
-  func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
-  {
-    guard let home, home != service.nation, await store.isAway(home, before: clock.rest) else { return }
+  func check<Store>(_ reader: CheckReader<Store>, _ request: Request) async throws(EncounterError) {
+    guard let home, home != service.nation, await reader.isAway(home) else { return }
     throw EncounterError(
       .unavailable,
       "this call is stored in '\(home)', which does not answer. "
@@ -274,24 +273,22 @@ extension RequestAmbulance: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
-  ) async {
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>) async {
     let made: ResourceID? = performed.result.wasMerged ? nil : performed.result.task
     if !performed.tasksToPassOn.isEmpty {
-      let told = await store.passOnTasks(
+      let told = await reader.passOnTasks(
         of: &performed, priority: priority, hasChanged: performed.result.made["location"] != nil, warnsIfEnded: true,
-        request, clock)
+        request)
       if let news = told.first { performed.result.made["task"] = news.task }
     } else if service.nation != home, !performed.result.wasMerged {
-      await handOver(in: store, request, clock, &performed)
+      await handOver(reader, request, &performed)
     } else if let made {
-      await store.warnOfFirstTask(made, of: service, clock, &performed)
+      await reader.warnOfFirstTask(made, of: service, &performed)
     }
-    await store.updateTasks(of: &performed, priority: priority, request, clock)
-    await store.warnOfBookings(clock, &performed)
+    await reader.updateTasks(of: &performed, priority: priority, request)
+    await reader.warnOfBookings(&performed)
     guard let made else { return }
-    performed.warnings += await store.warningsOfLostWait(of: made, in: encounter, of: performed.nation, request, clock)
+    performed.warnings += await reader.warningsOfLostWait(of: made, in: encounter, of: performed.nation, request)
   }
 
   private static let handOverReason = "this service was asked"
@@ -303,25 +300,27 @@ extension RequestAmbulance: StagedOperation {
     return step
   }
 
-  private func handOver<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Arranged>
-  ) async {
+  private func handOver<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Arranged>)
+    async
+  {
     guard let task = performed.result.task else { return }
     // If the destination is partitioned, roll the handover back at once. A local dispatcher can then send a unit, and
     // the task cannot be handed over unexpectedly later.
-    let isAway = await store.isAway(service.nation, before: clock.rest)
+    let isAway = await reader.isAway(service.nation)
     let crossing = BorderCrossing(
       .task(task, to: service, reason: Self.handOverReason), as: Self.handOver(of: request),
       from: isAway ? .takingBack : .marked)
     do throws(EncounterError) {
       // Use only two thirds of the time, so that after a timeout there is time to look up the task's queue for the
       // warning.
-      let decided = try await store.carry(crossing, isDestinationAway: isAway, within: Deadline(clock.rest * 2 / 3))
+      let decided = try await reader.write { (store) async throws(EncounterError) in
+        try await store.carry(crossing, isDestinationAway: isAway, within: Deadline(reader.clock.rest * 2 / 3))
+      }
       performed.result.made["task"] = decided.made
       performed.warnings += decided.warnings.filter { $0.code == .notConfirmed }
-      if !isAway { await store.warnOfFirstTask(decided.made.id, of: service, clock, &performed) }
+      if !isAway { await reader.warnOfFirstTask(decided.made.id, of: service, &performed) }
     } catch {
-      let stored = try? await store.read(R4.Task.self, task, timeout: clock.rest / 2)
+      let stored = await reader.read(.taskQueue) { try await $0.read(R4.Task.self, task, timeout: $1.rest) }.value
       if isAway, let stored { performed.result.made["task"]?.version = stored.version }
       let waiting = stored?.resource
       if let successor = waiting?.successor {
@@ -342,4 +341,9 @@ extension RequestAmbulance: StagedOperation {
           about: ["\(R4.Task.type)/\(task)"]))
     }
   }
+}
+
+extension Check {
+  static let taskQueue: Check = Check(
+    subject: "the service that has the task", advice: "look at both services' queues", isBrief: true)
 }

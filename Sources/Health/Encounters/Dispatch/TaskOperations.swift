@@ -43,12 +43,12 @@ extension UpgradePriority: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
-  ) async {
-    let told = await store.passOnTasks(of: &performed, priority: priority, warnsIfEnded: true, request, clock)
-    await store.updateTasks(of: &performed, priority: priority, request, clock)
-    await store.warnOfBookings(clock, &performed)
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+    async
+  {
+    let told = await reader.passOnTasks(of: &performed, priority: priority, warnsIfEnded: true, request)
+    await reader.updateTasks(of: &performed, priority: priority, request)
+    await reader.warnOfBookings(&performed)
     guard let news = told.first else { return }
     performed.result = news.task
     if !news.wasRaised {
@@ -104,7 +104,6 @@ public struct ClaimTask: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Claimed {
     let item = try view.dispatch(task, .claim)
-    if item.loaded.resource.origin != nil { view.takenOverTask = task }
     return try view.claim(item, holder: holder, seconds: seconds)
   }
 }
@@ -144,7 +143,6 @@ public struct StandDown: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
     let item = try view.dispatch(task, .standDown)
-    if item.loaded.resource.origin != nil { view.takenOverTask = task }
     if let call = item.loaded.resource.encounter { try warnOfOtherTasks(of: call, &view) }
     return try view.standDown(item, because: reason)
   }

@@ -28,7 +28,6 @@ public struct AllocateUnit: EncounterOperation {
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
       "the unit and the task belong to different services: "
         + "first hand the task over to the unit's service by mutual aid")
-    if loaded.resource.origin != nil { view.takenOverTask = task }
     var changed = loaded.resource
     switch part {
     case .lead:

@@ -16,9 +16,10 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   /// If true, range reads keep the undecryptable index rows that `isUndecryptableIndexRow` would drop. Only the checker sets this.
   let keepsBadRows: Bool
   let shared: SharedByCopies
-  /// If set, reads fall back to stale data when the nation is partitioned. Only ``EncounterStore/watchedStore(of:)``
-  /// sets it.
+  /// If set, reads fall back to stale data when the nation is partitioned.
   var absence: AbsenceWatch?
+  /// Set if the reads belong to a check, which must learn of each one that fails or is stale.
+  let check: RunningCheck?
 
   /// A function that performs a read on the underlying keyspace, either linearizable or stale.
   private typealias ReadFunction = (ReadRequest.Query) async throws(QuartetError) -> StaleReply<ReadResult.Value>
@@ -30,9 +31,15 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   public func read(_ query: ReadRequest.Query, options: ReadOptions) async throws(QuartetError)
     -> Reply<ReadResult.Value>
   {
-    try await shared.chooseKeys(timeout: options.timeout)
-    let reply = try await answer(query, by: asking(options))
-    return Reply(reply.staleValue, origin: reply.origin)
+    do {
+      try await shared.chooseKeys(timeout: options.timeout)
+      let reply = try await answer(query, by: asking(check?.limit(options, for: nation) ?? options))
+      if absence?.isAway == true { check?.noteAbsence(of: nation) }
+      return Reply(reply.staleValue, origin: reply.origin)
+    } catch {
+      check?.note(error, of: nation)
+      throw error
+    }
   }
 
   public func readStale(_ query: ReadRequest.Query, within bound: StaleBound, options: ReadOptions)
@@ -114,6 +121,10 @@ public struct EncryptedKeyspace<Store: KeyValueStore>: KeyValueStore {
   // MARK: Writing
 
   public func write(_ command: CommandBody, options: WriteOptions) async throws(QuartetError) -> Reply<CommandResult> {
+    guard check == nil else {
+      throw QuartetError(
+        code: .unsupported, outcome: .notApplied, message: "a check may read stale data, so it must not write")
+    }
     try await shared.chooseKeys(timeout: options.timeout)
     guard case .transaction(let transaction) = command else { return try await store.write(command, options: options) }
     let reading = ReadOptions(timeout: options.timeout)

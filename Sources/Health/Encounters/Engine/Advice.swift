@@ -1,21 +1,14 @@
-import QuartetBase
+/// What an operation has looked up beside its decision.
+protocol Advice: Sendable {
+  /// Returns the warnings for the request record.
+  /// - Parameter patient: whom the decision acted on, which may have changed since the lookup.
+  func warnings(about patient: ResourceID?) -> [EncounterWarning]
 
-/// The warnings and allergy status that an operation has looked up beside its decision.
-struct Advice: Sendable {
-  /// Nil if the patient was not found. A warning then says so.
-  var patient: ResourceID?
-  var warnings: [EncounterWarning] = []
-  var allergyStatus: SafetySummary.AllergyStatus?
+  /// Adds to the answer what the request record must not hold.
+  func complete<Result>(_ performed: inout Performed<Result>, about patient: ResourceID?)
+}
 
-  func allergyStatus(of decided: ResourceID?) -> SafetySummary.AllergyStatus? {
-    allergyStatus != nil && decided != nil && patient != decided ? .unread : allergyStatus
-  }
-
-  /// Returns the warnings if they were looked up for `decided`, the patient whom the operation acted on. If the
-  /// encounter was linked to another patient after the lookup, returns a warning that allergies were not checked
-  /// instead.
-  func warnings(about decided: ResourceID?) -> [EncounterWarning] {
-    guard patient != nil, patient != decided else { return warnings }
-    return [.allergiesUnchecked("the encounter's patient has just changed")]
-  }
+extension [EncounterWarning]: Advice {
+  func warnings(about patient: ResourceID?) -> [EncounterWarning] { self }
+  func complete<Result>(_ performed: inout Performed<Result>, about patient: ResourceID?) {}
 }

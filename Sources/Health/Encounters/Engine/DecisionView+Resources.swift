@@ -201,6 +201,7 @@ extension DecisionView {
     let index = IndexEntries(home: home, secrets: secrets)
     for var staged in staged.sorted(by: { ($0.type, $0.id) < ($1.type, $1.id) }) {
       if var task = R4.Task(json: staged.body), !task.writeOut() { staged.body = task.json }
+      finishContent(of: &staged)
       versions.append(try writeVersion(staged))
       var before = staged.before.map { index.of(staged.type, staged.id, $0.body) } ?? []
       var after = index.of(staged.type, staged.id, staged.body)
@@ -209,7 +210,6 @@ extension DecisionView {
         after.removeAll(where: \.key.isPatientFiling)
       }
       let owner = "\(staged.type)/\(staged.id)"
-      warnings += EncounterWarning.ofContent(staged.body, before: staged.before?.body, named: owner)
       for entry in before where !after.contains(where: { $0.key == entry.key }) { removed.append((entry, owner)) }
       // An older program that wrote the version before left out rows of these kinds.
       for entry in after

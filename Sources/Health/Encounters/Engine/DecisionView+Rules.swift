@@ -135,10 +135,6 @@ extension DecisionView {
     for reference in given.localReferences where reference.mustExist && !known.contains(reference) {
       if acceptsArchived { try requireExistsOrArchived(reference) } else { try requireExists(reference.type, reference.id) }
     }
-    if given.references.contains(where: { $0.hasPrefix("urn:") }) {
-      let text = "a 'urn:' reference in the \(given.resourceType ?? "") matches no entry of this request, so it cannot be resolved"
-      if case let warning = EncounterWarning(.unresolved, text), !warnings.contains(warning) { warnings.append(warning) }
-    }
   }
 
   /// Refuses what only operations may write: Quartet's own extensions, and the links of a merge.

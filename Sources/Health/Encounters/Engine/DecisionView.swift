@@ -41,13 +41,13 @@ public struct DecisionView: Sendable {
   var possibleRecords: [ResourceID] = []
   /// Whether the request takes the label of a restricted patient away. The access log shows that.
   var liftsRestriction = false
+  /// Whether the caller has sent whole resources, instead of asking for a change to stored ones.
+  var storesAsSent = false
   /// For the audit.
   var patient: ResourceID?
   var encounter: ResourceID?
   /// Replaces the request's correlation id in its record.
   var correlation: Identifier?
-  /// A task from another nation that is claimed, gets a unit or is stood down. The store synchronises it.
-  var takenOverTask: ResourceID?
 
   init(_ request: Request, home: Nation, secrets: IndexKeys, isFirstTry: Bool) {
     self.request = request

@@ -21,6 +21,8 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   let recent: RecentRows
   private(set) var longRows: LongRows
   var damageReport: (@Sendable (DamagedRow) -> Void)?
+  /// Set on the copy that ``CheckReader`` gives to a check.
+  var runningCheck: RunningCheck?
 
   package var secrets: IndexKeys { shared.secrets.withLock { $0 } }
   var clock: @Sendable () -> Instant { shared.clock }
@@ -68,6 +70,7 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     other.longRows = longRows
     other.watchesAbsence = watchesAbsence
     other.damageReport = damageReport
+    other.runningCheck = runningCheck
     return other
   }
 
@@ -92,7 +95,8 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   public func store(of nation: Nation) -> EncryptedKeyspace<Store> {
     EncryptedKeyspace(
       store: rawStore(of: nation), nation: nation, cipher: shared.ciphers[Int(nation.rawValue) - 1], report: damageReport,
-      keepsBadRows: keepsBadRows, shared: shared)
+      keepsBadRows: keepsBadRows, shared: shared,
+      absence: watchesAbsence && runningCheck?.isAbroad(nation) == true ? AbsenceWatch(contacts) : nil, check: runningCheck)
   }
 
   /// Gives all copies of this store further data keys. The other keys must stay as they are.
@@ -123,25 +127,28 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
     _ operation: Work, as request: Request
   ) async throws(EncounterError) -> Performed<Work.Result> {
     let clock = Deadline(request.deadline)
+    // The request record stores the gaps of the first reader. A repeat finds those of the second one anew.
+    let before = CheckReader(self, home: operation.home, Deadline(request.deadline / 2))
+    let reader = CheckReader(self, home: operation.home, clock)
     var steps = operation as? any StagedOperation<Work.Result>
-    if !request.isMinimal { steps = await steps?.prepared(in: self, clock) }
+    if !request.isMinimal { steps = await steps?.prepared(before) }
     let operation = steps as? Work ?? operation
     do throws(EncounterError) {
-      try await steps?.check(in: self, request, clock)
+      try await steps?.check(before, request)
       var performed = try await namingBadRows { [steps] (store) async throws(EncounterError) in
-        try await store.carryOut(operation, steps, as: request, within: clock)
+        try await store.carryOut(operation, steps, as: request, before, reader)
       }
-      await readSubstances(of: &performed.warnings, near: performed.nation, clock)
-      await steps?.followUp(in: self, request, clock, &performed)
+      await steps?.followUp(reader, request, &performed)
+      performed.warnings.append(gaps: reader.gaps)
       performed.pendingSteps = []
       return performed
     } catch {
-      if let fallback = steps?.fallback(after: error, of: request.within(clock)), let lesser = fallback.operation as? Work {
-        var retry = fallback.request
+      var next = steps?.fallback(after: error, of: request.within(clock)).map { ($0.operation as? Work, $0.request) }
+      if next == nil, let retry = await steps?.recover(from: error, of: request.within(clock), reader) { next = (operation, retry) }
+      if case (let lesser?, var retry)? = next {
         if error.outcome != .notApplied { retry.isNew = false }
         return try await performUnreported(lesser, as: retry)
       }
-      await steps?.followUp(in: self, request.within(clock), after: error)
       let error = await mentioningArchive(in: error, timeout: clock.rest / 4)
       guard let patient = steps?.recorded else { throw error.told(of: request) }
       throw await explaining(error, of: patient, clock).told(of: request)
@@ -149,46 +156,45 @@ public struct EncounterStore<Store: KeyValueStore>: Sendable {
   }
 
   private func carryOut<Work: EncounterOperation>(
-    _ operation: Work, _ steps: (any StagedOperation)?, as request: Request, within clock: Deadline
+    _ operation: Work, _ steps: (any StagedOperation)?, as request: Request, _ before: CheckReader<Store>,
+    _ reader: CheckReader<Store>
   ) async throws(EncounterError) -> Performed<Work.Result> {
+    let clock = reader.clock
     guard let home = operation.home else {
       throw .invalid("id", "the id does not say which nation stores the resource: look it up with 'EncounterStore.locate' first")
     }
     guard !request.id.isZero else { throw .invalid("request.id", "the request id is missing or invalid") }
-    var search = steps.map { steps in Swift.Task { await steps.advice(from: self, clock) } }
+    var search = steps.map { steps in Swift.Task { await steps.advice(before) } }
     defer { search?.cancel() }
     var request = request
     request.clusterTime = try await clusterTime(of: home, timeout: clock.rest)
     try requireHappened(request)
-    var unrecorded = try await checkNumbers(steps, request)
+    var unrecorded = try await reader.checkNumbers(steps, request)
     var performance = Performance(operation, as: request, home: home, secrets: secrets, recent: recent)
     var demand = performance.start()
-    var advice: Advice?
-    var syncWarnings: [EncounterWarning]?
-    func awaitAdvice() async -> Advice? {
-      guard let running = search.take() else { return nil }
+    var advice: (any Advice)?
+    var hasTriedToCommit = false
+    func awaitAdvice() async -> Bool {
+      guard let running = search.take() else { return false }
       advice = await withTaskCancellationHandler { await running.value } onCancel: { running.cancel() }
-      return advice
-    }
-    func syncOnce() async {
-      guard syncWarnings == nil, let (task, callHome) = performance.takenOverTask else { return }
-      syncWarnings = await syncForDispatch(task, ofCallIn: callHome, request)
+      return true
     }
     while true {
       if case .done(let result) = demand {
         var performed = try result.get().noting(request)
         _ = await awaitAdvice()
-        await syncOnce()
-        performed.allergyStatus = advice?.allergyStatus(of: performance.patient)
-        return performed.warning(performed.warnings + unrecorded + (syncWarnings ?? []))
+        advice?.complete(&performed, about: performance.decided.patient)
+        unrecorded += await steps?.accompany(performance.decided, isCommitted: true, reader) ?? []
+        return performed.warning(performed.warnings + unrecorded)
       }
-      if performance.isAboutToCommit, let found = await awaitAdvice() {
-        demand = performance.advised(found)
+      if performance.isAboutToCommit, await awaitAdvice() {
+        demand = performance.advised(advice, gaps: before.gaps)
         continue
       }
-      // If this changes the task, the commit fails and the operation decides again. An expected version would then be
-      // refused, so with one the task is synchronised afterwards, unless it will have ended.
-      if performance.isAboutToCommit, request.expectedVersion == nil || performance.endsTakenOverTask { await syncOnce() }
+      if performance.isAboutToCommit, !hasTriedToCommit {
+        hasTriedToCommit = true
+        unrecorded += await steps?.accompany(performance.decided, isCommitted: false, reader) ?? []
+      }
       guard let left = clock.left else { throw performance.expired() }
       switch demand {
       case .done(let result): return try result.get().noting(request)

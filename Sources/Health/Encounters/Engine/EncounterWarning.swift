@@ -103,7 +103,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let notMerged = Code("not-merged")
     /// An encounter was entered in error, but some of its resources were not marked as such.
     public static let notMarked = Code("not-marked")
-    /// A code or an identifier breaks the rules of its system. It is stored as it was given.
+    /// A code, identifier, period or text breaks the rules for its kind. It is stored as it was given.
     public static let doubtfulCode = Code("doubtful-code")
     /// A resource was stored but is missing from a queue, list or index, such as an open encounter whose service has no
     /// ODS code.
@@ -173,6 +173,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
   public var substance: String?
   /// The Patient record that holds the allergy to ``substance``.
   package var owner = Uncompared<ResourceID>()
+  /// Set for a warning about a resource's content, unless it was replayed from a request record.
+  package var importIssue = Uncompared<ImportIssue>()
 
   /// The placeholder for ``substance`` if the allergy cannot be read, or must be hidden from a search.
   package static let withheldSubstance = "not shown"

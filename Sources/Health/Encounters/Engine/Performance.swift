@@ -52,7 +52,8 @@ struct Performance<Work: EncounterOperation>: Sendable {
   private var claimed: [Claim] = []
   private var mayBeApplied = false
   private var tries = 0
-  private var advice = Advice()
+  private var advice: (any Advice)?
+  private var gaps: [CheckGap] = []
   /// Rows to be read again, all as of one revision, for a refusal.
   private var rest: [Key] = []
 
@@ -161,21 +162,14 @@ struct Performance<Work: EncounterOperation>: Sendable {
   /// Whether the demand is the request's own transaction, and not a claim.
   var isAboutToCommit: Bool { if case .committing = phase { true } else { false } }
 
-  /// See ``DecisionView/takenOverTask``.
-  var takenOverTask: (id: ResourceID, callHome: Nation?)? { view.takenOverTask.map { ($0, view.encounter?.home) } }
+  /// The latest decision. A repeat may have made none.
+  var decided: DecisionView { view }
 
-  /// Whether the latest decision ends that task.
-  var endsTakenOverTask: Bool {
-    view.staged.contains { $0.id == view.takenOverTask && R4.Task(json: $0.body)?.status?.isOpen == false }
-  }
-
-  /// The patient of the latest decision. A repeat may have made none.
-  var patient: ResourceID? { view.patient }
-
-  /// Call it instead of sending that transaction. It decides again on the same rows, with the warnings of the advice.
-  mutating func advised(_ advice: Advice) -> Demand {
-    self.advice = advice
-    guard !advice.warnings(about: view.patient).isEmpty else { return send() }
+  /// Call it instead of sending that transaction. It decides again on the same rows, with the warnings of the advice
+  /// and of the checks that were incomplete.
+  mutating func advised(_ advice: (any Advice)?, gaps: [CheckGap]) -> Demand {
+    (self.advice, self.gaps) = (advice, gaps)
+    guard advice?.warnings(about: view.patient).isEmpty == false || !gaps.isEmpty else { return send() }
     view = view.again(isFirstTry: view.isFirstTry, keepingRows: true)
     phase = .deciding
     return decide()
@@ -229,7 +223,8 @@ struct Performance<Work: EncounterOperation>: Sendable {
     }
     let result = try work.decide(&view)
     if isReconciling, view.staged.isEmpty { return .unchanged(result) }
-    view.warnings += advice.warnings(about: view.patient)
+    view.warnings += advice?.warnings(about: view.patient) ?? []
+    view.warnings.append(gaps: gaps)
     let writes = try view.writeStaged()
     try view.linkIdentifiersOfOperation()
     let sealed = try seal(&view)

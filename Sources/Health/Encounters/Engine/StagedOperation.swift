@@ -3,8 +3,9 @@ import QuartetClient
 
 /// The life cycle of an operation: prepare, check, advise, fall back and follow up.
 ///
-/// `decide` is pure, and can only read single rows. These steps run around it, and may use the store freely. Each has a
-/// default that does nothing, which is also what an operation gets that does not conform.
+/// `decide` is pure, and can only read single rows. These steps run around it, and read through a ``CheckReader``. The
+/// steps before the commit share half of the request's time. Each step has a default that does nothing, which is also
+/// what an operation gets that does not conform.
 protocol StagedOperation<Result>: EncounterOperation {
   /// Whether the operation brings a resource up to date with other nations. Their data can change at any time, so each
   /// attempt reads it again. An attempt that finds nothing to update commits nothing, not even a request record.
@@ -17,25 +18,28 @@ protocol StagedOperation<Result>: EncounterOperation {
 
   /// Returns the operation with the data that `decide` cannot look up. That data must be left out of `CodingKeys`, so that
   /// a retry counts as the same request although it finds other data. A minimal request skips this step.
-  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> Self
+  func prepared<Store>(_ reader: CheckReader<Store>) async -> Self
 
   /// Refuses the request before `decide` runs.
-  func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
+  func check<Store>(_ reader: CheckReader<Store>, _ request: Request) async throws(EncounterError)
 
-  /// Looks up warnings while `decide` runs. They are stored in the request record. A failed read becomes a warning.
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice?
+  /// Looks up warnings while `decide` runs. They are stored in the request record.
+  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)?
+
+  /// Runs once just before the first attempt to commit, and once more after the request has succeeded. Its warnings are
+  /// not stored.
+  func accompany<Store>(_ decision: DecisionView, isCommitted: Bool, _ reader: CheckReader<Store>) async
+    -> [EncounterWarning]
 
   /// Returns what to try after `error`, so that an optional write does not block the main one. Each fallback must do
   /// less than the one before, and warn of what it leaves out.
   func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)?
 
   /// Runs after the commit, and again on each repeat of the request. It reports a failure as a warning.
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Result>
-  ) async
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Result>) async
 
-  /// Runs instead if the request fails and has no fallback.
-  func followUp<Store>(in store: EncounterStore<Store>, _ request: Request, after error: EncounterError) async
+  /// Runs instead if the request fails and has no fallback. Returns the request if it should be tried again.
+  func recover<Store>(from error: EncounterError, of request: Request, _ reader: CheckReader<Store>) async -> Request?
 }
 
 extension StagedOperation {
@@ -43,15 +47,17 @@ extension StagedOperation {
   var recorded: R4.Patient? { nil }
   var amended: ResourceID? { nil }
 
-  func prepared<Store>(in store: EncounterStore<Store>, _ clock: Deadline) async -> Self { self }
-  func check<Store>(in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline) async throws(EncounterError)
-  {}
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? { nil }
+  func prepared<Store>(_ reader: CheckReader<Store>) async -> Self { self }
+  func check<Store>(_ reader: CheckReader<Store>, _ request: Request) async throws(EncounterError) {}
+  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? { nil }
   func fallback(after error: EncounterError, of request: Request) -> (operation: Self, request: Request)? { nil }
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Result>
-  ) async {}
-  func followUp<Store>(in store: EncounterStore<Store>, _ request: Request, after error: EncounterError) async {}
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Result>) async {}
+  func recover<Store>(from error: EncounterError, of request: Request, _ reader: CheckReader<Store>) async -> Request? {
+    nil
+  }
+  func accompany<Store>(_ decision: DecisionView, isCommitted: Bool, _ reader: CheckReader<Store>) async
+    -> [EncounterWarning]
+  { [] }
 
   /// The usual fallback: the same operation with ``Request/isMinimal`` set, once.
   func minimal(_ request: Request, if isWanted: Bool) -> (operation: Self, request: Request)? {

@@ -27,10 +27,8 @@ public struct FinishLink: EncounterOperation {
 }
 
 extension FinishLink: StagedOperation {
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Written>
-  ) async {
-    var steps = RelinkFollowUp(store: store, encounter: encounter, request: request, clock: clock)
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Written>) async {
+    var steps = RelinkFollowUp(reader, encounter: encounter, request: request)
     await steps.run()
     await steps.recheckPrescriptions()
     performed.result.resources = steps.written
@@ -39,11 +37,9 @@ extension FinishLink: StagedOperation {
 }
 
 extension LinkPatient: StagedOperation {
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Opened>
-  ) async {
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Opened>) async {
     guard performed.takeCallToFinish() != nil else { return }
-    var steps = RelinkFollowUp(store: store, encounter: encounter, request: request, clock: clock)
+    var steps = RelinkFollowUp(reader, encounter: encounter, request: request)
     await steps.run()
     await steps.recheckPrescriptions()
     await steps.warnOfDataLeftBehind()
@@ -56,29 +52,33 @@ extension MarkAttendance: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<VersionedID>
-  ) async {
-    await store.finishLink(after: performed, request, clock)
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+    async
+  {
+    await reader.finishLink(after: performed, request)
     guard attendance == .noShow else { return }
-    performed.warnings += await store.warningsOfLostBookings(afterEnding: appointment, in: performed.nation, clock)
+    performed.warnings += await reader.warningsOfLostBookings(afterEnding: appointment, in: performed.nation)
+  }
+}
+
+extension CheckReader {
+  /// Completes the pending patient link of a call whose order was just fulfilled. The user who linked the call may have
+  /// lacked permission to update the order.
+  func finishLink<Result>(after performed: Performed<Result>, _ request: Request) async {
+    let calls = performed.pendingSteps.compactMap { if case .finishLink(let call, _, _) = $0 { call } else { nil } }
+    guard let id = calls.first else { return }
+    let located = await read(.previousPatient) {
+      try await $0.locate(R4.Encounter.type, id, near: performed.nation, timeout: $1.rest)
+    }
+    guard let encounter = located.value else { return }
+    // Try to update the call's other resources to the new patient, and ignore any warnings, because this user may lack
+    // permission to change them. Until they are updated, reads take the correct patient from the call.
+    var steps = RelinkFollowUp(self, encounter: encounter, request: request)
+    await steps.run()
   }
 }
 
 extension EncounterStore {
-  /// Completes the pending patient link of a call whose order was just fulfilled. The user who linked the call may have
-  /// lacked permission to update the order.
-  func finishLink<Result>(after performed: Performed<Result>, _ request: Request, _ clock: Deadline) async {
-    let calls = performed.pendingSteps.compactMap { if case .finishLink(let call, _, _) = $0 { call } else { nil } }
-    guard let id = calls.first,
-      let encounter = try? await locate(R4.Encounter.type, id, near: performed.nation, timeout: clock.rest)
-    else { return }
-    // Try to update the call's other resources to the new patient, and ignore any warnings, because this user may lack
-    // permission to change them. Until they are updated, reads take the correct patient from the call.
-    var steps = RelinkFollowUp(store: self, encounter: encounter, request: request, clock: clock)
-    await steps.run()
-  }
-
   /// Returns the relinked calls that still have a resource referring to the previous patient, or that could not be
   /// checked. Repair each with ``FinishLink``. This scans all request records.
   ///

@@ -5,10 +5,9 @@ import QuartetJSON
 /// The work that follows linking a call to another patient: notifying pharmacies and clinics, and updating the call's
 /// resources. Each step is a separate transaction derived from stored state, so any client can resume the work.
 struct RelinkFollowUp<Store: KeyValueStore> {
-  let store: EncounterStore<Store>
+  let reader: CheckReader<Store>
   let encounter: ResourceID
   let request: Request
-  let clock: Deadline
   private(set) var written: [VersionedID] = []
   private(set) var warnings: [EncounterWarning] = []
   private var parts: CallResources = CallResources()
@@ -16,17 +15,18 @@ struct RelinkFollowUp<Store: KeyValueStore> {
 
   private static var stepsAtOnce: Int { 16 }
 
-  init(store: EncounterStore<Store>, encounter: ResourceID, request: Request, clock: Deadline) {
-    self.store = store
+  init(_ reader: CheckReader<Store>, encounter: ResourceID, request: Request) {
+    self.reader = reader
     self.encounter = encounter
     self.request = request
-    self.clock = clock
   }
 
   mutating func run() async {
     guard let home = encounter.home else { return }
-    let (store, encounter, clock) = (store, encounter, clock)
-    let read: PatientLinkRowCache.Read = { await store.linkRows($1, of: $0, clock) }
+    let (reader, encounter) = (reader, encounter)
+    let read: PatientLinkRowCache.Read = { nation, keys in
+      await reader.read(.previousPatient) { await $0.linkRows(keys, of: nation, $1) }.value ?? nil
+    }
     var rows = PatientLinkRowCache()
     guard let links = await rows.answer({ $0.links(of: encounter, in: home) }, reading: read), rows.silent.isEmpty
     else {
@@ -37,7 +37,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
     }
     guard let link = links.last else { return }
     self.link = link
-    parts = await store.callParts(of: encounter, clock)
+    parts = await reader.callParts(of: encounter, for: .previousPatient)
     warnings += parts.warnings(
       ofSilence: .notMoved, "a booking or task in that nation may still refer to the previous patient")
     let standings = await rows.standings(of: parts.read.map { ($0.json, $0.nation) }, reading: read)
@@ -123,10 +123,10 @@ struct RelinkFollowUp<Store: KeyValueStore> {
       let earlier = parts.read.filter { $0.json["about"]?[0]?.referenced(name.type) == name.id }
       return earlier.compactMap { $0.json["recipient"]?[0] }.first ?? ["display": "the pharmacy that has the item"]
     }
-    guard let order, let id = R4.Appointment(json: order.json)?.slot,
-      let slot = try? await store.bodies(R4.Slot.type, [id], near: order.nation, clock)[id],
-      let service = R4.Slot(json: slot)?.service
-    else { return ["display": "the clinic that has the appointment's slot"] }
+    let unnamed: JSONValue = ["display": "the clinic that has the appointment's slot"]
+    guard let order, let id = R4.Appointment(json: order.json)?.slot else { return unnamed }
+    let slots = await reader.read(.previousPatient) { try await $0.bodies(R4.Slot.type, [id], near: order.nation, $1) }
+    guard let slot = slots.value?[id], let service = R4.Slot(json: slot)?.service else { return unnamed }
     return ["identifier": service]
   }
 
@@ -163,17 +163,19 @@ struct RelinkFollowUp<Store: KeyValueStore> {
 
   mutating func recheckPrescriptions() async {
     guard link != nil else { return }
-    let now = await store.now(orElse: request.at, of: encounter.home, within: clock) ?? request.at
-    let found = await store.recheckPrescriptions(in: encounter, at: now, Deadline(clock.rest * 2 / 3))
+    let now: CheckResult<Instant?> = await reader.read(.allergies) { [request, encounter] in
+      await $0.now(orElse: request.at, of: encounter.home, within: $1)
+    }
+    let found = await reader.recheckPrescriptions(in: encounter, at: now.value.flatMap(\.self) ?? request.at)
     var isConcerned = parts.has(R4.MedicationRequest.type) || parts.has(R4.AllergyIntolerance.type)
-    if !isConcerned, !found.isEmpty { isConcerned = (try? await callerHasAllergy()) != false }
+    if !isConcerned, !found.isEmpty { isConcerned = await reader.read(.allergies, callerHasAllergy).value != false }
     warnings += found.filter { isConcerned || $0.code == .allergyToItem }
   }
 
   /// Returns true if the Patient record created with the call has an allergy. Such an allergy need not refer to the
   /// encounter, so `parts` may lack it.
-  private func callerHasAllergy() async throws(EncounterError) -> Bool {
-    var reader: RecordReader = RecordReader(store.without(parts.silent)) { [clock] in clock.rest / 2 }
+  private func callerHasAllergy(in store: EncounterStore<Store>, _ clock: Deadline) async throws -> Bool {
+    var reader: RecordReader = RecordReader(store.without(parts.silent)) { clock.rest / 2 }
     let ranges: [KeyRange] = try await reader.callers(of: [encounter]).map {
       KeyRange(prefix: Key("\(Keys.filing($0))\(R4.AllergyIntolerance.type)/"))
     }
@@ -183,17 +185,20 @@ struct RelinkFollowUp<Store: KeyValueStore> {
   /// Warns of data that was probably meant for this call's patient, but remains on the previous patient's record.
   mutating func warnOfDataLeftBehind() async {
     guard let former = link?.formerSubject.referenced(R4.Patient.type) else { return }
-    do {
-      try await warnOfDataLeftBehind(with: former)
-    } catch {
+    let reader: CheckReader<Store> = reader
+    let result: CheckResult<Void> = await reader.read(.previousPatient) { store, clock in
+      try await warnOfDataLeftBehind(with: former, in: store.without(parts.silent), clock)
+    }
+    if case .unread = result {
       warn(
         "the previous patient's record could not be read: check that it has no allergy from this call",
         ["\(R4.Patient.type)/\(former)"])
     }
   }
 
-  private mutating func warnOfDataLeftBehind(with former: ResourceID) async throws(EncounterError) {
-    let (store, clock) = (store.without(parts.silent), clock)
+  private mutating func warnOfDataLeftBehind(
+    with former: ResourceID, in store: EncounterStore<AnsweringKeyspace<Store>>, _ clock: Deadline
+  ) async throws(EncounterError) {
     var reader = RecordReader(store) { clock.rest }
     guard let call = try await reader.find(R4.Encounter.type, encounter, near: nil),
       let resource = R4.Encounter(json: call.json)
@@ -221,16 +226,15 @@ struct RelinkFollowUp<Store: KeyValueStore> {
         "these documents or medication records remain on the previous patient's record: "
           + "ask their senders to correct any that belong to this call",
         try await store.contextParts(of: encounter, filedUnder: record, clock))
-      try await warnOfWrites(to: record, since: resource.start ?? request.at, in: store)
+      try await warnOfWrites(to: record, since: resource.start ?? request.at, in: store, clock)
     }
   }
 
   /// Warns of what was added to or changed in `record` since the call began. Only a person can judge whether it was
   /// meant for the call's new patient.
   private mutating func warnOfWrites(
-    to record: ResourceID, since start: Instant, in store: EncounterStore<AnsweringKeyspace<Store>>
+    to record: ResourceID, since start: Instant, in store: EncounterStore<AnsweringKeyspace<Store>>, _ clock: Deadline
   ) async throws(EncounterError) {
-    let clock = clock
     var search = try await RecordSearch(store, record, only: R4.AllergyIntolerance.type, scanning: []) { clock.rest }
     var names: [(String, ResourceID)] = [(R4.Patient.type, record)]
     for type in SaveResources.findingTypes {
@@ -269,7 +273,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
     -> [String: EncounterError]
   {
     var failures: [String: EncounterError] = [:]
-    let (store, request, clock) = (store, request, clock)
+    let (reader, request, clock) = (reader, request, reader.clock)
     for start in stride(from: 0, to: steps.count, by: Self.stepsAtOnce) {
       let results = await withTaskGroup(of: (String, Result<Step.Result, EncounterError>).self) { group in
         for (name, operation) in steps[start...].prefix(Self.stepsAtOnce) {
@@ -277,7 +281,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
           step.isNew = false
           group.addTask { [step] in
             do throws(EncounterError) {
-              return (name, .success(try await store.perform(operation, as: step).result))
+              return (name, .success(try await reader.perform(operation, as: step).result))
             } catch {
               return (name, .failure(error))
             }
@@ -303,4 +307,9 @@ extension JSONValue {
     for member in ["link", "active"] { json.setMember(member, to: nil) }
     return json
   }
+}
+
+extension Check {
+  static let previousPatient: Check = Check(
+    subject: "what still refers to the call's previous patient", advice: "repeat the request", ownCodes: [.notMoved])
 }

@@ -54,39 +54,36 @@ extension ClaimMessage: StagedOperation {
 
   /// Removes the message from the outbox if the claim was refused because its call was entered in error. This takes a
   /// second transaction, since a refused request writes nothing. If it fails, the next claim tries again.
-  func followUp<Store>(in store: EncounterStore<Store>, _ request: Request, after error: EncounterError) async {
-    guard error.rule == 17 else { return }
+  func recover<Store>(from error: EncounterError, of request: Request, _ reader: CheckReader<Store>) async -> Request? {
+    guard error.rule == 17 else { return nil }
     let stopping = GiveUpMessage(message, reason: "its encounter was entered in error")
-    _ = try? await store.perform(stopping, as: request.step("stop"))
+    _ = try? await reader.perform(stopping, as: request.step("stop"))
+    return nil
   }
 
   /// Warns if the message's prescription items were cancelled or dispensed elsewhere. This runs after the transaction,
   /// because a sender may lack permission to read the items.
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Claimed>
-  ) async {
-    do throws(EncounterError) {
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Claimed>) async {
+    let home: Nation = performed.nation
+    let changed: CheckResult<[ResourceID]> = await reader.read(.sentItems) { store, clock in
       let claimed = try await store.read(R4.Communication.self, message, timeout: clock.rest).resource
-      guard claimed.topic == .issue, let call = claimed.encounter else { return }
-      let items = try await store.resources(R4.MedicationRequest.self, of: call, in: performed.nation, clock)
+      guard claimed.topic == .issue, let call = claimed.encounter else { return [] }
+      let items = try await store.resources(R4.MedicationRequest.self, of: call, in: home, clock)
       let first: ResourceID? = claimed.json["about"]?[0]?.referenced(R4.MedicationRequest.type)
-      guard let number = items.first(where: { $0.id == first })?.resource.group?.value else { return }
+      guard let number = items.first(where: { $0.id == first })?.resource.group?.value else { return [] }
       let recipient: String? = claimed.json["recipient"]?[0]?.organisationCode
-      let changed = items.filter { item in
+      return items.filter { item in
         let hasMoved: Bool = recipient != nil && item.resource.pharmacy != recipient
         return item.resource.group?.value == number
           && (hasMoved || [.cancelled, .stopped].contains(item.resource.status))
-      }
-      guard !changed.isEmpty else { return }
-      let text =
-        "these items were cancelled, or dispensed elsewhere: leave them out of the message. "
-        + "If no items remain, give up the message instead of sending it"
-      performed.warnings.append(
-        EncounterWarning(.superseded, text, about: changed.map { "\(R4.MedicationRequest.type)/\($0.id)" }))
-    } catch {
-      performed.warnings.append(
-        EncounterWarning(.unchecked, "the message's prescription could not be read, and may have been cancelled"))
+      }.map(\.id)
     }
+    guard let items = changed.value, !items.isEmpty else { return }
+    let text =
+      "these items were cancelled, or dispensed elsewhere: leave them out of the message. "
+      + "If no items remain, give up the message instead of sending it"
+    performed.warnings.append(
+      EncounterWarning(.superseded, text, about: items.map { "\(R4.MedicationRequest.type)/\($0)" }))
   }
 }
 
@@ -205,4 +202,9 @@ extension DecisionView {
       encounter: loaded.resource.encounter, patient: loaded.resource.json["subject"]?.referenced(R4.Patient.type))
     return (loaded, try next(LifeCycles.message, loaded.resource.status, event, of: loaded.reference))
   }
+}
+
+extension Check {
+  static let sentItems: Check = Check(
+    subject: "cancelled items in the message", advice: "its prescription may have been cancelled")
 }

@@ -25,11 +25,11 @@ extension OpenEncounter: StagedOperation {
   var recorded: R4.Patient? { if case .new(let patient) = subject { patient } else { nil } }
 }
 
-extension EncounterStore {
+extension CheckReader {
   /// Searches for other patients who have the national numbers that the operation stores.
   ///
   /// Throws if a verified number is already verified in another active record, but has no claim row to enforce its
-  /// uniqueness. The search has a short timeout, so that a slow nation does not block the operation. The invariant
+  /// uniqueness. The search is brief, so that a slow nation does not block the operation. The invariant
   /// checker finds any duplicate that the search misses.
   ///
   /// - Returns: a warning for each number that two records will have.
@@ -42,24 +42,25 @@ extension EncounterStore {
     let own = operation.amended ?? ResourceID(home: home, request: request.id, role: "patient")
     var warnings: [EncounterWarning] = []
     for (number, isVerified) in patient.numbers {
-      let clock = Deadline(min(request.deadline / 4, .milliseconds(500)))
-      guard let found = try? await findPatients(number, timeout: clock.rest) else { continue }
-      if isVerified { await releaseIfFormerNumber(number, found, timeout: request.deadline / 4) }
+      guard let found = await read(.sharedNumber, { try await $0.findPatients(number, timeout: $1.rest) }).value else {
+        continue
+      }
+      if isVerified { await write { await $0.releaseIfFormerNumber(number, found, timeout: request.deadline / 4) } }
       let others = found.patients.filter { $0.patient != own && !$0.alerts.contains(.merged) }
       guard !others.isEmpty else { continue }
       warnings.append(.sharedNumber(of: PersonIdentity(patient: patient.json), with: others))
       warnings += others.flatMap { EncounterWarning.of($0.alerts, inLookalike: $0.patient) }
       guard isVerified, !found.patients.contains(where: { $0.patient == own && $0.isVerified }),
         let holder = others.first(where: { $0.isVerified && !$0.alerts.contains(.inactive) })?.patient,
-        let claim = try? await store(of: number.scheme.registry).get(
-          Keys.claim(ofNumber: secrets.code(of: number)), options: clock.reading),
-        claim.value == nil
+        case .found(nil) = await read(.sharedNumber, { try await $0.claimant(of: number, $1) })
       else { continue }
       throw .taken(10, by: "\(R4.Patient.type)/\(holder)", in: holder.home ?? home)
     }
     return warnings
   }
+}
 
+extension EncounterStore {
   /// Releases the claim on a national number if the record that holds the claim has marked the number as old. Errors
   /// are ignored: the claim then remains, and registering the number for its new owner is refused.
   func releaseIfFormerNumber(_ number: PatientNumber, _ found: PatientsFound, timeout: Interval) async {
@@ -68,4 +69,10 @@ extension EncounterStore {
     else { return }
     _ = try? await releaseClaim(on: number, timeout: timeout)
   }
+}
+
+extension Check {
+  static let sharedNumber: Check = Check(
+    subject: "other records with this number", advice: "search by the number later, and merge any duplicate",
+    isBrief: true)
 }

@@ -63,20 +63,19 @@ struct MedicineCheck {
   }
 }
 
-extension EncounterStore {
+extension CheckReader {
   /// - Parameter found: a safety summary that was requested with the patient's prescription items (`.items`).
-  func medicineCheck(
-    of items: [MedicineCheck.MedicineItem], _ found: SafetySummary, near home: Nation, _ clock: Deadline
-  )
-    async -> MedicineCheck
+  func medicineCheck(of items: [MedicineCheck.MedicineItem], _ found: SafetySummary, near home: Nation) async
+    -> MedicineCheck
   {
-    let now = await now(orElse: self.clock(), of: home, within: clock) ?? self.clock()
+    let now: Instant =
+      await read(.medicines) { await $0.now(orElse: $0.clock(), of: home, within: $1) ?? $0.clock() }.value ?? .now
     let current = found.items.compactMap { entry -> MedicineCheck.MedicineItem? in
       guard let item = R4.MedicationRequest(json: entry.resource.json), item.isCurrent(at: now) else { return nil }
       return MedicineCheck.MedicineItem(name: entry.reference, resource: item, isCertain: entry.isCertain)
     }
     let ids = (items + current).compactMap(\.resource.medication)
-    let stored = (try? await without(found.silent).bodies("Medication", ids, near: home, clock)) ?? [:]
+    let stored = await read(.medicines) { try await $0.bodies("Medication", ids, near: home, $1) }.value ?? [:]
     func named(_ item: MedicineCheck.MedicineItem) -> MedicineCheck.MedicineItem {
       var item = item
       item.medicine = item.resource.medicine ?? item.resource.medication.flatMap { stored[$0]?["code"] }
@@ -84,4 +83,9 @@ extension EncounterStore {
     }
     return MedicineCheck(items: items.map(named), current: current.map(named))
   }
+}
+
+extension Check {
+  static let medicines: Check = Check(
+    subject: "medicines with the same code or name", advice: "check every item by hand")
 }

@@ -2,16 +2,17 @@ import QuartetBase
 import QuartetJSON
 
 // A prescription is checked when it is issued or dispensed, when its call is linked to a patient, and when an allergy
-// is recorded. A check that precedes an operation gets half of the remaining time, so that a slow nation still leaves
-// time for the operation itself.
+// is recorded.
 
 extension IssuePrescription: StagedOperation {
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? {
-    guard let home else { return Advice() }
-    let clock = Deadline(clock.rest / 2)
-    let found = await store.safetySummary(about: .call(encounter), adding: [.items], clock)
+  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+    guard let home else { return nil }
     let named = items.enumerated().map { MedicineCheck.MedicineItem(name: "items[\($0)]", resource: $1) }
-    return await store.advice(on: named, found, near: home, clock)
+    return await reader.advice(on: named, about: .call(encounter), near: home)
+  }
+
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Written>) async {
+    await reader.readSubstances(of: &performed.warnings, near: performed.nation)
   }
 }
 
@@ -20,70 +21,72 @@ extension RecordDispense: StagedOperation {
     minimal(request, if: error.code == .unauthorised)
   }
 
-  func followUp<Store>(
-    in store: EncounterStore<Store>, _ request: Request, _ clock: Deadline, _ performed: inout Performed<Written>
-  ) async {
-    await store.finishLink(after: performed, request, clock)
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Written>) async {
+    await reader.readSubstances(of: &performed.warnings, near: performed.nation)
+    await reader.finishLink(after: performed, request)
   }
 
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? {
-    let (type, clock) = (R4.MedicationRequest.type, Deadline(clock.rest / 2))
-    guard let home, let json = try? await store.bodies(type, [item], near: home, clock)[item],
-      let resource = R4.MedicationRequest(json: json)
-    else {
-      return Advice(warnings: [.allergiesUnchecked("the item could not be read in time")], allergyStatus: .unread)
+  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+    guard let home else { return nil }
+    let type: String = R4.MedicationRequest.type
+    let found: CheckResult<(R4.MedicationRequest, SafetySummarySubject)?> = await reader.read(.allergies) {
+      store, clock in
+      guard let json = try await store.bodies(type, [item], near: home, clock)[item],
+        let resource = R4.MedicationRequest(json: json)
+      else { return nil }
+      return (resource, await store.subject(ofOrder: json, in: home, clock))
     }
-    let subject: SafetySummarySubject = await store.subject(ofOrder: json, in: home, clock)
-    let found = await store.safetySummary(about: subject, adding: [.items], clock)
-    return await store.advice(
-      on: [MedicineCheck.MedicineItem(name: "\(type)/\(item)", resource: resource)], found, near: home, clock)
+    guard case let (resource, subject)?? = found.value else {
+      return AllergyAdvice(warnings: [.allergiesUnchecked("the item could not be read in time")], status: .unread)
+    }
+    let named = MedicineCheck.MedicineItem(name: "\(type)/\(item)", resource: resource)
+    return await reader.advice(on: [named], about: subject, near: home)
   }
 }
 
 extension RecordAllergy: StagedOperation {
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? {
-    await store.advice(onRecording: [allergy.json], of: patient, near: home, clock)
+  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+    await reader.advice(onRecording: [allergy.json], of: patient, near: home)
   }
 }
 
 extension ReviseFinding: StagedOperation {
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? {
-    await store.advice(onRecording: [resolved], of: nil, near: home, clock)
+  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+    await reader.advice(onRecording: [resolved], of: nil, near: home)
   }
 }
 
 extension SaveResources {
-  func advice<Store>(from store: EncounterStore<Store>, _ clock: Deadline) async -> Advice? {
+  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
     let patient = entries.compactMap(\.existing).first { $0.type == R4.Patient.type }?.id
-    return await store.advice(
-      onRecording: entries.filter { $0.existing == nil }.map(\.resolved), of: patient, near: home, clock)
+    return await reader.advice(
+      onRecording: entries.filter { $0.existing == nil }.map(\.resolved), of: patient, near: home)
   }
 }
 
-extension EncounterStore {
+extension CheckReader {
   fileprivate func advice(
-    on items: [MedicineCheck.MedicineItem], _ found: SafetySummary, near home: Nation, _ clock: Deadline
+    on items: [MedicineCheck.MedicineItem], about subject: SafetySummarySubject, near home: Nation
   )
-    async -> Advice
+    async -> AllergyAdvice
   {
-    let check = await medicineCheck(of: items, found, near: home, clock)
-    return Advice(
+    let found = await safetySummary(about: subject, adding: [.items], for: .allergies)
+    let check = await medicineCheck(of: items, found, near: home)
+    return AllergyAdvice(
       patient: found.patient,
       warnings: check.warnings(of: found.activeAllergies) + check.duplicateWarnings + found.warnings,
-      allergyStatus: found.allergyStatus)
+      status: found.allergyStatus)
   }
 
   /// Checks the patient's current items against the active allergies among these resources.
-  fileprivate func advice(
-    onRecording resources: [JSONValue], of patient: ResourceID?, near home: Nation?, _ clock: Deadline
-  )
-    async -> Advice
+  fileprivate func advice(onRecording resources: [JSONValue], of patient: ResourceID?, near home: Nation?) async
+    -> [EncounterWarning]
   {
     let allergies = resources.compactMap { R4.AllergyIntolerance(json: $0) }.filter(\.isActive)
-    guard let home, let first = allergies.first, let patient = patient ?? first.patient else { return Advice() }
-    let clock = Deadline(clock.rest / 2)
-    let found = await safetySummary(about: SafetySummarySubject(home: home, patient: patient), adding: [.items], clock)
-    var check = await medicineCheck(of: [], found, near: home, clock)
+    guard let home, let first = allergies.first, let patient = patient ?? first.patient else { return [] }
+    let found = await safetySummary(
+      about: SafetySummarySubject(home: home, patient: patient), adding: [.items], for: .allergies)
+    var check = await medicineCheck(of: [], found, near: home)
     check.items = check.current
     let matching = Set(allergies.flatMap(check.items(matching:)).map(\.name))
     var warnings: [EncounterWarning] = []
@@ -98,15 +101,15 @@ extension EncounterStore {
       warnings.append(
         EncounterWarning(.unchecked, "not all prescriptions could be checked against this allergy: ask the patient"))
     }
-    return Advice(warnings: warnings)
+    return warnings
   }
 
   /// Rechecks all current items of a call's patient after the call was linked, because the link can add both items and
   /// allergies to that patient.
-  func recheckPrescriptions(in encounter: ResourceID, at time: Instant, _ clock: Deadline) async -> [EncounterWarning] {
+  func recheckPrescriptions(in encounter: ResourceID, at time: Instant) async -> [EncounterWarning] {
     guard let home = encounter.home else { return [] }
-    let found = await safetySummary(about: .call(encounter), adding: [.items], clock)
-    var check = await medicineCheck(of: [], found, near: home, clock)
+    let found = await safetySummary(about: .call(encounter), adding: [.items], for: .allergies)
+    var check = await medicineCheck(of: [], found, near: home)
     var warnings = found.warnings.filter { $0.code == .unchecked }
     check.items = check.current
     if !found.activeAllergies.isEmpty, !(check.items.isEmpty && found.unreadableItems.isEmpty) {
@@ -134,4 +137,9 @@ extension EncounterStore {
         about: Array(about.prefix(SafetySummary.namedMax)))
     }
   }
+}
+
+extension Check {
+  static let allergies: Check = Check(
+    subject: "allergies and other prescriptions", advice: "ask the patient", ownCodes: [.unchecked])
 }

@@ -20,51 +20,7 @@ extension EncounterStore {
     return try await store(of: service.nation).get(Keys.knownQueue(service.code), options: options).value != nil
   }
 
-  /// Warns if the service has kept no task before the one that was just queued. Its code may then be mistyped, and no
-  /// dispatcher would be watching that queue.
-  ///
-  /// The marker row first names the task that was warned of, because staff may move that task and mistype again.
-  /// It becomes empty once the service is known to be real.
-  func warnOfFirstTask<Result>(
-    _ task: ResourceID, of service: Service, _ clock: Deadline, _ performed: inout Performed<Result>
-  ) async {
-    guard !knownQueues.contains(service) else { return }
-    let (keyspace, key) = (store(of: service.nation), Keys.knownQueue(service.code))
-    // Use a short timeout. The task is already committed, so the caller should not wait long for a mere warning.
-    let clock = Deadline(min(clock.rest, .seconds(1)))
-    do throws(QuartetError) {
-      let marker: [UInt8]? = try await keyspace.get(key, options: clock.reading).value?.value?.bytes
-      guard marker != [] else { return knownQueues.insert(service) }
-      let first: ResourceID? = marker.flatMap { ResourceID(String(decoding: $0, as: UTF8.self)) }
-      let isKnown: Bool = try await hasKeptTask(service, first: first == task ? nil : first, clock)
-      if !isKnown {
-        let text = "this seems to be the first task for \(service): check that a dispatcher is watching its queue"
-        performed.warnings.append(EncounterWarning(.firstTask, text))
-      }
-      // A retry must not change any row.
-      if performed.isRepeat { return }
-      try await keyspace.put(key, isKnown ? [] : Array(task.text.utf8), options: WriteOptions(timeout: clock.rest))
-      if isKnown { knownQueues.insert(service) }
-    } catch {
-      // Ignore the error. The check runs again for the service's next task.
-    }
-  }
-
-  /// Warns if a call was transferred to a service that has had no task and has no other open call. Its code may then be
-  /// mistyped, and the call has left the sender's lists.
-  func warningsOfUnknown(_ service: Service, given call: ResourceID, _ clock: Deadline) async -> [EncounterWarning] {
-    let clock = Deadline(min(clock.rest, .seconds(1)))
-    if (try? await hasHadTask(service, timeout: clock.rest)) == true { return [] }
-    let query = RangeQuery(range: Keys.openEncounters(service.code), limit: 2)
-    let rows: [KeyValue]? = try? await store(of: service.nation).range(query, options: clock.reading).value.items
-    guard rows?.contains(where: { $0.key.lastPart != call.text }) != true else { return [] }
-    let text: String =
-      "this seems to be the first work for \(service): check the code, and that somebody there is watching its calls"
-    return [EncounterWarning(.firstTask, text, about: ["\(R4.Encounter.type)/\(call)"])]
-  }
-
-  private func hasKeptTask(_ service: Service, first: ResourceID?, _ clock: Deadline) async throws(QuartetError) -> Bool
-  {
+  fileprivate func hasKeptTask(_ service: Service, first: ResourceID?, _ clock: Deadline) async throws -> Bool {
     let keyspace = store(of: service.nation)
     if let first, let json = try await keyspace.get(Keys.body(R4.Task.type, first), options: clock.reading).value?.json,
       let task = R4.Task(json: json), task.service == service.code,
@@ -85,6 +41,60 @@ extension EncounterStore {
   }
 }
 
+extension CheckReader {
+  /// Warns if the service has kept no task before the one that was just queued. Its code may then be mistyped, and no
+  /// dispatcher would be watching that queue.
+  ///
+  /// The marker row first names the task that was warned of, because staff may move that task and mistype again.
+  /// It becomes empty once the service is known to be real.
+  func warnOfFirstTask<Result>(_ task: ResourceID, of service: Service, _ performed: inout Performed<Result>) async {
+    let key: Key = Keys.knownQueue(service.code)
+    // The value is nil if the service is marked as real already.
+    let result: CheckResult<Bool?> = await read(.unknownService) { store, clock in
+      guard !store.knownQueues.contains(service) else { return nil }
+      let marker: [UInt8]? = try await store.store(of: service.nation).get(key, options: clock.reading).value?.value?
+        .bytes
+      guard marker != [] else {
+        store.knownQueues.insert(service)
+        return nil
+      }
+      let first: ResourceID? = marker.flatMap { ResourceID(String(decoding: $0, as: UTF8.self)) }
+      return try await store.hasKeptTask(service, first: first == task ? nil : first, clock)
+    }
+    guard case .found(let isKnown?) = result else { return }
+    if !isKnown {
+      let text = "this seems to be the first task for \(service): check that a dispatcher is watching its queue"
+      performed.warnings.append(EncounterWarning(.firstTask, text))
+    }
+    // A retry must not change any row.
+    if performed.isRepeat { return }
+    await write { store in
+      do {
+        let options: WriteOptions = WriteOptions(timeout: min(clock.rest, .seconds(1)))
+        try await store.store(of: service.nation).put(key, isKnown ? [] : Array(task.text.utf8), options: options)
+        if isKnown { store.knownQueues.insert(service) }
+      } catch {
+        // Without the marker, the check runs again for the service's next task.
+      }
+    }
+  }
+
+  /// Warns if a call was transferred to a service that has had no task and has no other open call. Its code may then be
+  /// mistyped, and the call has left the sender's lists.
+  func warningsOfUnknown(_ service: Service, given call: ResourceID) async -> [EncounterWarning] {
+    let isKnown: CheckResult<Bool> = await read(.unknownService) { store, clock in
+      if try await store.hasHadTask(service, timeout: clock.rest) { return true }
+      let query = RangeQuery(range: Keys.openEncounters(service.code), limit: 2)
+      let rows: [KeyValue] = try await store.store(of: service.nation).range(query, options: clock.reading).value.items
+      return rows.contains { $0.key.lastPart != call.text }
+    }
+    guard isKnown.value == false else { return [] }
+    let text: String =
+      "this seems to be the first work for \(service): check the code, and that somebody there is watching its calls"
+    return [EncounterWarning(.firstTask, text, about: ["\(R4.Encounter.type)/\(call)"])]
+  }
+}
+
 extension DecisionView {
   /// Warns if a request for `service` was merged into an open task that belongs to another service.
   mutating func warnUnless(_ task: Loaded<R4.Task>, isWith service: Service) {
@@ -95,4 +105,9 @@ extension DecisionView {
         "\(home)/\(holder) already has an open task for this call. The task was not moved to \(service)",
         about: [task.reference]))
   }
+}
+
+extension Check {
+  static let unknownService: Check = Check(
+    subject: "a mistyped service code", advice: "make sure that the service sees the work", isBrief: true)
 }

@@ -1,3 +1,4 @@
+import QuartetFHIR
 import QuartetJSON
 
 extension R4.Location {
@@ -15,7 +16,7 @@ extension JSONValue {
   /// The string-valued extensions, each prefixed with its name, such as `UPRN 8755622`. Grid references and what3words
   /// addresses are also stored in such extensions.
   private var labelledValues: [JSONValue] {
-    let outer = Self.elements(self["extension"])
+    let outer = Self.elements(self["extension"]).filter { $0["url"]?.string != ResourceRepair.extensionURL }
     return (outer + outer.flatMap { Self.elements($0["extension"]) }).prefix(Self.placePartsMax).compactMap { part in
       guard let name = part["url"]?.string?.split(separator: "/").last, let value = part["valueString"]?.string else {
         return .none

@@ -120,7 +120,10 @@ extension EncounterStore {
         let rows = try await reading { () async throws(QuartetError) in
           try await store(of: home).get(ids.map { Keys.body(type, $0) }, options: options).value
         }
-        for (id, row) in zip(ids, rows) { found[id] = row?.json }
+        for case (let id, let row?) in zip(ids, rows) {
+          found[id] = row.json
+          if found[id] == nil { reportDamage(row.key, of: home) }
+        }
       } catch {
         if home == nation { throw error }
       }

@@ -22,68 +22,6 @@ extension EncounterStore {
     throw .damaged("the task's chain of handovers is too long or circular", ["\(R4.Task.type)/\(task)"])
   }
 
-  /// Completes the steps `passOn`, as far as their tasks can be synchronised.
-  ///
-  /// - Parameters:
-  ///   - priority: the requested priority. The warning is kept if the task is still less urgent. This happens after an
-  ///     interrupted request of an earlier release, which stored no ``PendingTaskChange``.
-  ///   - hasChanged: whether the request changed something that the crew must be told about.
-  ///   - warnsIfEnded: whether the caller relies on the task still being open.
-  func passOnTasks<Result>(
-    of performed: inout Performed<Result>, priority: Priority?, hasChanged: Bool = true, warnsIfEnded: Bool = false,
-    _ request: Request, _ clock: Deadline
-  ) async -> [SyncTask.Outcome] {
-    let steps: [TaskStep] = performed.tasksToPassOn.map { ($0, .passOn(task: $0)) }
-    return await sync(steps, &performed, priority, hasChanged: hasChanged, warnsIfEnded: warnsIfEnded, request, clock)
-  }
-
-  /// The same for the steps `update`.
-  func updateTasks<Result>(
-    of performed: inout Performed<Result>, priority: Priority?, _ request: Request, _ clock: Deadline
-  ) async {
-    let steps: [TaskStep] = performed.pendingSteps.compactMap {
-      if case .update(let task) = $0 { (task, $0) } else { nil }
-    }
-    _ = await sync(steps, &performed, priority, hasChanged: true, warnsIfEnded: false, request, clock)
-  }
-
-  private typealias TaskStep = (task: ResourceID, step: PendingStep)
-
-  private func sync<Result>(
-    _ steps: [TaskStep], _ performed: inout Performed<Result>, _ priority: Priority?, hasChanged: Bool,
-    warnsIfEnded: Bool, _ request: Request, _ clock: Deadline
-  ) async -> [SyncTask.Outcome] {
-    var request: Request = request
-    request.isNew = false
-    var outcomes: [SyncTask.Outcome] = []
-    for (task, step) in steps {
-      if let nation = task.home, await isAway(nation, before: clock.rest) { continue }
-      let synced: Performed<SyncTask.Outcome>?
-      do { synced = try await sync(task, as: request, Deadline(clock.rest / 2)) } catch { continue }
-      guard let outcome = synced?.result else {
-        performed.complete(step)
-        let text =
-          "the task that was handed over to another nation has ended, so no ambulance is coming: "
-          + "request a new ambulance"
-        if warnsIfEnded {
-          performed.warnings.append(EncounterWarning(.notPassedOn, text, about: ["\(R4.Task.type)/\(task)"]))
-        }
-        continue
-      }
-      if outcome.undidDowngrade { performed.warnings.append(.downgradeUndone(of: outcome.task.reference)) }
-      if let priority, priority.rank < outcome.rank ?? .max { continue }
-      performed.complete(step)
-      outcomes.append(outcome)
-      // Decide whether to warn the caller to tell the crew. If `SyncTask` found nothing to write, a server may have
-      // updated the task in the background, which notifies nobody. In that case, warn if the caller's own request made
-      // a change (`hasChanged`).
-      let isNews: Bool = outcome.wasWritten ? outcome.hasNews : hasChanged
-      let tellCrew: EncounterWarning = .tellCrew(of: outcome.task.reference)
-      if outcome.hasCrew, isNews, !performed.warnings.contains(tellCrew) { performed.warnings.append(tellCrew) }
-    }
-    return outcomes
-  }
-
   /// Synchronises a handed-over task when a dispatcher acts on it. The timeout is short, and a failure only produces a
   /// warning, because dispatch must not wait for another nation.
   func syncForDispatch(_ task: ResourceID, ofCallIn nation: Nation?, _ request: Request) async -> [EncounterWarning] {
@@ -114,5 +52,71 @@ extension EncounterStore {
     guard let hasNews else { return [unchecked] }
     let text = "the call was changed in another nation: read the task's address, danger and priority again"
     return hasNews ? [EncounterWarning(.taskChanged, text, about: about)] : []
+  }
+}
+
+extension CheckReader {
+  /// Completes the steps `passOn`, as far as their tasks can be synchronised.
+  ///
+  /// - Parameters:
+  ///   - priority: the requested priority. The warning is kept if the task is still less urgent. This happens after an
+  ///     interrupted request of an earlier release, which stored no ``PendingTaskChange``.
+  ///   - hasChanged: whether the request changed something that the crew must be told about.
+  ///   - warnsIfEnded: whether the caller relies on the task still being open.
+  func passOnTasks<Result>(
+    of performed: inout Performed<Result>, priority: Priority?, hasChanged: Bool = true, warnsIfEnded: Bool = false,
+    _ request: Request
+  ) async -> [SyncTask.Outcome] {
+    let steps: [TaskStep] = performed.tasksToPassOn.map { ($0, .passOn(task: $0)) }
+    return await sync(steps, &performed, priority, hasChanged: hasChanged, warnsIfEnded: warnsIfEnded, request)
+  }
+
+  /// The same for the steps `update`.
+  func updateTasks<Result>(
+    of performed: inout Performed<Result>, priority: Priority?, _ request: Request
+  ) async {
+    let steps: [TaskStep] = performed.pendingSteps.compactMap {
+      if case .update(let task) = $0 { (task, $0) } else { nil }
+    }
+    _ = await sync(steps, &performed, priority, hasChanged: true, warnsIfEnded: false, request)
+  }
+
+  private typealias TaskStep = (task: ResourceID, step: PendingStep)
+
+  private func sync<Result>(
+    _ steps: [TaskStep], _ performed: inout Performed<Result>, _ priority: Priority?, hasChanged: Bool,
+    warnsIfEnded: Bool, _ request: Request
+  ) async -> [SyncTask.Outcome] {
+    var request: Request = request
+    request.isNew = false
+    var outcomes: [SyncTask.Outcome] = []
+    for (task, step) in steps {
+      if let nation = task.home, await isAway(nation) { continue }
+      let synced: Performed<SyncTask.Outcome>?
+      do {
+        synced = try await write { [request] in try await $0.sync(task, as: request, Deadline(clock.rest / 2)) }
+      } catch { continue }
+      guard let outcome = synced?.result else {
+        performed.complete(step)
+        let text =
+          "the task that was handed over to another nation has ended, so no ambulance is coming: "
+          + "request a new ambulance"
+        if warnsIfEnded {
+          performed.warnings.append(EncounterWarning(.notPassedOn, text, about: ["\(R4.Task.type)/\(task)"]))
+        }
+        continue
+      }
+      if outcome.undidDowngrade { performed.warnings.append(.downgradeUndone(of: outcome.task.reference)) }
+      if let priority, priority.rank < outcome.rank ?? .max { continue }
+      performed.complete(step)
+      outcomes.append(outcome)
+      // Decide whether to warn the caller to tell the crew. If `SyncTask` found nothing to write, a server may have
+      // updated the task in the background, which notifies nobody. In that case, warn if the caller's own request made
+      // a change (`hasChanged`).
+      let isNews: Bool = outcome.wasWritten ? outcome.hasNews : hasChanged
+      let tellCrew: EncounterWarning = .tellCrew(of: outcome.task.reference)
+      if outcome.hasCrew, isNews, !performed.warnings.contains(tellCrew) { performed.warnings.append(tellCrew) }
+    }
+    return outcomes
   }
 }

@@ -7,6 +7,9 @@ public struct ListingGap: Hashable, Sendable {
   /// True if the resource is a task. A patient is then waiting for an ambulance or callback that no dispatcher can see.
   public var isUrgent: Bool
 
+  static let adviceOnService: String =
+    "give 'serviceProvider' the service's ODS code, as an identifier with system \(Vocabulary.odsCode)"
+
   /// Nil if the resource is listed, or belongs to no list.
   public init?(of resource: JSONValue) {
     self.init(Self.reason(of: resource), resource)
@@ -49,7 +52,7 @@ public struct ListingGap: Hashable, Sendable {
       guard let encounter = R4.Encounter(json: resource), encounter.status?.isTerminal == false,
         keyPart(encounter.service) == nil
       else { return nil }
-      return "the open encounter is not in any service's list: it lacks the service's ODS code (serviceProvider)"
+      return "the open encounter is not in any service's list: \(adviceOnService)"
     case R4.Communication.type:
       guard let message = R4.Communication(json: resource), message.channel != nil, message.status?.isQueued == true,
         message.due == nil

@@ -117,8 +117,10 @@ extension EncounterStore {
       let name = "\(R4.MedicationRequest.type)/\(orders[place].id)"
       var warnings: [EncounterWarning] = summary.warnings.filter { $0.code == .unchecked }
       if !summary.activeAllergies.isEmpty {
-        let check = await medicineCheck(of: [.init(name: name, resource: item)], summary, near: subject.home, clock)
+        let reader = CheckReader(self, home: subject.home, clock)
+        let check = await reader.medicineCheck(of: [.init(name: name, resource: item)], summary, near: subject.home)
         warnings = check.warnings(of: summary.activeAllergies) + warnings
+        warnings.append(gaps: reader.gaps)
       }
       if summary.alerts.contains(.deceased) {
         warnings.append(EncounterWarning(.deceased, "the patient is recorded as dead"))

@@ -45,8 +45,6 @@ package struct SaveResources: EncounterOperation {
     package var existing: VersionedID?
     /// The names of the fields in which Quartet stores a different reference from the one that the caller sent.
     package var replacedMembers: [String] = []
-    /// Warning texts for codes and identifiers that are invalid in their code systems.
-    package var doubts: [String] = []
     /// True if a conditional reference is stored by identifier, because its target may be archived.
     package var hasUnmatchedReference: Bool = false
 
@@ -135,7 +133,6 @@ package struct SaveResources: EncounterOperation {
       }
       let name = names[place].reference
       view.warnings += entries[place].replacedMembers.map { .replaced($0, of: name) }
-      view.warnings += entries[place].doubts.map { EncounterWarning(.doubtfulCode, $0, about: [name]) }
       if entries[place].hasUnmatchedReference { view.warnings.append(.detached(name)) }
     }
     try view.linkIdentifiers()
@@ -213,7 +210,6 @@ package struct SaveResources: EncounterOperation {
   private func create(_ body: JSONValue, _ id: ResourceID, mayOpen: Bool, _ view: inout DecisionView)
     throws(DecisionStop) -> ResourceID
   {
-    view.warnings += EncounterWarning.ofMissingLinks(in: body, named: "\(body.resourceType ?? "")/\(id)")
     if let patient = R4.Patient(json: body) {
       try view.requireValidNumbers(patient)
       return try view.create(patient, id: id).id
@@ -228,12 +224,6 @@ package struct SaveResources: EncounterOperation {
     if let code = encounter.service {
       try view.require(
         Service.isCode(code), "Encounter.serviceProvider", "an ODS code must have 3 to 10 letters and digits")
-    }
-    if body["serviceProvider"] != nil, encounter.service == nil, !status.isTerminal {
-      let text =
-        "the encounter is not in any service's list of open calls: give 'serviceProvider' an identifier with system "
-        + Vocabulary.odsCode
-      view.warnings.append(EncounterWarning(.notListed, text, about: ["\(R4.Encounter.type)/\(id)"]))
     }
     if mayOpen, body["period"] == nil || view.request.isFromPaper {
       _ = try view.open(encounter, id: id, of: subject, patient, at: encounter.service, status: status)

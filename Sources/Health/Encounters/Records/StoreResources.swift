@@ -3,7 +3,7 @@ import QuartetBase
 /// Stores resources as given, under their own ids. This serves bulk imports, and resource types that no operation
 /// creates.
 ///
-/// A resource that replaces a stored one becomes its next version. One that is byte-identical to the stored version is
+/// A resource that replaces a stored one becomes its next version. One that is identical to the stored version is
 /// skipped. A patient record is never replaced by another person's, even if `replaces` is set.
 public struct StoreResources: EncounterOperation {
   public static let name = "storeResources"
@@ -78,6 +78,7 @@ public struct StoreResources: EncounterOperation {
   }
 
   func store(_ items: [Item], _ view: inout DecisionView) throws(DecisionStop) -> [VersionedID] {
+    view.storesAsSent = true
     let services = try self.services(&view, of: items)
     var written: [VersionedID] = []
     for (type, id, json) in items { written.append(try store(&view, type, id, json, of: services[id])) }
@@ -260,8 +261,10 @@ public struct StoreResources: EncounterOperation {
       return VersionedID(type: type, id: id, version: before.head.version)
     }
     json = next
-    if before.bytes == json.serialized() {
-      relist(&view, type, id, json)
+    // Either version may be the repaired form of the other: the new one when an export is imported, and the stored one
+    // when an invalid resource is sent twice.
+    if before.bytes == json.serialized() || StoredContent(before.body).json == StoredContent(json).json {
+      relist(&view, type, id, before.body)
       return VersionedID(type: type, id: id, version: before.head.version)
     }
     try R4.Encounter(json: before.body)?.requireNotArchived()

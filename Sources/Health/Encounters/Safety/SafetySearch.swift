@@ -46,6 +46,21 @@ extension EncounterStore {
   }
 }
 
+extension CheckReader {
+  /// Returns a summary that has a gap in its allergies if the check was incomplete, even if the search did not notice.
+  func safetySummary(about subject: SafetySummarySubject, adding extras: [SafetySummary.Source], for check: Check) async
+    -> SafetySummary
+  {
+    let result = await read(check) { await $0.safetySummary(about: subject, adding: extras, $1) }
+    var summary: SafetySummary = result.value ?? SafetySummary()
+    if case .found = result { return summary }
+    if summary.gaps.isEmpty {
+      summary.gaps = [SafetySummary.Gap(part: .allergies, reason: "a read failed or was stale")]
+    }
+    return summary
+  }
+}
+
 /// The patient and call that a safety summary is about.
 struct SafetySummarySubject: Hashable, Sendable {
   var home: Nation

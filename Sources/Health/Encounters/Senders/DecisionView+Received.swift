@@ -117,10 +117,6 @@ extension DecisionView {
     let type: String = staged.type
     let body: JSONValue = staged.body
     try requireReferred(by: AnyResource(body), before: staged.before.map { AnyResource($0.body) })
-    if let gap = ListingGap(ofStored: body) {
-      warnings.append(EncounterWarning(.notListed, gap.reason, about: ["\(type)/\(staged.id)"]))
-    }
-    warnings += EncounterWarning.ofMissingLinks(in: body, named: "\(type)/\(staged.id)")
     if let patient = R4.Patient(json: body) {
       try requireValidNumbers(patient, besidesThoseOf: staged.before?.body)
       if staged.before == nil { try reserveNumbers(of: patient, for: staged.id) }
@@ -222,5 +218,16 @@ extension JSONValue {
       return content.withSortedMembers
     }
     return contents[0] == contents[1]
+  }
+}
+
+extension EncounterWarning {
+  /// Warns that ``JSONValue/withSendersTime(from:now:)`` drops the resource's time.
+  package static func ofFutureTime(in sent: JSONValue, now: Instant, named name: String) -> [EncounterWarning] {
+    guard let time = sent.lastUpdated, time.seconds(since: now) >= Request.aheadMax else { return [] }
+    let text: String =
+      "'meta.lastUpdated' is in the future and was dropped, so a late message can overwrite this version: "
+      + "check your clock and time zone"
+    return [EncounterWarning(.replaced, text, about: [name])]
   }
 }

@@ -63,19 +63,9 @@ extension RequestContext {
     return ReferenceScanner.withRelativeAttachments(json, base: base)
   }
 
-  static func validated(_ json: JSONValue, _ form: ResourceValidator.Form) throws(Problem) -> JSONValue {
-    try validated(json, by: ResourceValidator(form: form, identifierSeverity: .error)).resource
-  }
-
-  /// Validates a resource for a plain write, and returns it with warnings about invalid codes and identifiers, as the
-  /// import does.
-  static func validatedWithWarnings(_ json: JSONValue) throws(Problem) -> (resource: JSONValue, doubts: [String]) {
-    try validated(json, by: ResourceValidator())
-  }
-
-  private static func validated(_ json: JSONValue, by validator: ResourceValidator) throws(Problem)
-    -> (resource: JSONValue, doubts: [String])
-  {
+  /// Returns the resource without the server's metadata, or refuses it.
+  /// - Parameter form: `.partial` for an operation's argument, which must not have an invalid code or identifier either.
+  static func validated(_ json: JSONValue, _ form: ResourceValidator.Form = .whole) throws(Problem) -> JSONValue {
     let resource = json.withoutServerMeta
     let references: [String] = resource.references
     // Limit the references and identifiers, because resolving each one costs a read.
@@ -87,9 +77,8 @@ extension RequestContext {
     guard references.allSatisfy({ $0.utf8.count <= urlBytesMax }) else {
       throw .tooMuch("a reference must be at most \(urlBytesMax) bytes: write it as TYPE/ID")
     }
-    let report = validator.validate(resource)
-    if let issue = report.errors.first { throw .invalid(issue.path, "\(issue)") }
-    let doubts = report.issues.filter { if case .identifier = $0.problem { true } else { false } }
-    return (resource, doubts.prefix(4).map { "\($0)" })
+    let validator = ResourceValidator(form: form, identifierSeverity: form == .partial ? .error : .warning)
+    if let issue = validator.validate(resource).errors.first { throw .invalid(issue.path, "\(issue)") }
+    return resource
   }
 }

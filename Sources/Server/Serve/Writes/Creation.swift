@@ -7,7 +7,6 @@ import QuartetJSON
 /// One resource that a caller wants created.
 struct SubmittedResource: Sendable {
   let json: JSONValue
-  var doubts: [String] = []
   /// Other entries of a transaction may refer to this resource by its `fullURL` or its `sourceID`.
   var fullURL: String?
   var sourceID: String?
@@ -34,7 +33,7 @@ struct SubmittedResource: Sendable {
   init(_ write: PlainWrite) throws(Problem) {
     var resource = write.resource
     resource.setMember("id", to: nil)
-    (json, doubts) = try RequestContext.validatedWithWarnings(resource)
+    json = try RequestContext.validated(resource)
     sourceID = write.resource["id"]?.string
     fullURL = write.fullURL
     condition = SaveResources.CreateCondition(write.condition, for: type)

@@ -29,12 +29,10 @@ struct FHIRWriter: Sendable {
       return try await write(PlainWrite(given, id: named, in: call.request))
     }
     guard given["id"]?.string == id.text else { throw Problem.badRequest("the body's id must be the one in the path") }
-    let (json, doubts) = try RequestContext.validatedWithWarnings(given)
+    let json: JSONValue = try RequestContext.validated(given)
     let located = try await locate(type, id)
     let writer = try await expecting(type, located, stating: given)
-    if type == R4.Encounter.type {
-      return try await writer.amendComplaint(of: located, to: json, given, doubts: doubts)
-    }
+    if type == R4.Encounter.type { return try await writer.amendComplaint(of: located, to: json, given) }
     let performed = try await Self.refusingMissingReferences(besides: "\(type)/\(id)") {
       if type == R4.Patient.type { return try await writer.amend(located, to: given) }
       let request: Request = try writer.versioned(by: given)
@@ -53,7 +51,7 @@ struct FHIRWriter: Sendable {
       }
       var performed: Performed<VersionedID> = try await store.perform(revision, as: request)
       performed.warnings += own.warnings(about: [revision.resolved])
-      return performed.doubting(doubts)
+      return performed
     }
     return await answer(.ok, performed.result, of: performed)
   }
@@ -127,7 +125,7 @@ struct FHIRWriter: Sendable {
   /// immutable, rather than against the current one.
   func amend(_ id: ResourceID, to given: JSONValue) async throws -> Performed<VersionedID> {
     let request: Request = try versioned(by: given)
-    var (json, doubts) = try RequestContext.validatedWithWarnings(given)
+    var json: JSONValue = try RequestContext.validated(given)
     if let stated = ResourceID(json["id"]?.string ?? ""), stated.text != id.text {
       json.setMember("id", to: .string(try await call.storedID(R4.Patient.type, stated).text))
     }
@@ -150,8 +148,7 @@ struct FHIRWriter: Sendable {
     let own: OwnReferences = try await OwnReferences(in: [json], besidesThoseOf: before, for: call)
     let resolved: R4.Patient = R4.Patient(json: try own.resolving(json)) ?? patient
     return try await perform(
-      AmendPatient(id, to: resolved), sentAs: AmendPatient(id, to: patient), with: [resolved.json], own, as: request
-    ).doubting(doubts)
+      AmendPatient(id, to: resolved), sentAs: AmendPatient(id, to: patient), with: [resolved.json], own, as: request)
   }
 
   /// Runs an operation in whose `resources` the caller's own ids are resolved, and indexes their identifiers.
@@ -180,9 +177,7 @@ struct FHIRWriter: Sendable {
   /// Handles a PUT of an Encounter. It is only allowed to change the patient's complaint (`reasonCode`), unless this
   /// caller sent the resource and nobody else has changed it. Other changes need operations such as `$closeEncounter`,
   /// which enforce the rules for that change.
-  private func amendComplaint(of id: ResourceID, to json: JSONValue, _ given: JSONValue, doubts: [String]) async throws
-    -> HTTPResponse
-  {
+  private func amendComplaint(of id: ResourceID, to json: JSONValue, _ given: JSONValue) async throws -> HTTPResponse {
     let request = try versioned(by: given)
     guard
       var before = try await store.version(request.expectedVersion ?? 0, R4.Encounter.type, id, timeout: call.timeout)?
@@ -200,7 +195,7 @@ struct FHIRWriter: Sendable {
     }
     var amendment = AmendEncounter(id)
     amendment.reasons = json["reasonCode"]?.array
-    let performed = try await store.perform(amendment, as: request).doubting(doubts)
+    let performed = try await store.perform(amendment, as: request)
     return await answer(.ok, performed.result.encounter, of: performed)
   }
 
@@ -258,14 +253,6 @@ struct FHIRWriter: Sendable {
     response.headers.set("etag", name.entityTag)
     response.headers.set("location", "\(call.base)/\(name.location)")
     return response
-  }
-}
-
-extension Performed {
-  fileprivate func doubting(_ doubts: [String]) -> Performed {
-    var performed: Performed = self
-    performed.warnings += doubts.map { EncounterWarning(.doubtfulCode, $0) }
-    return performed
   }
 }
 

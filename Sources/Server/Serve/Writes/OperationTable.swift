@@ -55,9 +55,7 @@ extension FHIROperation {
     ) {
       let details =
         try $0.given.all("details") { R4.Patient(json: $0.withoutServerMeta) }.first ?? R4.Patient(unknown: nil)
-      var taking = try TakeCall(at: $0.given.service("service"), about: details, $0.given.resource("encounter"))
-      taking.isValid = { (try? RequestContext.validated($0, .partial)) != nil }
-      return taking
+      return try TakeCall(at: $0.given.service("service"), about: details, $0.given.resource("encounter"))
     },
     FHIROperation(
       on: "Encounter", "Corrects the details of an open call, without changing its place in the queue.",
@@ -235,9 +233,6 @@ extension FHIROperation {
     FHIROperation(on: "Task", "Claims a task in the dispatch queue for a limited time.", claim) {
       var claim = try ClaimTask($0.id, holder: $0.given.text("holder"))
       claim.seconds = try $0.given.seconds ?? claim.seconds
-      let request = $0.writer.request
-      await $0.writer.store.settleHandOver(
-        of: claim.task, by: request.agent, at: request.at, timeout: request.deadline / 2)
       return claim
     },
     FHIROperation(on: "Task", "Releases the claim on a task.", [lease]) {

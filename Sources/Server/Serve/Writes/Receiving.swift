@@ -11,10 +11,8 @@ extension FHIRWriter {
   private static let attemptsMax: Int = 4
 
   func receive(_ writes: [PlainWrite]) async throws -> SaveResult {
-    let checked: [(entry: FHIRTransactionEntry, doubts: [String])] = try Problem.forEach(of: writes) { write, _ in
-      try sentEntry(write)
-    }
-    let names: [SourceID] = checked.compactMap(\.entry.name)
+    let entries: [FHIRTransactionEntry] = try Problem.forEach(of: writes) { write, _ in try sentEntry(write) }
+    let names: [SourceID] = entries.compactMap(\.name)
     guard Set(names).count == names.count else {
       throw Problem.invalid("Bundle.entry.request", "two entries have the same id or condition: send one of them")
     }
@@ -23,7 +21,7 @@ extension FHIRWriter {
     while true {
       attempts += 1
       do {
-        return try await attempt(writes, checked.map(\.entry), doubts: checked.map(\.doubts))
+        return try await attempt(writes, entries)
       } catch let error as EncounterError where error.code == .duplicate {
         guard attempts == Self.attemptsMax else { continue }
         guard error.rule != nil else {
@@ -55,9 +53,7 @@ extension FHIRWriter {
     return saved
   }
 
-  private func attempt(_ writes: [PlainWrite], _ given: [FHIRTransactionEntry], doubts: [[String]]) async throws
-    -> SaveResult
-  {
+  private func attempt(_ writes: [PlainWrite], _ given: [FHIRTransactionEntry]) async throws -> SaveResult {
     var lookups: ArraySlice<ResourcesBySenderID> = try await call.cluster.lookUp(
       given.compactMap(\.name), of: call.sender, needsAllNations: true, timeout: call.timeout / 2)[...]
     // An archived resource leaves nothing under its generated id, so take a missing one for archived if it can be.
@@ -86,7 +82,12 @@ extension FHIRWriter {
             in: writes[place].resource, now: request.at, named: entry.reference)
         }
         if entry.action == .replace { try await permitReplacing(entry) }
-        operation.warnings += doubts[place].map { EncounterWarning(.doubtfulCode, $0, about: [entry.reference]) }
+        if writes[place].hasInvalidNumberInCondition {
+          let text: String =
+            "the patient number in the create condition is invalid, "
+            + "so the number in the Patient resource was used to search for an existing record"
+          operation.warnings.append(EncounterWarning(.doubtfulCode, text, about: [entry.reference]))
+        }
       }
       operation.warnings += operation.entries.compactMap(PlainWriteRules.warning)
       operation.warnings += await call.cluster.warningsOfImportedDuplicates(
@@ -153,7 +154,7 @@ extension FHIRWriter {
     }
   }
 
-  private func sentEntry(_ write: PlainWrite) throws(Problem) -> (entry: FHIRTransactionEntry, doubts: [String]) {
+  private func sentEntry(_ write: PlainWrite) throws(Problem) -> FHIRTransactionEntry {
     try Self.requireWhole(write.resource)
     guard write.ifMatch == nil || write.ifMatch == .any || write.ifMatch?.single != nil,
       write.ifNoneMatch ?? .any == .any
@@ -162,25 +163,12 @@ extension FHIRWriter {
     // FHIR R4 says to ignore the id in a POST, so drop an invalid one. Keep a valid one, because other entries may
     // refer to it.
     if ResourceID(resource["id"]?.string ?? "") == nil { resource.setMember("id", to: nil) }
-    let (json, doubts): (JSONValue, [String]) = try RequestContext.validatedWithWarnings(resource)
-    var entry: FHIRTransactionEntry = FHIRTransactionEntry(json)
+    var entry: FHIRTransactionEntry = FHIRTransactionEntry(try RequestContext.validated(resource))
     entry.fullURL = write.fullURL
     entry.replaces = write.isPut
     entry.isConditionalCreate = !write.isPut && !write.condition.isEmpty
-    if case .identifier(let system?, let value) = SaveResources.CreateCondition(write.condition),
-      let scheme = PatientNumber.Scheme(system: system), (try? PatientNumber(value, as: scheme)) == nil,
-      entry.isConditionalCreate, R4.Patient(json: json)?.numbers.isEmpty == false
-    {
-      return (
-        entry,
-        doubts + [
-          "the patient number in the create condition is invalid, "
-            + "so the number in the Patient resource was used to search for an existing record"
-        ]
-      )
-    }
-    entry.name = try name(of: write)
-    return (entry, doubts)
+    if !write.hasInvalidNumberInCondition { entry.name = try name(of: write) }
+    return entry
   }
 
   /// Returns the id or identifier by which the caller's own system knows the resource, used to find a stored copy.
@@ -246,5 +234,15 @@ extension FHIRWriter {
       return access
     }
     await call.oversight?.record(accesses)
+  }
+}
+
+extension PlainWrite {
+  /// Whether this is a conditional create by an invalid national number, of a Patient who also has a valid one.
+  fileprivate var hasInvalidNumberInCondition: Bool {
+    guard !isPut, case .identifier(let system?, let value) = SaveResources.CreateCondition(condition),
+      let scheme = PatientNumber.Scheme(system: system)
+    else { return false }
+    return (try? PatientNumber(value, as: scheme)) == nil && R4.Patient(json: resource)?.numbers.isEmpty == false
   }
 }

@@ -80,7 +80,6 @@ struct ReferenceResolver: Sendable {
       var entry = SaveResources.Entry(submission.json, placeholder: submission.fullURL)
       entry.condition = submission.condition
       entry.existing = found?.name
-      entry.doubts = submission.doubts
       if found == nil {
         resolver.hasUnmatchedReference = false
         entry.resolved = try await resolver.resolving(submission.json, in: submission)

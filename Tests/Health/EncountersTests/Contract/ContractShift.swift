@@ -14,6 +14,7 @@ final class ContractShift {
     case place = "nobody loses their place or their help in silence"
     case supply = "a supply that happened can be recorded"
     case views = "every view shows what is recorded, or names what it left out"
+    case failedReads = "after a failed read, the answer is the same, an error, or names what is missing"
     case invariants = "the checker finds no fault"
   }
 
@@ -50,6 +51,8 @@ final class ContractShift {
   /// The downgraded tasks whose priority the present move has raised.
   var raisedAfterDowngrade: [Job] = []
   private(set) var log: [String] = []
+  /// Set if the shift fails the reads of some of its operations and views.
+  var failedReads: FailedReads?
   /// The names of the operations that were carried out.
   private(set) var performed: Set<String> = []
   private var repeats: [() async throws -> Void] = []
@@ -81,6 +84,7 @@ final class ContractShift {
       try await checkNotMoved()
       try await checkViews()
       try await checkNotes()
+      try await failReadsOfViews()
     }
     let faults = try await store.check().faults.filter { !$0.isNote }
     try require(.invariants, faults.isEmpty, "\(faults)")
@@ -157,6 +161,7 @@ final class ContractShift {
     let id = Identifier(high: random.next(), low: random.next())
     var request = Request(id, by: Ward.agent, at: at, deadline: Self.patience)
     request.isFromPaper = isFromPaper
+    try await failReads(ofOperation: name, as: role) { [request] in try await work($0, request) }
     let done: Performed<Result>
     do { done = try await work(desks[role], request) } catch { throw Refused(error: error) }
     repeats.append { [desk = desks[role], request] in _ = try await work(desk, request) }

@@ -40,6 +40,21 @@ struct ContractTests {
     }
   }
 
+  @Test("A failed read leaves an answer the same, makes it an error, or is named in it")
+  func failedReads() async throws {
+    var trials = 0
+    for seed in Self.chosenSeeds ?? 1...4 {
+      let shift = ContractShift()
+      shift.failedReads = FailedReads(seed: seed)
+      do { try await shift.run(ContractMove.shift(seed: seed, length: 30)) } catch let fault as ContractShift.Violation
+      {
+        Issue.record("seed \(seed): \(fault)")
+      }
+      trials += shift.failedReads?.trials ?? 0
+    }
+    #expect(trials > 0)
+  }
+
   @Test("The four properties hold, and the shifts carry out every public operation")
   func properties() async throws {
     var performed: Set<String> = []

@@ -76,7 +76,9 @@ struct HandOverTests {
         // An undecided handover blocks claims for a minute. Otherwise exactly one nation's dispatcher can claim the
         // task.
         let isHeld = at == Self.soon && (1...2).contains(steps)
-        #expect(claimed == (isHeld ? [] : [steps < 3 ? half.task : half.other]))
+        // While both nations have the task, the first claim decides the handover.
+        let winner = steps == 2 ? both[0] : steps < 2 ? half.task : half.other
+        #expect(claimed == (isHeld ? [] : [winner]))
         #expect(try await !half.queues().isEmpty)
         try await half.ward.settleAll(at: Self.later)
         let report = try await half.ward.store.check()
@@ -118,7 +120,6 @@ struct HandOverTests {
     for isOther in [false, true] {
       let half = try await Half(after: steps)
       let wanted = isOther ? half.other : half.task
-      await half.ward.store.settleHandOver(of: wanted, by: Ward.agent, at: Self.later)
       let isThere = isOther ? steps >= 2 : steps < 3
       #expect(try await half.claimed([wanted], at: Self.later) == (isThere ? [wanted] : []))
       // The claim resolves the interrupted handover, unless it asked a nation that did not have the task.

@@ -8,7 +8,7 @@ struct BirthDateWithTimeTests {
   private func details(_ text: String) -> CallerDetails {
     var patient = R4.Patient(unknown: nil)
     patient.json.setMember("birthDate", to: .string(text))
-    return CallerDetails(patient) { _ in true }
+    return CallerDetails(patient)
   }
 
   @Test(

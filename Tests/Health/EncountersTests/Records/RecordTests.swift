@@ -65,7 +65,7 @@ struct RecordTests {
     #expect(try await ward.encounter(id).json["period"]?["end"] == "2026-01-10T09:07:00Z")
   }
 
-  @Test("What came with a resource stays: unknown members, the text of numbers, their order")
+  @Test("What came with a resource stays: the text of numbers, the order of members, and an unknown member as an extension")
   func untouched() async throws {
     let ward = Ward()
     var patient = R4.Patient(Demographics(given: "Hale"))
@@ -75,6 +75,11 @@ struct RecordTests {
     var stored = try await ward.store.read(R4.Patient.self, id).resource.json
     #expect(stored["id"] == .string(id.text))
     stored.setMember("id", to: nil)
+    let moved: JSONValue = [
+      "url": "https://quartet.example/fhir/StructureDefinition/invalid-part", "valueString": #"{"zzz":{"b":1,"a":[true,null]}}"#,
+    ]
+    patient.json.setMember("zzz", to: nil)
+    patient.json.setMember("extension", to: .array(patient.json.elements("extension") + [moved]))
     #expect(stored.text() == patient.json.text())
   }
 
@@ -226,6 +231,6 @@ struct RecordTests {
       let encounter = try await ward.openCall(at: service(nation, code)).encounter.id
       #expect(try await ward.refusal(of: PrescribingTests.issue(encounter)).code == .duplicate)
     }
-    #expect(try await ward.store.check().faults.isEmpty)
+    #expect(try await ward.store.check().isClean)
   }
 }

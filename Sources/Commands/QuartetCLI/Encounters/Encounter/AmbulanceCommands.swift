@@ -114,7 +114,6 @@ extension EncounterDesk {
       lease = given
       done = try await perform(AllocateUnit(unit, to: task, lease: lease))
     } else {
-      try await settleHandOver(of: task)
       (lease, done) = try await claimAndAllocate(unit, to: task)
     }
     report(

@@ -1,6 +1,5 @@
 import QuartetBase
 import QuartetEncounters
-import QuartetFHIR
 import QuartetIdentifiers
 import QuartetJSON
 
@@ -106,10 +105,7 @@ extension EncounterDesk {
     if let complaint = said("--complaint") {
       encounter.json.setMember("reasonCode", to: [["text": .string(complaint)]])
     }
-    var taking = TakeCall(
-      at: try neededService("--service", "the service that takes the call"), about: patient, encounter)
-    taking.isValid = { ResourceValidator(form: .partial).validate($0).errors.isEmpty }
-    return taking
+    return TakeCall(at: try neededService("--service", "the service that takes the call"), about: patient, encounter)
   }
 
   fileprivate func amending() async throws -> AmendEncounter {
