@@ -15,9 +15,10 @@ enum BenchKeys {
     let parts: [Substring] = String(decoding: key.bytes, as: UTF8.self).split(separator: "/")
     guard parts.count > 2 else { return false }
     let numbers: [Substring] = parts[1].split(separator: "-", omittingEmptySubsequences: false)
+    guard numbers.count == 2, UInt64(numbers[0]) != nil, let last = UInt64(numbers[1]) else { return false }
     // In `bench/SEED-NUMBER/`, NUMBER is the machine's uptime in nanoseconds. Require at least one second, so that
     // another application's key such as `bench/2027-01/…` does not match.
-    return numbers.count == 2 && UInt64(numbers[0]) != nil && UInt64(numbers[1]) ?? 0 >= 1_000_000_000
+    return last >= 1_000_000_000
   }
 
   /// Throws unless the caller may write benchmark keys, and delete them if `cleans` is set. The check is a transaction

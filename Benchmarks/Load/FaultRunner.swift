@@ -53,7 +53,7 @@ struct FaultRunner: Sendable {
       let others: [String] = members.map(\.client).filter { !silent.contains($0) }
       silent.formUnion(await observer.unreachable(among: others, within: .seconds(1)))
       lostServers.formUnion(await servers?.unreachable().map(\.description) ?? [])
-      moved.formUnion(await leaders().filter { before[$0.key] ?? $0.value != $0.value }.keys)
+      moved.formUnion(await leaders().filter { before[$0.key] != nil && before[$0.key] != $0.value }.keys)
     } while Clock.now() < end && !Interruption.isRequested
 
     let lost: [String] = members.filter { silent.contains($0.client) }.map(\.nameWithSupplier) + lostServers.sorted()

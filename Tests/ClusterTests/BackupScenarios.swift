@@ -126,7 +126,7 @@ extension ClusterScenarios {
           let time = Clock.wall()
           return try await eventually("the cluster's time passes the moment") {
             let told = try await lab.client.keyspace("system").put("tick", "x").origin.clusterTime
-            return told?.milliseconds ?? 0 > time.milliseconds + 10 ? time : nil
+            return told.flatMap { $0.milliseconds > time.milliseconds + 10 ? time : nil }
           }
         }
         func put(_ id: UInt64, _ client: QuartetClient) async throws(QuartetError) -> Revision {

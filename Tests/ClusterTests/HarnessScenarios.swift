@@ -34,12 +34,13 @@ extension ClusterScenarios {
         #expect(slow["fault"]?["effects"]?[0]?.string?.contains("stopped answering") == true)
         try await lab.untilServing()
         let failing = try await tester.run("run --seconds 2 --timeout 1s", fault: pause, code: 1).json
-        #expect(failing["failed"]?.int64 ?? 0 > 0)
+        #expect(try #require(failing["failed"]?.int64) > 0)
 
         let interrupted = try await tester.run(
           "run --seconds 1h --fault-at 2 --clean", fault: "kill -INT $PPID", code: 130
         ).json
-        #expect(interrupted["all"]?["count"]?.int64 ?? 0 > 0 && interrupted["keys_removed"]?.int64 ?? 0 > 0)
+        #expect(try #require(interrupted["all"]?["count"]?.int64) > 0)
+        #expect(try #require(interrupted["keys_removed"]?.int64) > 0)
 
         try await tester.run("run --keyspaces 4 --rate 20")
         for nation in LabCluster.keyspaces { #expect(try await tester.count("bench/", in: [nation]) > 0) }
@@ -135,7 +136,7 @@ private struct LoadTester {
     let ended = try await process.end()
     let json = (try? JSONValue(parsing: LabFiles.bytes(of: name + ".out"))) ?? .null
     let errors = LabFiles.text(of: name + ".err")
-    #expect(ended == code ?? ended, "\(line): \(json["conclusion"]?.string ?? "") \(errors)")
+    #expect(code == nil || ended == code, "\(line): \(json["conclusion"]?.string ?? "") \(errors)")
     return (json, errors)
   }
 

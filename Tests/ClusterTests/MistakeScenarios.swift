@@ -137,7 +137,8 @@ extension ClusterScenarios {
       defer { process.destroy() }
       _ = try await eventually("the command handles SIGTERM") { () -> Bool? in
         let caught = LabFiles.text(of: "/proc/\(process.pid)/status").firstMatch(of: /SigCgt:\s*(\w+)/)?.1 ?? "0"
-        return (UInt64(caught, radix: 16) ?? 0) & (1 << UInt64(SIGTERM - 1)) != 0 ? true : nil
+        let signals = UInt64(caught, radix: 16) ?? 0
+        return signals & (1 << UInt64(SIGTERM - 1)) != 0 ? true : nil
       }
       process.signal(SIGTERM)
       #expect(try await process.end() == 128 + SIGTERM)

@@ -115,7 +115,7 @@ extension ClusterScenarios {
       let written = try #require(try await wales.put("later", "").origin.clusterTime)
       _ = try await eventually("the cluster's time has passed the short retention twice") {
         let now = try await wales.get("later").origin.clusterTime
-        return now?.milliseconds ?? 0 > written.milliseconds + 2_000 ? true : nil
+        return now.flatMap { $0.milliseconds > written.milliseconds + 2_000 ? true : nil }
       }
       let compacted = try await lab.awaitStatus("wales-1").groups.first { $0.keyspace == "wales" }?.compacted
       #expect(try #require(compacted) < good.rawValue)

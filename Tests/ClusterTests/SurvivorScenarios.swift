@@ -30,7 +30,8 @@ extension ClusterScenarios {
         #expect(stale.code == 0 && stale.text == whole, "\(stale.errors)")
         let wales = try JSONValue(parsing: stale.errors)["keyspaces"]?.array?.first { $0["name"] == "wales" }
         #expect(wales?["exported"]?.int64 == 215 && wales?["node"]?.string == survivor.name)
-        #expect(wales?["age_is_least"] == true && wales?["age_ms"]?.int64 ?? 0 >= 1_000)
+        let age = try #require(wales?["age_ms"]?.int64)
+        #expect(wales?["age_is_least"] == true && age >= 1_000)
 
         let one = try await lab.quartet(
           "fhir", "export", "--max-age", "1h", "--node", survivor.name, "--patient", "gp/p7")

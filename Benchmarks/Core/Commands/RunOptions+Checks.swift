@@ -21,7 +21,8 @@ extension RunOptions {
     if given.contains("--scale"), !isWinter {
       throw UsageError("--scale applies only to the workload winter-weekend: use --rate")
     }
-    if let upTo, upTo < rate ?? scale {
+    let firstStep = rate ?? scale
+    if let upTo, upTo < firstStep {
       throw UsageError("--up-to is below the first step: lower \(isWinter ? "--scale" : "--rate") too")
     }
   }
@@ -110,8 +111,8 @@ extension RunOptions {
         "'failover' uses its own cluster, workload and faults, so it does not support "
           + "--workload, --keyspaces, --protocol http, --kill, --cluster or --report")
     }
-    if target == .etcd, transfers ?? 0 > 0 { throw UsageError("--transfers works only with Quartet") }
-    guard kills > 0 || transfers ?? 10 > 0 else { throw UsageError("--kills or --transfers must be greater than 0") }
+    if target == .etcd, let transfers, transfers > 0 { throw UsageError("--transfers works only with Quartet") }
+    guard kills > 0 || transfers != 0 else { throw UsageError("--kills or --transfers must be greater than 0") }
   }
 
   private func checkStrain() throws(UsageError) {

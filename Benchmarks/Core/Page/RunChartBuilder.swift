@@ -16,7 +16,8 @@ struct RunChartBuilder {
   var latencyByRate: Chart? {
     let kinds: Set<[String]> = Set(runs.map { [$0.system, $0.text("workload"), $0.text("protocol")] })
     guard kinds.count == 1, runs.allSatisfy({ $0.rate != nil && $0.fault == nil }) else { return nil }
-    let sorted: [SavedRun] = runs.sorted { $0.rate ?? 0 < $1.rate ?? 0 }
+    func rate(of run: SavedRun) -> Double { Double(run.rate ?? 0) }
+    let sorted: [SavedRun] = runs.sorted { rate(of: $0) < rate(of: $1) }
     let series: [Chart.Series] = ["p50", "p99", "max"].enumerated().map { number, name in
       Chart.Series(
         name: name, colour: Chart.colour(number),
@@ -46,7 +47,7 @@ struct RunChartBuilder {
     let failures: [Chart.Series] = overTime("failures_per_second", label: ", failed", isDashed: true)
     return Chart(
       title: "Operations a second", xLabel: "seconds", events: faults,
-      series: overTime("per_second") + failures.filter { $0.points.contains { $0.y ?? 0 > 0 } })
+      series: overTime("per_second") + failures.filter { $0.points.compactMap(\.y).contains { $0 > 0 } })
   }
 
   var latency: Chart {

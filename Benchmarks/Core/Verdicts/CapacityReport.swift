@@ -62,7 +62,8 @@ public struct CapacityReport: Sendable {
     let isLowerBound: Bool = firstBad == nil || firstBad?.generatorLimit != nil
     let belowPeak: String =
       isLowerBound ? " This does not show that it can handle the winter peak." : " That is less than the winter peak."
-    let caveat: String = lastGood.peakMultiple ?? 1 < 1 ? belowPeak : ""
+    let isBelowPeak: Bool = lastGood.peakMultiple.map { $0 < 1 } == true
+    let caveat: String = isBelowPeak ? belowPeak : ""
     return
       "\(prefix)The cluster carried \(isLowerBound ? "at least " : "")\(lastGood.loadSummary)\(circumstances).\(caveat)\(troubles)"
   }

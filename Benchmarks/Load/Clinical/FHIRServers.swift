@@ -88,7 +88,8 @@ struct FHIRServers: Sendable {
     for (server, pool) in probes {
       let answer: HTTPAnswer? = try? await pool.exchange(FHIRRequest(path: "/livez"), until: Clock.now() + .seconds(1))
         .get()
-      if answer?.status ?? 500 >= 500 { silent.append(server) }
+      let isLive: Bool = answer.map { $0.status < 500 } == true
+      if !isLive { silent.append(server) }
     }
     return silent
   }

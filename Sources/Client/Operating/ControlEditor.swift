@@ -84,7 +84,8 @@ package struct ControlEditor {
   /// Waits up to a second for the members to adopt the metadata of `revision`, and returns those that have not.
   package func nodesBehind(_ revision: Revision) async throws -> [String] {
     try await ClusterView.stragglers(among: try await client.cluster().nodes.map { ClusterFile.Node($0) }, client) {
-      $0.detail?.controlRevision ?? .zero >= revision
+      let applied: Revision = $0.detail?.controlRevision ?? .zero
+      return applied >= revision
     }
   }
 }

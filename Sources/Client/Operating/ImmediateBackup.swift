@@ -96,10 +96,12 @@ package struct ImmediateBackup: Sendable {
       // file.
       let before = first ?? backup
       first = before
+      func earlier(_ keyspace: String) -> Revision { before[keyspace]?.revision ?? .zero }
+      func saved(_ keyspace: String) -> Revision { backup[keyspace]?.revision ?? .zero }
       let isChecked =
         backup.problem.isEmpty
-        && backup.keyspaces.allSatisfy { $0.lag <= waited || $0.revision > before[$0.name]?.revision ?? .zero }
-      let isReached = isChecked && revisions.allSatisfy { backup[$0.keyspace]?.revision ?? .zero >= $0.revision }
+        && backup.keyspaces.allSatisfy { $0.lag <= waited || $0.revision > earlier($0.name) }
+      let isReached = isChecked && revisions.allSatisfy { saved($0.keyspace) >= $0.revision }
       if isReached, !(wantsBase && backup.keyspaces.contains(where: \.isCopying)) { return backup }
       if case let copied = backup.keyspaces.map(\.copied), copied != seen {
         (seen, deadline) = (copied, Clock.now() + patience)

@@ -53,7 +53,7 @@ extension ChangeSource {
     while case let low = last?.revision.rawValue ?? 0, low < high {
       query.after = Revision((low + high) / 2)
       if let next = try await changes(query, options: options).page.rows.first,
-        next.stamp?.time.milliseconds ?? 0 < bound
+        next.stamp.map({ $0.time.milliseconds < bound }) != false
       {
         last = next
       } else {

@@ -115,7 +115,7 @@ extension ChangeSource {
       }
       // Revoke the lease before retrying. The claim may have succeeded although its response was lost.
       if let lease { await release(lease) }
-    } while Clock.now() < end ?? .never
+    } while end.map({ Clock.now() < $0 }) != false
     try Task.checkCancellation()
     throw QuartetError(
       code: .deadlineExceeded, outcome: .notApplied, message: "the lock was not acquired in time: \(cause)")

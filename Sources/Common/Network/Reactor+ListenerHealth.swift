@@ -22,8 +22,10 @@ extension Reactor {
 
   /// Whether handshakes are queuing at the listener, and it is working through them.
   package func isBusy(_ listener: ListenerID) -> Bool {
-    now < listeners[listener]?.busyUntil ?? .zero
+    now < busyUntil(listener)
   }
+
+  private func busyUntil(_ listener: ListenerID) -> Moment { listeners[listener]?.busyUntil ?? .zero }
 
   /// True if handshake steps are queued, but the handshake thread has finished none during the observation period.
   package var areHandshakesStuck: Bool {
@@ -55,7 +57,7 @@ extension Reactor {
     let limit = isLong ? Self.queuingTime : Self.shortQueueTime
     guard hasBacklog || now - link.handedOver >= limit || hasStep(waitingFor: limit) else { return }
     let end = now + (isLong ? Self.observationPeriod : Self.shortQueueTime)
-    if end > listeners[listener]?.busyUntil ?? .zero { listeners[listener]?.busyUntil = end }
+    if end > busyUntil(listener) { listeners[listener]?.busyUntil = end }
   }
 
   private func hasStep(waitingFor time: Interval) -> Bool {

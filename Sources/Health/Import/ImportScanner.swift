@@ -483,7 +483,7 @@ extension ImportCatalogue {
   mutating func context(of entry: ImportEntry, _ source: Int, _ input: Int, _ bundle: Int?) -> ReferenceContext {
     var context = ReferenceContext(source: source, given: source, input: input, bundle: bundle)
     guard let url = entry.fullURL, case .absolute(let base, let type, let id) = ParsedFHIRReference(url),
-      type == entry.type, entry.resource["id"]?.string ?? id == id
+      type == entry.type, [nil, id].contains(entry.resource["id"]?.string)
     else { return context }
     context.base = base
     context.source = self.source(ofBase: base, in: input, given: source, isOfEntry: true)

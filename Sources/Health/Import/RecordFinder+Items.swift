@@ -90,10 +90,11 @@ extension RecordFinder {
     catalogue.nodes[node].record = record
     catalogue.nodes[node].isThere = stored != nil
     catalogue.nodes[node].isIDTaken = own != nil || one.first.map { catalogue.nodes[$0].record != record } == true
+    let known = earlier.map { catalogue.nodes[$0].content } ?? stored?.content
     // Skip the write (`isSettled`) if this is a resent prescription message. A resent item has the same content as the
     // earlier copy, apart from its references.
     catalogue.nodes[node].isSettled =
-      one.isPlaceholder && one.content == (earlier.map { catalogue.nodes[$0].content } ?? stored?.content)
+      one.isPlaceholder && one.content == known
     return true
   }
 

@@ -19,7 +19,7 @@ extension NodeLoop {
     default: QuartetWire.Frame.append(frame, to: &scratch)
     }
     reactor.send(connection, contentsOf: scratch)
-    if bulk[connection]?.byteCount ?? 0 > Self.peerOptions.outputBytesMax { reactor.close(connection) }
+    if let queued = bulk[connection]?.byteCount, queued > Self.peerOptions.outputBytesMax { reactor.close(connection) }
   }
 
   private func encode(

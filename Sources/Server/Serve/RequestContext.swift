@@ -162,7 +162,7 @@ struct RequestContext: Sendable {
 
   func agent() throws(Problem) -> Agent {
     let named = ["x-actor", "x-actor-role", "x-organisation"].map { request.headers[$0] }
-    guard named.allSatisfy({ $0?.utf8.count ?? 0 <= 255 }) else {
+    guard named.compactMap(\.self).allSatisfy({ $0.utf8.count <= 255 }) else {
       throw .badRequest("'X-Actor', 'X-Actor-Role' and 'X-Organisation' must each be at most 255 bytes")
     }
     let anonymous: String = ResourceSender.unauthenticated

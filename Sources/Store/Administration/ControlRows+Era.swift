@@ -25,7 +25,8 @@ extension ControlRows {
   /// Returns an increment of the era if a group or the feature level was written without one, as older versions do.
   /// Otherwise returns nil.
   public func missingEra(in genesis: Genesis) -> Change? {
-    guard level ?? genesis.featureLevel >= Versions.levelOfEras else { return nil }
+    let level: UInt16 = level ?? genesis.featureLevel
+    guard level >= Versions.levelOfEras else { return nil }
     let keys: [ControlKey] = groups.keys.map { .group(keyspace: $0) } + [.level]
     return keys.contains { revision(of: $0) > revision(of: .era) } ? nextEra(in: genesis) : nil
   }

@@ -80,7 +80,7 @@ public struct ControlRows: Hashable, Sendable {
         case .node(let node): nodes[node] = try NodeRow(node, from: bytes)
         case .group(let keyspace):
           groups[keyspace] = try GroupRow(from: bytes)
-          guard groups[keyspace]?.home?.rule.nation.description ?? keyspace == keyspace else {
+          guard [nil, keyspace].contains(groups[keyspace]?.home?.rule.nation.description) else {
             throw .invalid("rule", expected: "the keyspace's own nation")
           }
         case .nextReplica: nextReplica = try NextReplicaRow(from: bytes)
@@ -90,7 +90,7 @@ public struct ControlRows: Hashable, Sendable {
         case .level:
           var reader = try MetadataRowParser(bytes)
           level = try reader.value("level").uint64.flatMap { UInt16(exactly: $0) }
-          guard (level ?? 0) > 0 else { throw .invalid("level", expected: "a number from 1 to \(UInt16.max)") }
+          guard let level, level > 0 else { throw .invalid("level", expected: "a number from 1 to \(UInt16.max)") }
         case .era:
           var reader = try MetadataRowParser(bytes)
           era = UInt32(clamping: try reader.value("era").uint64 ?? 0)

@@ -77,7 +77,8 @@ public struct Roster: Sendable {
 
   /// Adds a node with an empty data directory as a voter of every group. It replaces any member with the same name.
   public mutating func admit(_ node: NodeDescription, store: Identifier) throws {
-    guard rows.suppliers[node.supplier.label]?.state ?? .readmitted == .readmitted else {
+    let isIsolated: Bool = rows.suppliers[node.supplier.label].map { $0.state != .readmitted } == true
+    guard !isIsolated else {
       throw Refusal(
         description: "supplier \(node.supplier) was isolated: add its nodes with 'quartet cluster readmit'")
     }

@@ -261,7 +261,9 @@ package final class BackupWriter {
       let name = series[index].name
       do {
         let written = try series[index].step(task, from: state, setting)
-        if series[index].lastFile?.label.header.featureLevel ?? 0 >= LabelIndex.featureLevel { writesIndexes = true }
+        if let level = series[index].lastFile?.label.header.featureLevel, level >= LabelIndex.featureLevel {
+          writesIndexes = true
+        }
         if let written, writesIndexes {
           indexes[name, default: LabelIndex.Writer()].add(written, in: setting.repository, warn: setting.warn)
         }

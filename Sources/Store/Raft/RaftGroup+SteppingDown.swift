@@ -67,7 +67,8 @@ extension RaftGroup {
 
   mutating func transferWhenUnfit(into effects: inout Effects) {
     let own = fitness(of: replica)
-    guard own <= .drained, transferTarget == nil, clock >= stepDownPace.notBefore ?? clock else { return }
+    let mustWait: Bool = stepDownPace.notBefore.map { clock < $0 } == true
+    guard own <= .drained, transferTarget == nil, !mustWait else { return }
     let avoidsOwnSupplier: Bool = own == .failing && hasHealthyVoterElsewhere
     func isFitter(_ peer: Progress) -> Bool {
       if avoidsOwnSupplier, hasSameSupplier(peer.replica) { return false }

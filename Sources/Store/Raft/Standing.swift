@@ -172,7 +172,8 @@ struct Inquiry: Sendable {
     let isSettled = others.filter { !excused.contains($0) }.allSatisfy { other in
       let heard = replies.first { $0.voter == other }?.at
       let patience = heard == nil && givenUp.contains(other) ? patience.map { $0 / 10 } : patience
-      return heard.map { $0 >= asked } ?? false || patience.map { now - (heard ?? began) >= $0 } ?? false
+      let silentSince = heard ?? began
+      return heard.map { $0 >= asked } ?? false || patience.map { now - silentSince >= $0 } ?? false
     }
     if isSettled { return .everybody }
     let majority = voters.count / 2 + 1

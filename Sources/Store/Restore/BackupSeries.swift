@@ -165,7 +165,7 @@ package final class BackupSeries {
   /// row before any gap, or the mark's time if that is later.
   package var asOf: WallTime? {
     let reach = reach
-    let isMarkReached = (mark?.entry.revision ?? .zero) <= reach
+    let isMarkReached = mark.map { $0.entry.revision <= reach } != false
     let times = [lastRowTime(through: reach), isMarkReached ? markedAsOf : nil]
     return times.compactMap(\.self).latest
   }

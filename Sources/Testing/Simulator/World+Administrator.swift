@@ -82,9 +82,10 @@ extension World {
   }
 
   private func requestRemoval(_ node: Int) {
+    let wantedCount: Int = administrator?.wanted.count { $0 != nil } ?? 0
     let isBorne =
       plan.isPlaced
-      ? survival.lost.isEmpty && administrator?.wanted.count { $0 != nil } ?? 0 > 4
+      ? survival.lost.isEmpty && wantedCount > 4
       : intactVoterCount(without: [node]) > max(1, survival.lost.count)
     guard administrator?.wanted[node] != nil, isBorne else { return }
     note("\(nodes[node].id) is to be removed")

@@ -73,7 +73,8 @@ extension World {
           !newest.configuration.isJoint
         else { return false }
         return everyone.allSatisfy {
-          nodes[$0].replicas?.applied(of: newest.group) ?? .zero >= newest.configurationIndex
+          let applied = nodes[$0].replicas?.applied(of: newest.group) ?? .zero
+          return applied >= newest.configurationIndex
         }
       }
   }
@@ -120,7 +121,7 @@ extension World {
   func continueSiege() {
     guard let known = siege, !isHealing else { return siege = nil }
     let keyspace = genesis.groups[known.slot].keyspace
-    if known.inside.contains(where: { status(of: known.slot, at: $0)?.commit ?? 0 > known.lastIndex }) {
+    if known.inside.compactMap({ status(of: known.slot, at: $0)?.commit }).contains(where: { $0 > known.lastIndex }) {
       network.mend(known.cut)
       return siege = nil
     }

@@ -128,7 +128,7 @@ extension World {
     var received = known.received
     for node in known.restored {
       for group in nodes[node].replicas?.groupStatus(at: reading(node)) ?? []
-      where group.received > received[node]?[group.group] ?? 0 {
+      where group.received > received[node, default: [:]][group.group, default: 0] {
         received[node, default: [:]][group.group] = group.received
       }
     }
@@ -170,9 +170,10 @@ extension World {
     return voters.allSatisfy { node in
       genesis.groups.indices.allSatisfy { slot in
         guard nodes[node].pulses.count > slot, let replica = nodes[node].inspection(of: slot) else { return false }
+        let applied = nodes[node].replicas?.applied(of: replica.group) ?? .zero
         return !replica.configuration.isJoint
           && Set(replica.configuration.members.filter(\.votes).map(\.node)) == wanted
-          && nodes[node].replicas?.applied(of: replica.group) ?? .zero >= replica.configurationIndex
+          && applied >= replica.configurationIndex
       }
     }
   }

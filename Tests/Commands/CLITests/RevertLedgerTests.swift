@@ -51,7 +51,8 @@ struct RevertLedgerTests {
       for step in steps {
         let before = values(Int(step.revision.rawValue) - 1)
         for planned in step.keys {
-          #expect(states[states.count - 1][planned.key]?.revision ?? .zero == planned.expected)
+          let latest = states[states.count - 1][planned.key]?.revision ?? .zero
+          #expect(latest == planned.expected)
           #expect(planned.existed == (before[planned.key] != nil))
         }
         write(Dictionary(uniqueKeysWithValues: step.keys.map { ($0.key, before[$0.key]) }), isChosen: false)

@@ -81,7 +81,8 @@ struct EtcdWatchTests {
     defer { keyspace.intercept(nil) }
     let filtered = create("a", from: 0).replacing("}}", with: #","progress_notify":true,"filters":["NOPUT"]}}"#)
     let mark = try await first(2, of: filtered)[1]
-    #expect(mark["events"] == nil && revision(mark) ?? 0 > newest)
+    let marked = try #require(revision(mark))
+    #expect(mark["events"] == nil && marked > newest)
   }
 
   @Test("A watch that is cancelled for lack of room has not passed its first change")

@@ -144,7 +144,7 @@ struct MishandledStorageTests {
       let sources = repositories.flatMap { (try? BackupRepository.all(in: $0, files: bench.disk)) ?? [] }
       let (report, state) = try bench.restore(point) { $0.repositories = sources }
       #expect(state.header.setHash == nodes[0].hashes[report.revision], "seed \(seed)")
-      #expect(report.completeUntil?.milliseconds ?? 0 <= bench.time, "seed \(seed)")
+      #expect(report.completeUntil.map { $0.milliseconds <= bench.time } != false, "seed \(seed)")
       return report
     }
 

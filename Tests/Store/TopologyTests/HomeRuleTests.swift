@@ -70,6 +70,6 @@ struct HomeRuleTests {
       let busy = Dictionary(uniqueKeysWithValues: chosen.map { ($0.id, 3) })
       #expect(rule.voters(among: nodes, goals: goals, present: Set(chosen.map(\.id)), otherVotes: busy) == chosen)
     }
-    #expect([0, 3, 5].allSatisfy { counts[$0] ?? 0 > 30 }, "\(counts)")
+    #expect([0, 3, 5].allSatisfy { counts[$0, default: 0] > 30 }, "\(counts)")
   }
 }

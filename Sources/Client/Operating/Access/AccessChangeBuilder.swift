@@ -45,7 +45,7 @@ package struct AccessChangeBuilder {
     var grants = roleNames
     for (grantee, name) in pairs {
       let rest = (grants[grantee] ?? []).filter { $0 != name }
-      if rest == grants[grantee] ?? [] { _ = try role(name) }
+      if grants[grantee]?.contains(name) != true { _ = try role(name) }
       grants[grantee] = rest.isEmpty ? nil : rest
     }
     for (grantee, name) in pairs where !Self.isToken(grantee) {

@@ -33,7 +33,7 @@ extension ClusterView {
 
   /// A warning if all backup writers belong to one supplier, because ransomware there could destroy every backup.
   var loneWriterWarning: String? {
-    let members = writers.map(\.node).filter { ($0.row?.state ?? .member) == .member }
+    let members = writers.map(\.node).filter { $0.row == nil || $0.row?.state == .member }
     let suppliers = Set(members.map(\.file.supplier))
     guard suppliers.count == 1, let supplier = suppliers.first else { return nil }
     let scope = nodes.allSatisfy { $0.status != nil } ? "" : "among the reachable nodes, "

@@ -14,7 +14,7 @@ extension ClusterView {
 
   private var versionWarnings: [String] {
     guard keyspaces.contains(where: { Term($0.term).era > 0 }) else { return [] }
-    return nodes.compactMap(\.status).filter { $0.detail?.featureLevel ?? 1 < Versions.levelOfEras }.map {
+    return nodes.compactMap(\.status).filter { $0.supportedLevel < Versions.levelOfEras }.map {
       "\($0.node) runs version \($0.version), which the cluster refuses since its upgrade was finished: upgrade it"
     }
   }
@@ -28,7 +28,7 @@ extension ClusterView {
   /// Warns that it is unsafe to start a node from an old disk copy until the upgrade is finished. Upgraded nodes detect
   /// such a copy by its outdated era (a counter of membership changes), but the era stays at zero until then.
   private var upgradeWarnings: [String] {
-    let hasUpgradedNode = nodes.contains { $0.status?.detail?.featureLevel ?? 1 >= Versions.levelOfEras }
+    let hasUpgradedNode = nodes.compactMap(\.status).contains { $0.supportedLevel >= Versions.levelOfEras }
     guard hasUpgradedNode, keyspaces.contains(where: { $0.leader?.era == 0 }) else { return [] }
     return [
       "the upgrade is not finished, so do not start a node from an old copy of its disk. "
@@ -151,4 +151,9 @@ extension ClusterView {
     }
     return lines + (unlinked.isEmpty ? [] : ["\(node.name) has no connection to \(WriteProblem.list(unlinked))"])
   }
+}
+
+extension NodeStatus {
+  /// The highest feature level that the node supports. A node that reports none is of the first release.
+  var supportedLevel: UInt16 { detail?.featureLevel ?? 1 }
 }

@@ -202,9 +202,10 @@ package struct KeyspaceHealth {
   private func follows(_ name: String, _ leader: Replica) -> Bool {
     if name == leader.node { return true }
     let limit = node(name)?.status == nil ? Self.doubleSilenceMax : Self.delayMax
+    let hasLaterTerm: Bool = replica(name).map { $0.group.term > leader.group.term } == true
     return leader.facts.heard.contains(name) && areLinked(name, leader.node)
       && leader.group.followers.contains { $0.node == name && $0.lastContact <= limit }
-      && replica(name)?.group.term ?? 0 <= leader.group.term
+      && !hasLaterTerm
   }
 
   private func acceptsEntries(_ name: String, from leader: Replica) -> Bool {
@@ -212,7 +213,8 @@ package struct KeyspaceHealth {
     let hasOtherHistory =
       replica(name)?.group.role == "quarantined" && leader.group.followers.contains { $0.node == name && $0.match == 0 }
     guard node(name)?.status?.facts.lacksFiles != true else { return false }
-    return !hasOtherHistory && follows(name, leader) && node(name)?.status?.fsyncAge ?? .zero <= Self.delayMax
+    let fsyncAge: Interval = node(name)?.status?.fsyncAge ?? .zero
+    return !hasOtherHistory && follows(name, leader) && fsyncAge <= Self.delayMax
   }
 
   // MARK: Why writes fail

@@ -57,7 +57,7 @@ package enum FoundingCheck {
         "\(holders.count) of \(founders.count) nodes have the restored data, but a majority is required. "
           + "Copy restored-*.db into the data directories of \(WriteProblem.list(lacking)), and restart them")
     }
-    if let older = founders.first(where: { $0.detail?.featureLevel ?? 1 < 2 }) {
+    if let older = founders.first(where: { $0.supportedLevel < 2 }) {
       throw refuse("\(older.node) runs a version that is too old for a restored cluster: upgrade it")
     }
     let suppliers = holders.flatMap(\.controlRows.suppliers).filter { $0.value.state == .isolated }.map(\.key)

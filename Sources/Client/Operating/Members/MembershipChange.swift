@@ -67,7 +67,7 @@ package struct MembershipChange {
   // MARK: Plans
 
   package mutating func replace(_ old: NodeID, by address: String?) async throws {
-    if roster.nodes[old]?.state ?? .member != .member, let address { return try await add(at: address) }
+    if hasLeft(old), let address { return try await add(at: address) }
     let row = try roster.member(old)
     let listed = record.view.nodes.first { $0.file.name == old.name }?.file.client ?? row.node.clientAddress
     let new = try await JoiningNode(at: address ?? listed, client)
@@ -104,7 +104,7 @@ package struct MembershipChange {
   }
 
   package mutating func remove(_ node: NodeID) throws {
-    if roster.nodes[node]?.state ?? .member == .member { try roster.remove(node) }
+    if !hasLeft(node) { try roster.remove(node) }
   }
 
   /// Throws if a topology's labels leave it open whether `goals` are met. Only commands that take a whole topology
@@ -151,7 +151,7 @@ package struct MembershipChange {
       )
     }
     let voters = record.view.keyspaces.compactMap(\.leader?.group).flatMap { $0.voters + $0.outgoing }
-    if roster.nodes[node.id]?.state ?? .member != .member, voters.contains(node.id.name) {
+    if hasLeft(node.id), voters.contains(node.id.name) {
       throw OperatingError.refused(
         "\(node.id) is being removed and still votes: keep it running until the removal finishes, or use another name")
     }
@@ -177,7 +177,8 @@ package struct MembershipChange {
   /// this command is not enough, since a revoked node does that too.
   private func isHeard(_ row: NodeRow) -> Bool {
     let name = row.node.id.name
-    return record.view.node(name)?.status?.store ?? row.store == row.store && record.view.isHeard(name)
+    let hasOtherStore: Bool = (record.view.node(name)?.status?.store).map { $0 != row.store } == true
+    return !hasOtherStore && record.view.isHeard(name)
   }
 
   // MARK: Carrying it out
@@ -242,4 +243,7 @@ package struct MembershipChange {
   func watcher(of revision: Revision) -> MembershipChangeWatcher {
     MembershipChangeWatcher(members: roster.members, voters: roster.voters, revision: revision, placed: placedVoters)
   }
+
+  /// False for a node that the roster does not know.
+  private func hasLeft(_ node: NodeID) -> Bool { roster.nodes[node].map { $0.state != .member } == true }
 }

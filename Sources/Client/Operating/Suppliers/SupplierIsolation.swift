@@ -158,7 +158,8 @@ package struct SupplierIsolation {
         voters.map { "keep the local quorum of \(nation), with \(home) of \($0.count) voters" }
           ?? "let every node vote in \(nation): it cannot have a local quorum without the supplier")
     }
-    if view.rows.level ?? genesis.featureLevel < 2 {
+    let level: UInt16 = view.rows.level ?? genesis.featureLevel
+    if level < 2 {
       lines.append("raise the feature level to 2, which ends the upgrade")
     }
     return lines

@@ -95,7 +95,8 @@ enum BackupVerifyCommand {
         findings.restoredRows = (findings.restoredRows ?? 0) + reports.reduce(0) { $0 + $1.rows }
         let times = reports.filter { keyspaces.contains($0.keyspace) }.compactMap(\.completeUntil?.milliseconds)
         let counts: Bool = running == nil || !isFormer
-        if counts, let reach = times.min(), reach > findings.recoveryPoint?.milliseconds ?? 0 {
+        let reached: Int64 = findings.recoveryPoint?.milliseconds ?? 0
+        if counts, let reach = times.min(), reach > reached {
           findings.recoveryPoint = WallTime(milliseconds: reach)
         }
         if counts { findings.hasCheckedKeyFile = keyFile?.path != nil }

@@ -137,7 +137,8 @@ struct RenewalPlan {
     let today = now.milliseconds / Self.dayMilliseconds
     let ends = items.map { Int($0.validUntil.milliseconds / Self.dayMilliseconds - today) }
     let endings = Dictionary(ends.map { ($0, 1) }, uniquingKeysWith: +)
-    return (choices[first...] + choices[..<first]).min { endings[$0] ?? 0 < endings[$1] ?? 0 } ?? choices[first]
+    func count(endingOn day: Int) -> Int { endings[day] ?? 0 }
+    return (choices[first...] + choices[..<first]).min { count(endingOn: $0) < count(endingOn: $1) } ?? choices[first]
   }
 
   private func daysLeft(_ certificate: Certificate) -> Int64 {

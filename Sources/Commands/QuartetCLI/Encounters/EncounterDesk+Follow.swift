@@ -33,7 +33,8 @@ extension EncounterDesk {
         // nation, reread the location even if it is cached: a network partition can keep an address correction from
         // reaching the task, and the queue then reports no change.
         let wanted = items.filter {
-          ($0.encounter?.home ?? service.nation) != service.nation || (isDue && places[$0.task] == nil)
+          let isAbroad: Bool = ![nil, service.nation].contains($0.encounter?.home)
+          return isAbroad || (isDue && places[$0.task] == nil)
         }.map(\.task)
         // Ignore a failed read: a call must be shown even if its location is unknown.
         let found = wanted.isEmpty ? nil : try? await store.places(of: wanted, in: service.nation, timeout: .seconds(1))

@@ -67,7 +67,7 @@ enum UpgradeCommand {
     }
     let end = isRaised ? " now." : invocation.has("--finish") ? ", the highest that the nodes support." : "."
     let head = ["The cluster is at feature level \(level)\(end)", "Writes survive the loss of: \(view.marginLine)"]
-    let isUnfinished = (try? FeatureLevel.common(to: view.nodes)) ?? level > level
+    let isUnfinished = (try? FeatureLevel.common(to: view.nodes)).map { $0 > level } == true
     let advice =
       isUnfinished ? ["", "All nodes support a higher level. 'quartet cluster upgrade --finish' raises it."] : []
     for line in head + [""] + table.lines + advice { invocation.console.line(line) }

@@ -221,7 +221,8 @@ extension EncounterStore {
         let recalled: [Key] = read.filter { $0.value.isRecalled.value == true }.map(\.key)
         let current: [KeyValue?] = try await RecordReader(self) { timeout }.rows(recalled, of: nation)
         let created: [Key: Revision] = zip(recalled, current).reduce(into: [:]) { $0[$1.0] = $1.1?.createRevision }
-        for row in rows where row.revision >= created[row.key] ?? .zero {
+        func creation(of key: Key) -> Revision { created[key] ?? .zero }
+        for row in rows where row.revision >= creation(of: row.key) {
           guard var access = read[row.key] else { continue }
           if row.version == 1, access.isRecalled.value != true {
             access.certificate = row.stamp?.certificate ?? access.certificate

@@ -51,8 +51,8 @@ package enum UnfinishedCareWork: String, Sendable {
 
   /// Classifies a resource. Returns nil if it does not represent open work.
   package init?(in resource: JSONValue, changed: Instant, now: Instant) {
-    func isAhead(_ time: JSONValue?) -> Bool { PartialDateTime(time?.string).latest ?? now > now }
-    if R4.Task(json: resource)?.intent ?? resource.ownIntent != nil {
+    func isAhead(_ time: JSONValue?) -> Bool { PartialDateTime(time?.string).latest.orEarliest > now }
+    if R4.Task(json: resource)?.intent != nil || resource.ownIntent != nil {
       self = .move
     } else if let call = R4.Encounter(json: resource), call.status?.isTerminal == false, call.status != .unknown {
       self = .call

@@ -50,7 +50,7 @@ extension EncounterStore {
   public func archiveWarnings(in nations: [Nation], since start: Instant? = nil, timeout: Interval = .seconds(5))
     async throws(EncounterError) -> [EncounterWarning]
   {
-    guard let horizon = try await archiveHorizons(of: Set(nations), timeout).values.max(), start ?? horizon <= horizon
+    guard let horizon = try await archiveHorizons(of: Set(nations), timeout).values.max(), start.orEarliest <= horizon
     else {
       return []
     }
@@ -164,7 +164,7 @@ extension StoreResources: StagedOperation {
     let given: [String?] = resources.filter { $0.resourceType == R4.Encounter.type }.map { $0["id"]?.string }
     let calls: [ResourceID] = resources.filter { ArchivableResources.includes($0, isImported: true) }
       .compactMap(\.encounterReferred).filter { !given.contains($0.text) }
-    let abroad: [ResourceID] = calls.filter { $0.home ?? nation != nation }
+    let abroad: [ResourceID] = calls.filter { !$0.isAtHome(in: nation) }
     // An outage in another nation does not stop the import. The resource is then stored even if its call is archived.
     var warnings: [EncounterWarning] = []
     if !abroad.isEmpty {

@@ -16,7 +16,7 @@ public struct RebookAppointment: EncounterOperation {
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Written {
     try view.require(
-      (slot.home ?? view.home) == view.home, "slot", "the slot is in another nation: use 'EncounterStore.rebook'")
+      slot.isAtHome(in: view.home), "slot", "the slot is in another nation: use 'EncounterStore.rebook'")
     let (old, status) = try view.appointment(appointment, .cancel)
     let new = try view.require(R4.Slot.self, slot)
     try view.require(old.resource.slot != slot, "slot", "the appointment is already in this slot")

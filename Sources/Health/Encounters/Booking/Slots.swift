@@ -34,7 +34,7 @@ public struct PublishSlots: EncounterOperation {
     let ordered = times.sorted { $0.start < $1.start }
     try view.require(
       zip(ordered, ordered.dropFirst()).allSatisfy { $0.end <= $1.start }, "times", "slots must not overlap")
-    if ordered.first?.end ?? view.at < view.at {
+    if let first = ordered.first, first.end < view.at {
       view.warnings.append(EncounterWarning(.slotOver, "one of the slots is in the past: check its date"))
     }
     var written: [VersionedID] = []
@@ -102,7 +102,9 @@ extension PublishSlots: StagedOperation {
     let near = try await store.slots(
       ofService: service, at: nation, from: first.adding(seconds: -86_400), before: last, status: nil, limit: .max,
       timeout: clock.rest)
-    let overlapping = near.filter { slot in times.contains { $0.start < slot.end ?? slot.start && slot.start < $0.end }
+    let overlapping = near.filter { slot in
+      let end: Instant = slot.end ?? slot.start
+      return times.contains { $0.start < end && slot.start < $0.end }
     }
     let slots = try await store.bodies(R4.Slot.type, overlapping.map(\.slot), near: nation, clock)
     let other = overlapping.map(\.slot).first { other in

@@ -68,7 +68,7 @@ extension DecisionView {
     _ task: Loaded<R4.Task>, to priority: Priority, rank: Int, deadline: Instant?
   ) throws(DecisionStop) -> VersionedID {
     var changed = task.resource
-    if rank < changed.rank ?? .max { changed.setPriority(priority, rank: rank) }
+    if rank < changed.rank.orLeastUrgent { changed.setPriority(priority, rank: rank) }
     if let deadline { changed.bringForward(to: deadline, at: at) }
     guard changed != task.resource else { return VersionedID(type: R4.Task.type, id: task.id, version: task.version) }
     changed.json.setMember("lastModified", to: .instant(at))

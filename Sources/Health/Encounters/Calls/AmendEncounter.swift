@@ -39,7 +39,7 @@ public struct AmendEncounter: EncounterOperation {
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> Arranged {
     for (path, text) in [("complaint", complaint), ("telephone", telephone), ("note", note)] {
       try view.require(
-        text?.utf8.count ?? 0 <= Self.textBytesMax, path, "the text must not exceed \(Self.textBytesMax) bytes")
+        text.byteCount <= Self.textBytesMax, path, "the text must not exceed \(Self.textBytesMax) bytes")
     }
     try view.need(R4.Encounter.type, encounter, likelyAbsent: [Keys.openWork(encounter)])
     let loaded = try view.subject(R4.Encounter.self, encounter)
@@ -100,7 +100,7 @@ public struct AmendEncounter: EncounterOperation {
     }
     if let scene, mayReplace("scene", isKnown: scene.isSafe) { call.report(scene) }
     try view.require(
-      call.scene?.text?.utf8.count ?? 0 <= Self.textBytesMax, "scene",
+      (call.scene?.text).byteCount <= Self.textBytesMax, "scene",
       "the descriptions of dangers must not exceed \(Self.textBytesMax) bytes in total")
   }
 }

@@ -112,7 +112,7 @@ extension DecisionView {
       warnOfCrew(on: task)
       task.resource.json.setMember("lastModified", to: .instant(at))
     }
-    guard let priority = change.priority, priority.rank < task.resource.rank ?? .max else {
+    guard let priority = change.priority, priority.rank < task.resource.rank.orLeastUrgent else {
       return isNews ? try update(task, task.resource) : nil
     }
     guard task.resource.kind == .callback else {
@@ -149,7 +149,7 @@ extension DecisionView {
   }
 
   private mutating func serviceRequest(of task: R4.Task) throws(DecisionStop) -> Loaded<R4.ServiceRequest>? {
-    guard let focus = task.focus, (focus.home ?? home) == home else { return nil }
+    guard let focus = task.focus, focus.isAtHome(in: home) else { return nil }
     return try loadUnlessDamaged(R4.ServiceRequest.self, focus)
   }
 

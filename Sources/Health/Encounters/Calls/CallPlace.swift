@@ -13,7 +13,7 @@ extension R4.Encounter {
   /// - Parameter parts: the call's resources, including all its ServiceRequests.
   package func latestPlace(among parts: [JSONValue]) -> ResourceID? {
     let requests = parts.compactMap { R4.ServiceRequest(json: $0) }.filter { !$0.places.isEmpty }
-      .sorted { $0.json["authoredOn"]?.instant ?? SharedRow.epoch < $1.json["authoredOn"]?.instant ?? SharedRow.epoch }
+      .sorted { ($0.json["authoredOn"]?.instant).orEarliest < ($1.json["authoredOn"]?.instant).orEarliest }
     guard let place, !requests.contains(where: { $0.places.dropFirst().contains(place) }) else {
       return (requests.last { $0.status == "active" } ?? requests.last)?.places[0]
     }

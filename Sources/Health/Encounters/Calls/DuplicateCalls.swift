@@ -124,7 +124,7 @@ struct MergeDuplicateCall: EncounterOperation {
     var isDangerLeft: Bool = false
     if let scene = call.scene, !scene.isSafe {
       changed.report(scene)
-      isDangerLeft = !isOpen || changed.scene?.text?.utf8.count ?? 0 > AmendEncounter.textBytesMax
+      isDangerLeft = !isOpen || (changed.scene?.text).byteCount > AmendEncounter.textBytesMax
       if isDangerLeft { changed = loaded.resource }
     }
     // The details of the duplicate (`own`) and of the kept call (`other`) were read before this transaction. Use them

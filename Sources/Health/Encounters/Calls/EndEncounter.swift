@@ -160,7 +160,7 @@ public struct CancelEncounter: EncounterOperation {
         + "Keep this call, or give the other call's new id if it was reopened"
       throw .refused(EncounterError(.conflict, text, about: about))
     }
-    if let rank = own.resource.rank, rank < kept.rank ?? .max {
+    if let rank = own.resource.rank, rank < kept.rank.orLeastUrgent {
       let text = "the duplicate was triaged as more urgent than the kept call: update the kept call's disposition"
       view.warnings.append(EncounterWarning(.belowTriage, text, about: about))
     }

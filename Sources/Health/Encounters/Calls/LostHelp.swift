@@ -41,7 +41,7 @@ extension EncounterStore {
         other.kind == task.kind && other.need == task.need && other.status?.isOpen == false && other.successor == nil
       }
     }
-    guard let (lost, last) = ended.max(by: { $0.value.changed ?? start < $1.value.changed ?? start }),
+    guard let (lost, last) = ended.max(by: { $0.value.changed.orLatest < $1.value.changed.orLatest }),
       last.hasEndedInVain
         || last.encounter?.text != encounter.text && start.seconds(since: last.changed ?? start) <= Self.soonSeconds,
       let waited = last.clockStart, start.seconds(since: waited) > DecisionView.clockSlackSeconds
@@ -103,7 +103,7 @@ extension TaskChains {
   var warningsOfLostAmbulances: [EncounterWarning] {
     let ambulances: [ResourceID: R4.Task] = byID.filter { $0.value.kind == .dispatch && $0.value.successor == nil }
     guard ambulances.values.allSatisfy(\.hasEndedInVain), let end = ambulances.values.compactMap(\.changed).max(),
-      !byID.values.contains(where: { $0.kind == .callback && $0.json["authoredOn"]?.instant ?? SharedRow.epoch >= end })
+      !byID.values.contains(where: { $0.kind == .callback && ($0.json["authoredOn"]?.instant).orEarliest >= end })
     else { return [] }
     let text: String =
       "the call was triaged as needing an ambulance, but its ambulance ended without reaching the patient: "

@@ -83,7 +83,7 @@ private struct HelpSearch<Store: KeyValueStore> {
     var at: Instant?
     var rank: Int
 
-    func isFollowed(by time: Instant?) -> Bool { at.map { time ?? SharedRow.epoch >= $0 } ?? true }
+    func isFollowed(by time: Instant?) -> Bool { time.orEarliest >= at.orEarliest }
   }
 
   func tasks(of calls: [ResourceID]) async throws(EncounterError) -> TaskChains {
@@ -115,7 +115,7 @@ private struct HelpSearch<Store: KeyValueStore> {
       if time == nil, records.count(where: { $0.operation == StoreResources.name }) > 1 {
         time = try await lastChangeOfPriority(in: call.id, among: records.count)
       }
-      return LatestTriage(at: time ?? bound, rank: call.resource.triage?.rank ?? .max)
+      return LatestTriage(at: time ?? bound, rank: (call.resource.triage?.rank).orLeastUrgent)
     }
     return LatestTriage(rank: .max)
   }
@@ -142,7 +142,7 @@ private struct HelpSearch<Store: KeyValueStore> {
         || task.successor == nil && triage.isFollowed(by: task.changed)
     }
     // A triage raises the open callbacks, so one that is still less urgent was not made for it.
-    guard help == .callback, task.kind == .callback, task.rank ?? .max <= triage.rank else { return false }
+    guard help == .callback, task.kind == .callback, task.rank.orLeastUrgent <= triage.rank else { return false }
     if triage.at == nil || task.status?.isOpen == true && task.lease?.isRunning(at: now) != true { return true }
     return try await claims(of: id).contains(where: triage.isFollowed)
   }
@@ -155,7 +155,8 @@ private struct HelpSearch<Store: KeyValueStore> {
       guard record.operation == ClaimCallback.name,
         let claim = Claimed(recorded: record.result, home: callback.home ?? .england)
       else { continue }
-      if record.clusterTime ?? record.at >= heldUntil { begun.append(record.at) }
+      let claimedAt: Instant = record.clusterTime ?? record.at
+      if claimedAt >= heldUntil { begun.append(record.at) }
       heldUntil = claim.until
     }
     return begun

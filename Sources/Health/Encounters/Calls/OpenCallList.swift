@@ -97,7 +97,7 @@ package struct OpenCallList: Sendable {
     await markLackOfHelp(near: service.nation, in: store, clock)
     func order(_ row: Row) -> (State, Int64) {
       if row.state == .stoodDown { return (row.state, -row.work[0].end.milliseconds) }
-      return (row.state, row.work.isEmpty || row.lacksHelp ? Int64(row.call.rank ?? .max) : .max)
+      return (row.state, row.work.isEmpty || row.lacksHelp ? Int64(row.call.rank.orLeastUrgent) : .max)
     }
     rows.sort { order($0) < order($1) }
   }
@@ -106,7 +106,7 @@ package struct OpenCallList: Sendable {
     async
   {
     let places: [Int] = rows.indices.filter { place in
-      rows[place].state == .nothingWaiting && rows[place].call.rank ?? .max <= Priority.clinicianCallbackRank
+      rows[place].state == .nothingWaiting && rows[place].call.rank.orLeastUrgent <= Priority.clinicianCallbackRank
         && endings[rows[place].call.encounter]?.work.contains { $0.kind == .dispatch } == false
     }
     // The index has only the triage's rank, which does not tell whether a callback was enough.
@@ -133,10 +133,11 @@ package struct OpenCallList: Sendable {
     let due: [ResourceID] = idle.keys.filter { endings[$0] == nil } + oldest
     // Forget these first, so that a call whose read fails shows as unread, and not in a state that may be over.
     for call in oldest { endings[call] = nil }
+    func homeOf(_ call: ResourceID) -> Nation { call.home ?? nation }
     // The service's own nation comes first, so that an unreachable one cannot use up its time.
     for home in [nation] + Nation.allCases.filter({ $0 != nation }) {
       let patience: Deadline = home == nation ? clock : Deadline(min(clock.rest, .seconds(1)))
-      let read: [ResourceID: [Work]] = await Set(due.filter { $0.home ?? nation == home }).results { call in
+      let read: [ResourceID: [Work]] = await Set(due.filter { homeOf($0) == home }).results { call in
         guard patience.left != nil, let tasks = try? await store.tasks(of: call, in: home, patience) else { return nil }
         return tasks.work(of: Array(tasks.byID.keys))
       }

@@ -28,7 +28,7 @@ extension DecisionView {
     for id in ids {
       guard let task = try loadUnlessDamaged(R4.Task.self, id), task.resource.status?.isOpen == true else { continue }
       let isCallback = task.resource.kind == .callback
-      guard (isCallback ? rank : priority.rank) < task.resource.rank ?? .max else { continue }
+      guard (isCallback ? rank : priority.rank) < task.resource.rank.orLeastUrgent else { continue }
       if !kinds.contains(isCallback ? .callback : .dispatch) {
         warnings.append(.notRaised("you lack permission to change the task", about: [task.reference]))
       } else if isCallback {

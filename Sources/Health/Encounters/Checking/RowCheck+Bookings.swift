@@ -60,7 +60,8 @@ extension RowCheck {
     let row = rows.head(name, of: nation)
     let begin = version == 1 ? row?.created : rows.oldHead(name, version - 1, of: nation)?.created
     var last = version
-    while let end = rows.oldHead(name, last, of: nation)?.created, last < row?.head?.version ?? 0 {
+    let current: UInt64 = row?.head?.version ?? 0
+    while let end = rows.oldHead(name, last, of: nation)?.created, last < current {
       last += 1
       guard versionFacts(name, last).flatMap({ Self.slot($0) }) == slot else {
         return SlotOccupancy(name: name, from: begin ?? .zero, until: end)

@@ -9,7 +9,8 @@ extension RowCheck {
       let call = facts(R4.Encounter.type, id)
     else { return }
     let places: [ResourceID] = task.focus.flatMap { facts(R4.ServiceRequest.type, $0) }?.places ?? []
-    let isElsewhere: Bool = !places.isEmpty && (task.places.first ?? places.last) != places.first
+    let taskPlace: ResourceID? = task.places.first ?? places.last
+    let isElsewhere: Bool = !places.isEmpty && taskPlace != places.first
     let danger: SceneSafety? = call.scene?.isSafe == false ? call.scene : nil
     guard isElsewhere || danger != task.scene else { return }
     report(
@@ -28,10 +29,11 @@ extension RowCheck {
       var next: ResourceID? = change.target
       for _ in 0..<SyncTask.handOversMax {
         guard let id = next, let task = self.facts(R4.Task.type, id),
-          task.appliedChanges[holder.id] ?? SharedRow.epoch < change.sequence
+          task.appliedChanges[holder.id].orEarliest < change.sequence
         else { break }
         next = task.successor
-        guard task.isOpenTask, change.priority?.rank ?? -1 < task.rank ?? .max else { continue }
+        let isMet: Bool = change.priority.map { task.rank.orLeastUrgent <= $0.rank } == true
+        guard task.isOpenTask, !isMet else { continue }
         let kind: String = change.priority == nil ? "an amendment" : "an upgrade"
         report(
           19, "\(kind) of the call has not reached this task: ring the service that has the task",

@@ -81,7 +81,7 @@ extension RowCheck {
     guard status.isOpen, let id = facts.encounter else { return }
     let encounter = ResourceName(type: R4.Encounter.type, id: id)
     // `checkWorkElsewhere` handles tasks whose encounter is in another nation.
-    guard (id.home ?? nation) == nation, let owner = rows.body(encounter, of: nation)?.facts else { return }
+    guard id.isAtHome(in: nation), let owner = rows.body(encounter, of: nation)?.facts else { return }
     if owner.status.flatMap({ EncounterStatus(rawValue: $0) })?.isTerminal == true {
       report(6, "the task is open, but its encounter has ended", name, ["\(encounter)"])
     }

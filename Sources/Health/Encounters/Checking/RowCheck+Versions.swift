@@ -97,11 +97,11 @@ extension RowCheck {
     }
     guard before.kind != nil else { return }
     // A join or a paper form may move the start earlier.
-    if now.clockStart ?? .farFuture > before.clockStart ?? .farFuture {
+    if now.clockStart.orLatest > before.clockStart.orLatest {
       report(8, "version \(number) postpones the start of the task's waiting time", name)
     }
     // Only `DowngradePriority` may make a task less urgent, which means a higher rank.
-    if (before.rank ?? 9) < (now.rank ?? 9),
+    if before.rank.orLeastUrgent < now.rank.orLeastUrgent,
       rows.record(version.head.request, of: nation)?.operation != DowngradePriority.name
     {
       report(8, "version \(number) is less urgent than the one before, without a downgrade", name)

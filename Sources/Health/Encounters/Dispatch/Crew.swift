@@ -67,7 +67,8 @@ extension DecisionView {
   /// supporting unit.
   mutating func passLead(of task: Loaded<R4.Task>) throws(DecisionStop) -> VersionedID? {
     var changed = task.resource
-    guard let next = changed.supporters.max(by: { $0.status?.order ?? -1 < $1.status?.order ?? -1 }) else { return nil }
+    func progress(of unit: R4.Task.Supporter) -> Int { unit.status?.order ?? -1 }
+    guard let next = changed.supporters.max(by: { progress(of: $0) < progress(of: $1) }) else { return nil }
     changed.setSupporters(changed.supporters.filter { $0 != next })
     changed.setLead(next.callsign)
     changed.setUnitStatus(next.status)

@@ -83,7 +83,7 @@ extension DecisionView {
     _ loaded: Loaded<R4.Task>, to priority: Priority, reason: String?
   ) throws(DecisionStop) -> VersionedID {
     let status = try next(LifeCycles.dispatch, loaded.resource.status, .reprioritise, of: loaded.reference)
-    let isUpgrade = priority.rank <= (loaded.resource.rank ?? 9)
+    let isUpgrade = priority.rank <= loaded.resource.rank.orLeastUrgent
     let start = loaded.resource.clockStart ?? at
     let target = priority.targetSeconds.map { start.adding(seconds: $0) }
     var changed = loaded.resource
@@ -103,7 +103,7 @@ extension DecisionView {
   /// Sets the final status of an ending task's ServiceRequest. Does nothing if that request is stored in another
   /// nation, as it is after a handover.
   mutating func endRequest(of task: R4.Task, _ status: String) throws(DecisionStop) {
-    guard let focus = task.focus, (focus.home ?? home) == home else { return }
+    guard let focus = task.focus, focus.isAtHome(in: home) else { return }
     // Ending the task also changes its index rows, so fetch them in the same round trip.
     var keys = [Keys.head(R4.ServiceRequest.type, focus), Keys.body(R4.ServiceRequest.type, focus)]
     if let id = task.id {

@@ -55,7 +55,7 @@ public struct RequestAmbulance: EncounterOperation {
     var isRaise = false
     var arranged = try reconciled.arrange(&view, loaded, &isRaise)
     guard let task = arranged.task else { return arranged }
-    let isAboveTriage = loaded.resource.triage != nil && priority.rank < loaded.resource.rank ?? 0
+    let isAboveTriage = loaded.resource.triage != nil && loaded.resource.rank.map { priority.rank < $0 } == true
     if isRaise || isAboveTriage { view.postpone(.finish(call: encounter)) }
     // Raise the call's callbacks only if an existing task became more urgent, and not because a new task was created.
     var change = CallChange(priority: priority, concernsCallbacks: isRaise, own: (task, need))
@@ -98,7 +98,7 @@ public struct RequestAmbulance: EncounterOperation {
       return try merge(&view, loaded, into: String(decoding: holder, as: UTF8.self), &isRaise)
     }
     if let work = try view.workElsewhere(encounter, for: need).first {
-      isRaise = priority.rank < (try view.evidence(R4.Task.self, work.task).rank ?? .max)
+      isRaise = try priority.rank < view.evidence(R4.Task.self, work.task).rank.orLeastUrgent
       try backdate(to: start, &view)
       return try merge(&view, loaded, into: work.task, handedOverFrom: work.origin)
     }
@@ -148,9 +148,13 @@ public struct RequestAmbulance: EncounterOperation {
   private func warnOfWaitingTasks(_ view: inout DecisionView) throws(DecisionStop) {
     let entries = try view.row(Keys.openWork(encounter)).flatMap { SharedRow($0) }?.entries ?? []
     guard entries.contains(where: { $0.value.string != R4.Task.Kind.callback.rawValue }) else { return }
-    let waiting = try view.openTasks(of: encounter).filter {
-      $0.task?.kind == .dispatch && $0.task?.status?.isQueued == true
+    let open = try view.openTasks(of: encounter)
+    let unread: [String] = open.filter { $0.task == nil }.map { "\(R4.Task.type)/\($0.id)" }
+    if !unread.isEmpty {
+      let text = "the call has another task that could not be read: make sure that two ambulances are needed"
+      view.warnings.append(EncounterWarning(.unchecked, text, about: unread))
     }
+    let waiting = open.filter { $0.task?.kind == .dispatch && $0.task?.status?.isQueued == true }
     guard !waiting.isEmpty else { return }
     let text =
       "a second ambulance is now queued, beside one that still waits for a unit: stand one down unless both are needed"
@@ -179,7 +183,7 @@ public struct RequestAmbulance: EncounterOperation {
       isRaise = true
       made["task"] = try view.reprioritise(task, to: priority, reason: nil)
     }
-    view.warnIfBelowTriage(min(priority.rank, task.resource.rank ?? .max), of: loaded.resource, task: task.id)
+    view.warnIfBelowTriage(min(priority.rank, task.resource.rank.orLeastUrgent), of: loaded.resource, task: task.id)
     return Arranged(
       encounter: VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version), made: made,
       wasMerged: true)
@@ -206,7 +210,7 @@ public struct RequestAmbulance: EncounterOperation {
     view.postpone(.passOn(task: id))
     var made = ["task": VersionedID(type: R4.Task.type, id: id, version: 1)]
     made["location"] = try relocate(&view, ended.resource)
-    if made["location"] != nil || priority.rank < task.rank ?? .max || view.isStale(R4.Task.type, id) {
+    if made["location"] != nil || priority.rank < task.rank.orLeastUrgent || view.isStale(R4.Task.type, id) {
       try view.requestChange(of: ended.resource.successor ?? id, to: priority, reason: nil, on: origin)
     }
     // This request gives no new address, but an earlier change of address may not have reached the task in the other

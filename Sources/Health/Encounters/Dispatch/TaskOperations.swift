@@ -29,7 +29,7 @@ public struct UpgradePriority: EncounterOperation {
       try view.requestChange(of: successor, to: priority, reason: reason, on: task)
       return VersionedID(type: R4.Task.type, id: task, version: try view.require(R4.Task.self, task).version)
     }
-    guard priority.rank <= (loaded.resource.rank ?? 9) else {
+    guard priority.rank <= loaded.resource.rank.orLeastUrgent else {
       throw .refused(
         .broken(
           rule: 8, "an upgrade must not lower the priority: this would be a downgrade", [loaded.reference]))
@@ -79,8 +79,10 @@ public struct DowngradePriority: EncounterOperation {
     // A repeat caller must stay at least as urgent as a clinician's callback. Every ambulance priority meets that
     // minimum, so requiring an ambulance priority is enough.
     try view.requireAmbulance(priority)
+    // A task without a rank may be given any priority but the highest.
+    let current: Int = loaded.resource.rank ?? 0
     try view.require(
-      priority.rank > (loaded.resource.rank ?? 0), "priority",
+      priority.rank > current, "priority",
       "the new priority must be less urgent than the task's current priority: to raise it, upgrade the task")
     return try view.reprioritise(loaded, to: priority, reason: reason)
   }

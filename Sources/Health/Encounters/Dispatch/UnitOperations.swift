@@ -109,7 +109,7 @@ public struct UpdateUnitStatus: EncounterOperation {
 
   /// Marks the task's encounter as attended, because a crew has reached the patient.
   private func attend(_ view: inout DecisionView, _ task: R4.Task) throws(DecisionStop) {
-    guard let id = task.encounter, (id.home ?? view.home) == view.home else { return }
+    guard let id = task.encounter, id.isAtHome(in: view.home) else { return }
     // The encounter may be missing here: an imported id can refer to one in another nation.
     guard let encounter = try view.loadUnlessDamaged(R4.Encounter.self, id) else { return }
     guard let status = encounter.resource.status, let next = LifeCycles.encounter.next(status, .attend) else { return }

@@ -44,7 +44,8 @@ package final class AbsenceWatch: Sendable {
   {
     let bound = StaleBound(maxAge: Self.staleAgeMax)
     if isAway { return try await store.readStale(query, within: bound, options: options) }
-    guard options.timeout ?? .zero <= Self.timeoutMax, recent.finding(of: store.name) != .heard else {
+    let prefersToWait: Bool = options.timeout.map { $0 > Self.timeoutMax } == true
+    guard !prefersToWait, recent.finding(of: store.name) != .heard else {
       return try await Self.fresh(query, store, options).get()
     }
     let result = await withTaskGroup(of: ReadRaceResult.self, returning: Result<Answer, QuartetError>.self) { group in

@@ -55,7 +55,7 @@ extension MarkAttendance: StagedOperation {
   func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
     async
   {
-    await reader.finishLink(after: performed, request)
+    await reader.finishLink(after: &performed, request)
     guard attendance == .noShow else { return }
     performed.warnings += await reader.warningsOfLostBookings(afterEnding: appointment, in: performed.nation)
   }
@@ -64,17 +64,18 @@ extension MarkAttendance: StagedOperation {
 extension CheckReader {
   /// Completes the pending patient link of a call whose order was just fulfilled. The user who linked the call may have
   /// lacked permission to update the order.
-  func finishLink<Result>(after performed: Performed<Result>, _ request: Request) async {
+  func finishLink<Result>(after performed: inout Performed<Result>, _ request: Request) async {
     let calls = performed.pendingSteps.compactMap { if case .finishLink(let call, _, _) = $0 { call } else { nil } }
     guard let id = calls.first else { return }
-    let located = await read(.previousPatient) {
-      try await $0.locate(R4.Encounter.type, id, near: performed.nation, timeout: $1.rest)
+    let located = await read(.previousPatient) { [home = performed.nation] in
+      try await $0.locate(R4.Encounter.type, id, near: home, timeout: $1.rest)
     }
     guard let encounter = located.value else { return }
-    // Try to update the call's other resources to the new patient, and ignore any warnings, because this user may lack
+    // Try to update the call's other resources to the new patient, and ignore refusals, because this user may lack
     // permission to change them. Until they are updated, reads take the correct patient from the call.
     var steps = RelinkFollowUp(self, encounter: encounter, request: request)
     await steps.run()
+    if steps.wasInterrupted { performed.warnings += steps.warnings }
   }
 }
 

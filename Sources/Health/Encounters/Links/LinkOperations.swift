@@ -16,7 +16,7 @@ struct RelinkResource: EncounterOperation {
       throw .refused(EncounterError(.unavailable, "the resource's call cannot be read"))
     }
     guard let subject = standing.subject else { return Written([]) }
-    if (before.body.encounterReferred?.home ?? view.home) != view.home { try view.requireMeaning(of: subject) }
+    if before.body.encounterReferred?.isAtHome(in: view.home) == false { try view.requireMeaning(of: subject) }
     view.note(encounter: before.body.encounterReferred, patient: subject.referenced(R4.Patient.type))
     view.stage(
       Staged(

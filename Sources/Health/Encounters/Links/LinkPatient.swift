@@ -118,7 +118,7 @@ public struct LinkPatient: EncounterOperation {
     guard let before = loaded.resource.patient else { return loaded }
     try view.require(before != patient, "patient", "the encounter is already linked to this patient")
     guard reason?.unlessBlank == nil else { return loaded }
-    guard (before.home ?? view.home) == view.home,
+    guard before.isAtHome(in: view.home),
       try !view.require(R4.Patient.self, before).resource.numbers.contains(where: \.isVerified)
     else { throw refusal(.conflict, "already has an identified patient") }
     return loaded
@@ -168,7 +168,7 @@ public struct LinkPatient: EncounterOperation {
   private func placeholder(
     _ before: ResourceID?, _ view: inout DecisionView, of encounter: Loaded<R4.Encounter>, for identified: R4.Patient
   ) throws(DecisionStop) -> Loaded<R4.Patient>? {
-    guard let before, (before.home ?? view.home) == view.home, let loaded = try view.load(R4.Patient.self, before),
+    guard let before, before.isAtHome(in: view.home), let loaded = try view.load(R4.Patient.self, before),
       !loaded.resource.numbers.contains(where: \.isVerified),
       PersonIdentity(patient: loaded.resource.json).canDescribe(PersonIdentity(patient: identified.json))
     else { return nil }

@@ -10,6 +10,8 @@ struct RelinkFollowUp<Store: KeyValueStore> {
   let request: Request
   private(set) var written: [VersionedID] = []
   private(set) var warnings: [EncounterWarning] = []
+  /// True if a step got no answer, as opposed to being refused.
+  private(set) var wasInterrupted: Bool = false
   private var parts: CallResources = CallResources()
   private var link: PatientLinkChange?
 
@@ -296,6 +298,7 @@ struct RelinkFollowUp<Store: KeyValueStore> {
         }
       }
     }
+    if failures.values.contains(where: \.isUnanswered) { wasInterrupted = true }
     return failures
   }
 }

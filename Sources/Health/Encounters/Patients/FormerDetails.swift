@@ -18,8 +18,9 @@ extension R4.Patient {
     guard all.count > 1 else { return all }
     func isCurrent(_ one: JSONValue) -> Bool { one.isCurrent(at: .farFuture) && one["use"]?.string != "maiden" }
     let present = all.filter(isCurrent)
+    func end(of one: JSONValue) -> String { one["period"]?["end"]?.string ?? "" }
     let former = all.filter { !isCurrent($0) }.sorted {
-      $0["period"]?["end"]?.string ?? "" > $1["period"]?["end"]?.string ?? ""
+      end(of: $0) > end(of: $1)
     }
     return present.filter { $0["use"]?.string == use } + present.filter { $0["use"]?.string != use } + former
   }

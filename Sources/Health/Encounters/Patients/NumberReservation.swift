@@ -24,7 +24,7 @@ extension DecisionView {
     guard patient.isActive else { return }
     // Reserve in sorted order, so that two requests cannot each hold a number that the other needs.
     for number in Set(patient.numbers.map(\.number)).sorted(by: { $0.digits < $1.digits }) {
-      if let refusal = try reserve(number, for: "\(R4.Patient.type)/\(id)"), condition ?? number == number {
+      if let refusal = try reserve(number, for: "\(R4.Patient.type)/\(id)"), condition == nil || condition == number {
         throw .refused(refusal)
       }
     }

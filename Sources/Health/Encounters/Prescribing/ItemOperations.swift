@@ -172,7 +172,7 @@ public struct RecordDispense: EncounterOperation {
         rule: 16, "pharmacy \(other) has already dispensed part of this item: send the patient there",
         [loaded.reference])
     }
-    guard let id = loaded.resource.encounter, (id.home ?? view.home) == view.home,
+    guard let id = loaded.resource.encounter, id.isAtHome(in: view.home),
       let encounter = try view.load(R4.Encounter.self, id), encounter.resource.status == .enteredInError
     else { return nil }
     return .broken(

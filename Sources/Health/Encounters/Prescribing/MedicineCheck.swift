@@ -63,6 +63,19 @@ struct MedicineCheck {
   }
 }
 
+extension EncounterStore {
+  /// Returns the warnings for a listed item about the summary's allergies.
+  func allergyWarnings(
+    for item: MedicineCheck.MedicineItem, _ summary: SafetySummary, near home: Nation, _ clock: Deadline
+  ) async -> [EncounterWarning] {
+    let reader: CheckReader<Store> = CheckReader(self, home: home, clock)
+    let check: MedicineCheck = await reader.medicineCheck(of: [item], summary, near: home)
+    var warnings: [EncounterWarning] = check.warnings(of: summary.activeAllergies)
+    warnings.append(gaps: reader.gaps)
+    return warnings
+  }
+}
+
 extension CheckReader {
   /// - Parameter found: a safety summary that was requested with the patient's prescription items (`.items`).
   func medicineCheck(of items: [MedicineCheck.MedicineItem], _ found: SafetySummary, near home: Nation) async

@@ -23,7 +23,7 @@ extension RecordDispense: StagedOperation {
 
   func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<Written>) async {
     await reader.readSubstances(of: &performed.warnings, near: performed.nation)
-    await reader.finishLink(after: performed, request)
+    await reader.finishLink(after: &performed, request)
   }
 
   func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {

@@ -27,9 +27,9 @@ extension RecordDispense {
     let prescribed: JSONValue? = item.resource.json["dispenseRequest"]?["quantity"]
     var stated: JSONValue? = quantity?.json
     if let stated {
-      try view.require(stated.amount ?? 0 > 0, "quantity", "the quantity must be a number above zero")
+      try view.require(stated.amount.map { $0 > 0 } == true, "quantity", "the quantity must be a number above zero")
       try view.require(
-        stated.quantityText?.utf8.count ?? 0 <= TextLimit.code, "quantity",
+        stated.quantityText.byteCount <= TextLimit.code, "quantity",
         "the quantity and its unit must not exceed 64 bytes")
     }
     if let unit = prescribed?["unit"] { stated?.fillMember("unit", with: unit) }
@@ -153,7 +153,7 @@ extension EncounterStore {
       }
       if dispense.item == item { dispenses.append(dispense) }
     }
-    return dispenses.sorted { $0.handedOver ?? SharedRow.epoch < $1.handedOver ?? SharedRow.epoch }
+    return dispenses.sorted { $0.handedOver.orEarliest < $1.handedOver.orEarliest }
   }
 
   /// Describes an item's part supplies, past supplies and voided dispenses, for ``ListedOrder/supplied``.

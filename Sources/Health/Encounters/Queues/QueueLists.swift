@@ -97,7 +97,7 @@ struct QueueKey {
     switch order {
     case .dispatch: rank == item.rank && time == item.clockStart
     case .deadline: (0...9).contains(item.rank) && time != nil && time == item.deadline
-    case .callback: rank == item.rank && time == item.deadline ?? item.clockStart
+    case .callback: rank == item.rank && (item.deadline == nil ? time == item.clockStart : time == item.deadline)
     }
   }
 }

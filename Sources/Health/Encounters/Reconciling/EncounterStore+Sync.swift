@@ -107,7 +107,7 @@ extension CheckReader {
         continue
       }
       if outcome.undidDowngrade { performed.warnings.append(.downgradeUndone(of: outcome.task.reference)) }
-      if let priority, priority.rank < outcome.rank ?? .max { continue }
+      if let priority, priority.rank < outcome.rank.orLeastUrgent { continue }
       performed.complete(step)
       outcomes.append(outcome)
       // Decide whether to warn the caller to tell the crew. If `SyncTask` found nothing to write, a server may have

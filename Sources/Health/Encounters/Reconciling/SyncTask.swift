@@ -53,8 +53,10 @@ package struct SyncTask: EncounterOperation, StagedOperation {
     let isAmended: Bool = changes.contains { $0.priority == nil }
     outcome.hasNews = isAmended || loaded.resource.movedTo != before.movedTo || loaded.resource.danger != before.danger
     if outcome.hasNews { view.warnOfCrew(on: loaded) }
-    let upgrade: PendingTaskChange? = changes.min { $0.priority?.rank ?? .max < $1.priority?.rank ?? .max }
-    if let priority = upgrade?.priority, priority.isAmbulance, priority.rank < before.rank ?? .max {
+    let upgrade: PendingTaskChange? = changes.min {
+      ($0.priority?.rank).orLeastUrgent < ($1.priority?.rank).orLeastUrgent
+    }
+    if let priority = upgrade?.priority, priority.isAmbulance, priority.rank < before.rank.orLeastUrgent {
       outcome.task = try view.reprioritise(loaded, to: priority, reason: upgrade?.reason)
       outcome.rank = priority.rank
       outcome.wasRaised = true

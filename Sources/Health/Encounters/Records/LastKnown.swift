@@ -107,7 +107,8 @@ private final class StaleReadTracker: Sendable {
   func note(_ reply: StaleReply<ReadResult.Value>, of keyspace: String) {
     let asOf = ContinuousClock.now - .nanoseconds(reply.age.nanoseconds)
     state.withLock { state in
-      if reply.revision >= state.latest[keyspace]?.revision ?? .zero { state.latest[keyspace] = reply.origin }
+      let seen: Revision = state.latest[keyspace]?.revision ?? .zero
+      if reply.revision >= seen { state.latest[keyspace] = reply.origin }
       state.nodes.insert(reply.node)
       state.oldest = min(state.oldest ?? asOf, asOf)
       state.isAgeLeast = state.isAgeLeast || reply.isAgeLeast

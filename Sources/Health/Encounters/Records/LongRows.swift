@@ -21,7 +21,7 @@ final class LongRows: Sendable {
 
   private let state = Mutex(State())
 
-  static func isLong(_ row: KeyValue) -> Bool { row.value?.bytes.count ?? 0 > valueBytesMax }
+  static func isLong(_ row: KeyValue) -> Bool { row.value.map { $0.bytes.count > valueBytesMax } == true }
 
   /// Returns the cached truncated copy of a large row, as of its last read.
   func remembered(_ key: Key, of nation: Nation) -> KeyValue? { state.withLock { $0.rows[RowAddress(nation, key)] } }

@@ -117,10 +117,8 @@ extension EncounterStore {
       let name = "\(R4.MedicationRequest.type)/\(orders[place].id)"
       var warnings: [EncounterWarning] = summary.warnings.filter { $0.code == .unchecked }
       if !summary.activeAllergies.isEmpty {
-        let reader = CheckReader(self, home: subject.home, clock)
-        let check = await reader.medicineCheck(of: [.init(name: name, resource: item)], summary, near: subject.home)
-        warnings = check.warnings(of: summary.activeAllergies) + warnings
-        warnings.append(gaps: reader.gaps)
+        let listed = MedicineCheck.MedicineItem(name: name, resource: item)
+        warnings = await allergyWarnings(for: listed, summary, near: subject.home, clock) + warnings
       }
       if summary.alerts.contains(.deceased) {
         warnings.append(EncounterWarning(.deceased, "the patient is recorded as dead"))
@@ -141,8 +139,9 @@ extension EncounterStore {
     var reader = RecordReader(self) { clock.rest / 2 }
     reader.takesLastKnown = true
     var silent: Set<Nation?> = []
+    func home(of patient: (id: ResourceID?, near: Nation?)) -> Nation? { patient.id?.home ?? patient.near }
     for nation in Nation.allCases {
-      let ids = Set(named.filter { $0.id?.home ?? $0.near == nation }.compactMap(\.id))
+      let ids = Set(named.filter { home(of: $0) == nation }.compactMap(\.id))
       if (try? await reader.load(ids.map { ResourceName(type: R4.Patient.type, id: $0) }, of: nation)) == nil {
         silent.insert(nation)
       }

@@ -41,7 +41,7 @@ extension SafetySummary {
   mutating func take(calls found: [RecordEntry], since: Instant) {
     calls = found.filter(\.isCertain).compactMap { entry in
       guard let call = R4.Encounter(json: entry.resource.json),
-        call.status?.isTerminal == false || call.toldStart.latest ?? since >= since
+        call.status?.isTerminal == false || call.toldStart.latest.orLatest >= since
       else { return nil }
       let complaint: String = call.json.complaint.unlessBlank ?? "complaint not recorded"
       let state: String =
@@ -98,7 +98,7 @@ extension SafetySummary.Entry {
   }
 
   fileprivate static func isLater(_ one: Self, _ other: Self) -> Bool {
-    one.time ?? SharedRow.epoch > other.time ?? SharedRow.epoch
+    one.time.orEarliest > other.time.orEarliest
   }
 }
 

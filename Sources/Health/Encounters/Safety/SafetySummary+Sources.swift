@@ -63,7 +63,7 @@ extension JSONValue {
     let status: String = self["status"]?.string ?? "unknown"
     if ["not-taken", "not-done", "cancelled", "declined"].contains(status) { return false }
     let isOngoing: Bool = ["active", "intended", "in-progress", "on-hold", "unknown"].contains(status)
-    return isOngoing || PartialDateTime(medicineTime).latest ?? since >= since
+    return isOngoing || PartialDateTime(medicineTime).latest.orLatest >= since
   }
 
   /// What a medicine's status does not say, such as that a dispense was voided.

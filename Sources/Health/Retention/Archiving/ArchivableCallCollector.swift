@@ -34,7 +34,9 @@ struct ArchiveAgeLimit: Sendable {
   let compacted: [Nation: Revision]
 
   func isCompacted(_ address: RowAddress, in rows: RowSet) -> Bool {
-    rows.rows[address]?.revision ?? .zero <= compacted[address.nation] ?? .zero
+    let written: Revision = rows.rows[address]?.revision ?? .zero
+    let horizon: Revision = compacted[address.nation] ?? .zero
+    return written <= horizon
   }
 
   func requireOld(_ resource: CurrentResource, in rows: RowSet) throws(ArchiveSkipReason) {

@@ -26,7 +26,10 @@ final class SlotAndListReadArchiver<Store: ChangeSource> {
 
   func run() async throws {
     try await cluster.scan(KeyRange(prefix: Key("r/\(R4.Slot.type)/")), of: nation) { page in
-      let past: [KeyValue] = page.filter { $0.json.flatMap { R4.Slot(json: $0) }?.end ?? limit.now <= limit.cutoff }
+      let past: [KeyValue] = page.filter { row in
+        let end: Instant = row.json.flatMap { R4.Slot(json: $0) }?.end ?? limit.now
+        return end <= limit.cutoff
+      }
       try await collect(slots: past.compactMap { ResourceAddress(endOf: $0.key, in: nation) })
     }
     guard let everybody = ResourceID(Access.everybody) else {

@@ -59,7 +59,8 @@ struct FileInspection {
 
   /// True if some copy's name has a later generation than the intact ones.
   var hasUnreadableSuccessor: Bool {
-    (faults.map(\.file) + leftovers).contains { $0.generation > intact.first?.file.generation ?? 0 }
+    let newestIntact = intact.first?.file.generation ?? 0
+    return (faults.map(\.file) + leftovers).contains { $0.generation > newestIntact }
   }
 
   var outdatedProblems: [String] {

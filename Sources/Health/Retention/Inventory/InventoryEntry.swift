@@ -47,7 +47,8 @@ extension RetentionClient {
         for row in rows {
           guard let name = ArchiveFile.name(endOf: row.key) else { continue }
           let entry: InventoryEntry = InventoryEntry(row) ?? .unknown
-          if entry.generation > entries[name]?.generation ?? -1 { entries[name] = entry }
+          let isNewest: Bool = entries[name].map { entry.generation > $0.generation } != false
+          if isNewest { entries[name] = entry }
         }
       }
     }

@@ -43,7 +43,7 @@ extension RetentionClient {
         let check: ContentCheck = try await ContentCheck(contents, named: name, in: self)
         report.problems += check.problems(in: copy.file)
         report.files += found.intact.count
-        if check.archived.count < named[name]?.count ?? 0 { suspects[name] = Set(contents.calls.keys) }
+        if let stubs = named[name], check.archived.count < stubs.count { suspects[name] = Set(contents.calls.keys) }
       } catch let error as ArchiveError {
         report.problems.append("\(error)")
       }

@@ -76,7 +76,7 @@ struct Retention: Sendable {
       query.after = Revision((low + high) / 2)
       let reply = try await client.changes(of: keyspace, query)
       guard let now = reply.origin.clusterTime, let next = reply.value.rows.first,
-        next.stamp?.time.milliseconds ?? 0 <= now.milliseconds - history.milliseconds
+        next.stamp.map({ $0.time.milliseconds <= now.milliseconds - history.milliseconds }) != false
       else {
         high = query.after.rawValue
         continue

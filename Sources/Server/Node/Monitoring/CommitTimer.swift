@@ -19,6 +19,7 @@ struct CommitTimer {
       record(now - batch.appended)
       batches.removeFirst()
     }
-    if last > batches.last?.last ?? commit, batches.count < Self.batchesMax { batches.append((last, now)) }
+    let lastSeen = batches.last?.last ?? commit
+    if last > lastSeen, batches.count < Self.batchesMax { batches.append((last, now)) }
   }
 }

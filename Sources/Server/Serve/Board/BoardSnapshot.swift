@@ -158,7 +158,7 @@ struct BoardSnapshot: Sendable {
   private static func row(_ item: QueueItem, _ texts: CallTextCache, now: WallTime) -> JSONValue {
     // Show a hand-over only until its one-minute lease expires. After that the board must offer the Claim button,
     // because claiming the task resolves the unfinished hand-over.
-    let isHandedOver = item.isBeingHandedOver && item.lease?.until.milliseconds ?? 0 > now.milliseconds
+    let isHandedOver = item.isBeingHandedOver && item.lease.map { $0.until.milliseconds > now.milliseconds } == true
     let claim = item.lease.flatMap { lease -> JSONValue? in
       guard lease.isHeld else { return nil }
       return [

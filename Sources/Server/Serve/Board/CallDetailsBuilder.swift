@@ -348,8 +348,9 @@ struct CallDetailsBuilder: Sendable {
         lines.append("The complaint was: \(old.json.complaint)")
       }
       if let scene = old.scene, !scene.isSafe, new.scene?.isSafe != false { lines.append("Ended: \(scene.words)") }
-      if old.place != new.place, (old.place ?? first) != new.place {
-        lines += try await address(old.place ?? first, near: encounter.name.id.home, in: store).prefix(1)
+      let former: ResourceID? = old.place ?? first
+      if old.place != new.place, former != new.place {
+        lines += try await address(former, near: encounter.name.id.home, in: store).prefix(1)
           .map { "The address was: \($0)" }
       }
     }

@@ -54,7 +54,8 @@ struct FairQueue<Job> {
   /// True if another read may start in this lane. One caller may use at most half of its pool's concurrency limit.
   private func hasFreeSlot(_ lane: ReadQueueID, at now: Moment) -> Bool {
     let places: Int = congestion.isPresent(at: now) ? 2 : lane.pool.places
-    return runningByPool[lane.pool] ?? 0 < places && running[lane] ?? 0 < places / 2
+    let (inPool, inLane): (Int, Int) = (runningByPool[lane.pool] ?? 0, running[lane] ?? 0)
+    return inPool < places && inLane < places / 2
   }
 
   /// The lane with the highest rank is shed first.

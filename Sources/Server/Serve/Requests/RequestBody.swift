@@ -69,7 +69,7 @@ extension RequestContext {
     let resource = json.withoutServerMeta
     let references: [String] = resource.references
     // Limit the references and identifiers, because resolving each one costs a read.
-    guard references.count <= referencesMax, resource["identifier"]?.array?.count ?? 0 <= identifiersMax else {
+    guard references.count <= referencesMax, resource.elements("identifier").count <= identifiersMax else {
       throw .tooMuch(
         "a resource may have \(referencesMax) references and \(identifiersMax) identifiers at most: send fewer, or \(importAdvice)"
       )

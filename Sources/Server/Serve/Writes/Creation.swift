@@ -99,7 +99,8 @@ extension FHIRWriter {
       // Report each warning on the first entry whose resource it mentions. A warning that mentions none goes on the
       // first stored entry.
       let warnings = saved.warnings.filter { warning in
-        name == (stored.first { warning.about.contains($0.reference) } ?? stored[0])
+        let subject = stored.first { warning.about.contains($0.reference) } ?? stored[0]
+        return name == subject
       }
       var isNew = saved.isNew[place]
       if saved.performed?.isRepeat == true, !writes[place].isPut, !writes[place].condition.isEmpty {

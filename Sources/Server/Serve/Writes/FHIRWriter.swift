@@ -136,7 +136,8 @@ struct FHIRWriter: Sendable {
       let before = try await store.version(request.expectedVersion ?? 0, R4.Patient.type, id, timeout: call.timeout)?
         .json
     else { throw Problem.wrongVersion("the resource has no such version: read it again") }
-    guard json["link"] == before["link"], json["active"] ?? true == before["active"] ?? true else {
+    func active(_ patient: JSONValue) -> JSONValue { patient["active"] ?? true }
+    guard json["link"] == before["link"], active(json) == active(before) else {
       throw Problem.invalid("Patient", "'link' and 'active' cannot be written: use $mergePatients")
     }
     if let obstacle = PersonIdentity(patient: json).obstacle(toReplacing: PersonIdentity(patient: before)) {

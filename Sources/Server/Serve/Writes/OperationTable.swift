@@ -70,8 +70,10 @@ extension FHIROperation {
         ).optional,
       ]
     ) {
-      let scene = try $0.given.all("scene") { $0["status"] ?? "active" == "active" ? SceneSafety($0["code"]) : nil }
-        .first
+      let scene = try $0.given.all("scene") {
+        $0["status"] == nil || $0["status"] == "active" ? SceneSafety($0["code"]) : nil
+      }
+      .first
       return try AmendEncounter(
         $0.id, complaint: $0.given.optionalText("complaint"), location: $0.given.optionalResource("location"),
         telephone: $0.given.optionalText("telephone"), note: $0.given.optionalText("note"), scene: scene)

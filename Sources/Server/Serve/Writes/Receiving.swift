@@ -157,7 +157,7 @@ extension FHIRWriter {
   private func sentEntry(_ write: PlainWrite) throws(Problem) -> FHIRTransactionEntry {
     try Self.requireWhole(write.resource)
     guard write.ifMatch == nil || write.ifMatch == .any || write.ifMatch?.single != nil,
-      write.ifNoneMatch ?? .any == .any
+      write.ifNoneMatch == nil || write.ifNoneMatch == .any
     else { throw .notServed("for this write, 'If-Match' must be a single version or *, and 'If-None-Match' must be *") }
     var resource: JSONValue = write.resource
     // FHIR R4 says to ignore the id in a POST, so drop an invalid one. Keep a valid one, because other entries may

@@ -63,7 +63,7 @@ struct ProbeTable: Sendable {
   func failure(of node: NodeID) -> Failure? { peers[node]?.failure }
 
   /// Whether the path loses packets or is congested, although most probes pass.
-  func isUnreliable(_ node: NodeID) -> Bool { peers[node]?.lateEchoes.nonzeroBitCount ?? 0 >= 6 }
+  func isUnreliable(_ node: NodeID) -> Bool { peers[node].map { $0.lateEchoes.nonzeroBitCount >= 6 } == true }
 
   /// Resets a peer's probe history when it reconnects. That follows a restart or partition, so earlier failures say
   /// nothing about its client port.
@@ -109,9 +109,10 @@ struct ProbeTable: Sendable {
       let probe = pending.probe
       let isAtBusyNode = probe.needsNewConnection && busy.contains(probe.node)
       let mayWait = now - pending.sent < Self.queuingLimit
+      let failedSince: Moment = peers[probe.node]?.failure?.since ?? .zero
       if isAtBusyNode, peers[probe.node]?.hasConnection == true {
         if !mayWait { peers[probe.node]?.handshake = nil }
-      } else if isAtBusyNode, pending.isAccepted, mayWait, pending.sent >= peers[probe.node]?.failure?.since ?? .zero {
+      } else if isAtBusyNode, pending.isAccepted, mayWait, pending.sent >= failedSince {
         peers[probe.node]?.failure = nil
       } else {
         finish(probe, failure: "no answer to a \(ClientProbe.byteCount >> 10) KiB health probe", at: now)

@@ -63,7 +63,10 @@ struct ControlState: Sendable {
     access = rows.access
     revokingRows = Set(new.rows.map(\.key).filter { ControlKey($0)?.isRevocation == true })
     // Forget the last working address of a node whose data directory was replaced. The replacement may be elsewhere.
-    reached = reached.filter { node, _ in rows.nodes[node]?.replaced ?? [] == before.nodes[node]?.replaced ?? [] }
+    reached = reached.filter { node, _ in
+      let (replaced, replacedBefore) = (rows.nodes[node]?.replaced ?? [], before.nodes[node]?.replaced ?? [])
+      return replaced == replacedBefore
+    }
     copy = new
     adopted = now
     toldAt = nil

@@ -54,7 +54,8 @@ extension Replicas {
   /// Such a node must not treat the members that refuse it as merely unreachable. Otherwise several removed nodes,
   /// started from old disk copies, could form a majority of their outdated configuration and elect a leader.
   func isShutOut(_ refusal: PeerRefusal, by peer: NodeID) -> Bool {
-    refusal == .notAMember && control.rows.nodes[configuration.node]?.state ?? .member != .member
+    let hasLeft: Bool = control.rows.nodes[configuration.node].map { $0.state != .member } == true
+    return refusal == .notAMember && hasLeft
       && !links.links.contains { $0.isOutbound && isRecordedMember($0.node) } && isRecordedMember(peer)
   }
 

@@ -83,7 +83,8 @@ extension Replicas {
     guard case .value(.range(let found), let revision) = done.result, revision >= reading.revision else { return }
     let rows = found.items.filter { ControlKey($0.key) != nil }
     let own = ControlCopy(revision: revision, rows: rows.map { .init(key: $0.key, value: $0.value?.bytes ?? []) })
-    let isWritten = rows.contains { $0.modRevision > control.own?.revision ?? .zero }
+    let known: Revision = control.own?.revision ?? .zero
+    let isWritten = rows.contains { $0.modRevision > known }
     if isWritten || own.rows != control.own?.rows, let genesis, let parsed = try? ControlRows(rows) {
       control.ownEra = parsed.era
       control.eraCommand = parsed.missingEra(in: genesis).map {

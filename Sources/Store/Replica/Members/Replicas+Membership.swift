@@ -160,7 +160,8 @@ extension Replicas {
         control.rows.nodes[member.node].map({ $0.store == member.store }) ?? true
       else { continue }
       var isReachable = now - peer.contact <= patience
-      let hasCaughtUp = peer.state != .snapshot && peer.match >= groups[slot].drive.recent?.commit ?? raft.commit
+      let recentCommit = groups[slot].drive.recent?.commit ?? raft.commit
+      let hasCaughtUp = peer.state != .snapshot && peer.match >= recentCommit
       if !member.votes, hasCaughtUp {
         let linked = control.linked[member.store].flatMap { now - $0.at <= patience ? $0.stores : nil } ?? []
         isReachable = isReachable && voters.count { linked.contains($0.store) } > voters.count / 2

@@ -55,7 +55,8 @@ struct ClusterClock: Sendable {
     wrong = peers.indices.compactMap { place in
       var others = leads
       others[place] = ownLead
-      return (Self.lack(of: leads[place], to: others).map { abs($0) } ?? 0) > Self.tolerance ? peers[place].node : nil
+      guard let lack = Self.lack(of: leads[place], to: others) else { return nil }
+      return abs(lack) > Self.tolerance ? peers[place].node : nil
     }
   }
 

@@ -63,8 +63,9 @@ extension Replicas {
   }
 
   mutating func recordConfirmation(_ slot: Int, at now: Moment, into effects: inout [ReplicaEffect]) {
+    let lastConfirmed = groups[slot].confirmedAsOf ?? groups[slot].reads.agesKeptSince
     guard availability(slot).allows(.read), let basis = basis(slot, at: now),
-      basis - (groups[slot].confirmedAsOf ?? groups[slot].reads.agesKeptSince) >= Self.confirmEvery
+      basis - lastConfirmed >= Self.confirmEvery
     else { return }
     let date = WallTime(milliseconds: wallTime.milliseconds &- (now - basis).milliseconds)
     let confirmation = Confirmation(index: groups[slot].applied, date: date)

@@ -76,7 +76,7 @@ extension ContractShift {
       }
       (job.rank, job.rankAfterJoin) = (rank, .max)
       guard job.kind == .callback, let due = task.originalDeadline ?? task.deadline else { continue }
-      try require(.place, due <= job.due ?? due, "\(job.id) is due at \(due), after \(job.due!)")
+      try require(.place, job.due.map { due <= $0 } != false, "\(job.id) is due at \(due), after \(job.due!)")
       job.due = due
       if let rang = job.rangAgainAt {
         try require(.place, task.deadline! <= max(due, rang), "\(job.id) is still postponed to \(task.deadline!)")
@@ -134,7 +134,7 @@ extension ContractShift {
   /// Checks that reopening a call warned exactly if it left an urgent triage behind.
   func checkTriageIsNotDropped(of call: Call) throws {
     let triage = sequence(first: call, next: \.earlier).compactMap(\.triage).first
-    try require(.place, .belowTriage, isTrue: triage?.priority.rank ?? .max <= Priority.clinicianCallbackRank)
+    try require(.place, .belowTriage, isTrue: triage.map { $0.priority.rank <= Priority.clinicianCallbackRank } == true)
   }
 
   /// Checks that a new job warned exactly if it replaces one that was stood down after a longer wait.

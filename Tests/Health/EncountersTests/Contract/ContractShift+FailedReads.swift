@@ -156,6 +156,8 @@ extension ContractShift {
       failedReads?.trials += 1
       guard let answer = await run(failing: read).answer, answer != whole else { continue }
       let lost = Set(whole.content).union(whole.remarks).subtracting(answer.content).subtracting(answer.remarks)
+      // A step may do more than is needed, such as notifying the clinic of a booking that it could not read.
+      if lost.isEmpty, !answer.remarks.isEmpty { continue }
       try require(
         .failedReads, !answer.remarks.isSubset(of: whole.remarks),
         "\(name) is silent after \(read.query) has failed, and lacks \(lost.sorted())")

@@ -63,7 +63,8 @@ extension ContractShift {
     for item in items where shown.contains("MedicationRequest/\(item.id)") {
       shown.formUnion(item.valid.filter { !$0.isPast }.map { "MedicationDispense/\($0.id)" })
       let (time, latest) = (summary.medicines.first { $0.resource.id == item.id }?.time, item.valid.map(\.at).max())
-      try require(.views, time == latest ?? item.issued, "the line of \(item.id) hides when it was last supplied")
+      let expected = latest ?? item.issued
+      try require(.views, time == expected, "the line of \(item.id) hides when it was last supplied")
       if statuses[item.id] != .active { shown.remove("MedicationRequest/\(item.id)") }
     }
     let supplies = items.flatMap(\.valid).map { "MedicationDispense/\($0.id)" }

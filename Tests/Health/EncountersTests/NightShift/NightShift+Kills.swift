@@ -15,7 +15,7 @@ extension NightShift {
   func performWithKills<Result>(
     _ name: String, as role: ShiftDesks.Role, _ work: (Desk) async throws -> Performed<Result>
   ) async throws -> Result {
-    guard killed[name] ?? 0 < killsMax else { return take(try await work(desks[role])) }
+    guard killed[name, default: 0] < killsMax else { return take(try await work(desks[role])) }
     let before = desks.ward.keyspaces.map(\.rows)
     let earlier = desks.ward.rows("rq/").count
     let result = take(try await work(desks[role]))

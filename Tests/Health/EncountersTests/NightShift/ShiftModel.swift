@@ -114,7 +114,7 @@ struct ShiftModel {
 
   func allergiesToWarnOf(in call: Call) -> [Allergy] {
     let person = aliases[call.record] ?? call.record
-    return allergies.filter { (aliases[$0.owner] ?? $0.owner) == person }
+    return allergies.filter { aliases[$0.owner, default: $0.owner] == person }
   }
 
   func hasJob(_ call: Call) -> Bool { jobs.contains { $0.call === call } }

@@ -103,7 +103,7 @@ extension EncounterDesk {
       calls += page.encounters
       warnings += page.warnings.filter { !warnings.contains($0) }
       cursor = page.next
-    } while cursor != nil && calls.count < limit ?? .max
+    } while cursor != nil && limit.map({ calls.count < $0 }) != false
     listEncounters(limit == nil ? calls : try limited(calls), silent: [], warnings: warnings)
   }
 

@@ -83,7 +83,8 @@ extension EncounterDesk {
     guard let text = invocation.text("--quantity")?.trimmed else { return nil }
     let digits = String(text.prefix { $0.isNumber || $0 == "." || $0 == "," })
     let unit = String(text.dropFirst(digits.count)).trimmed
-    guard let number = JSONNumber(digits), Double(digits) ?? 0 > 0, !unit.contains(where: \.isNumber) else {
+    guard let number = JSONNumber(digits), let amount = Double(digits), amount > 0, !unit.contains(where: \.isNumber)
+    else {
       throw .usage("--quantity must be a positive number with an optional unit, such as '21 capsules' or '2.5 ml'")
     }
     return (number, unit.unlessBlank)

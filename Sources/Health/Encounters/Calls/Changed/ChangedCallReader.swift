@@ -159,7 +159,8 @@ struct ChangedCallReader<Store: KeyValueStore> {
   }
 
   private func namesService(_ json: JSONValue) -> Bool {
-    (R4.Encounter(json: json)?.service ?? R4.Task(json: json)?.service) == query.serviceCode
+    let service: String? = R4.Encounter(json: json)?.service ?? R4.Task(json: json)?.service
+    return service == query.serviceCode
   }
 
   // MARK: From calls to requests

@@ -53,7 +53,8 @@ package struct PatientReference: Hashable, Sendable {
       if let identifier = value["identifier"], PatientNumber(identifier: identifier) != nil {
         described = ["resourceType": .string(R4.Patient.type), "identifier": [identifier]]
       }
-      guard described != nil || isSubject && value["type"]?.string ?? R4.Patient.type == R4.Patient.type else {
+      let mayBePatient: Bool = [nil, R4.Patient.type].contains(value["type"]?.string)
+      guard described != nil || isSubject && mayBePatient else {
         return nil
       }
     }
