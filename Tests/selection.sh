@@ -20,6 +20,7 @@ slow_tests=(
   'CLITests\.FamilyTests/families'
   'CLITests\.ImportTests/(brokenOff|changedMeanwhile|replacingBrokenOff|queues)\('
   'CLITests\.InflictedLossTests/compare'
+  'CLITests\.ParityTests/'
   'ClientCoreTests\.PropertyTests/exactlyOnce'
   'EncountersTests\..*/indexes\('
   'EncountersTests\.ContractTests/'

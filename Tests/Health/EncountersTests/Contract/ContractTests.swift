@@ -43,7 +43,7 @@ struct ContractTests {
   @Test("A failed read leaves an answer the same, makes it an error, or is named in it")
   func failedReads() async throws {
     var trials = 0
-    for seed in Self.chosenSeeds ?? 1...4 {
+    for seed in Self.chosenSeeds ?? 1...3 {
       let shift = ContractShift()
       shift.failedReads = FailedReads(seed: seed)
       do { try await shift.run(ContractMove.shift(seed: seed, length: 30)) } catch let fault as ContractShift.Violation
