@@ -9,7 +9,6 @@ package struct ResourceRepair {
   /// A change that the resource's author should know of. The path holds no value of the resource.
   package enum Change: Hashable, Sendable {
     case moved(path: String)
-    case trimmed(path: String)
     case markedAbsent(path: String)
   }
 
@@ -20,6 +19,7 @@ package struct ResourceRepair {
   private static let defaultCodes: [String: String] = [
     "QuestionnaireResponse.status": "in-progress", "CarePlan.intent": "plan",
   ]
+  private static let expiringTypes: Set<String> = ["Identifier", "HumanName", "Address", "ContactPoint"]
   private static let absence: JSONValue = [
     "extension": [["url": "http://hl7.org/fhir/StructureDefinition/data-absent-reason", "valueCode": "unknown"]]
   ]
@@ -54,12 +54,6 @@ package struct ResourceRepair {
     case .primitive(let primitive, let codes):
       if primitive.fault(of: value) == nil, codes?.set.contains(value.string ?? "") != false {
         return Repaired(kept: value)
-      }
-      // Quartet's readers ignore blanks around a code, so moving such a code would hide it from them.
-      if codes == nil, primitive == .code, let text = value.string,
-        case let words = text.split(whereSeparator: \.isWhitespace), words.count == 1
-      {
-        return Repaired(kept: .string(String(words[0])), changes: [.trimmed(path: path)])
       }
       return .moving(value, at: path)
     case .object(let place): return repair(object: value, Schema.r4.shapes[place], at: path)
@@ -129,6 +123,10 @@ package struct ResourceRepair {
       changes += part.changes
     }
     if kept.isEmpty, moved.isEmpty { return Repaired() }
+    // Without the end of its period, a former number, name or address would pass for the current one.
+    if expiringTypes.contains(shape.name), changes.contains(.moved(path: "\(path).period.end")) {
+      return .moving(value, at: path)
+    }
 
     var object: JSONValue = .object(kept)
     append(moved, to: &object, shape)

@@ -301,6 +301,11 @@ public struct Importer<Store: KeyValueStore> {
       if !node.isSettled {
         let body = entry.resource.serialized()
         item.addition = AdditionalPatientDetails(to: record, entry.resource)
+        // This Patient is not stored itself, so no operation warns of its codes and identifiers.
+        let doubts: [EncounterWarning] = StoredContent(entry.resource).warnings.filter { $0.code == .doubtfulCode }
+        if !doubts.isEmpty {
+          report.warn(ImportRefusal(item.place, item.order, doubts.map { ImportRefusal.Issue($0, in: item.type) }))
+        }
         (item.bytes, item.digest) = (body.count, Digest(of: body))
       }
     } else if node.isSettled {
@@ -533,9 +538,10 @@ public struct Importer<Store: KeyValueStore> {
       let warnings = done.warnings.filter { $0.about.first == item.reference }
       let isSkipped = warnings.contains { $0.code == .olderVersion }
       if !warnings.isEmpty {
+        // A repeated request's warnings lack the report's codes, so these are taken from the resource.
+        let content: [EncounterWarning] = item.json.map { StoredContent($0).warnings } ?? []
         let issues = warnings.map { warning in
-          warning.importIssue.value.map { ImportRefusal.Issue(code: $0.code, path: $0.path, reason: $0.reason) }
-            ?? ImportRefusal.Issue(code: warning.code.name, path: item.type, reason: "\(warning)")
+          ImportRefusal.Issue(content.first { $0.message == warning.message } ?? warning, in: item.type)
         }
         report.warn(ImportRefusal(item.place, item.order, issues))
       }
@@ -560,5 +566,12 @@ public struct Importer<Store: KeyValueStore> {
     }
     trail.close(batch: done.batch.number, refused: refused)
     onProgress(report)
+  }
+}
+
+extension ImportRefusal.Issue {
+  fileprivate init(_ warning: EncounterWarning, in type: String) {
+    let issue: EncounterWarning.ImportIssue? = warning.importIssue.value
+    self.init(code: issue?.code ?? warning.code.name, path: issue?.path ?? type, reason: issue?.reason ?? "\(warning)")
   }
 }

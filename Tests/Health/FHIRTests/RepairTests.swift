@@ -38,7 +38,7 @@ struct RepairTests {
     if value["url"]?.string == ResourceRepair.extensionURL, let text = value["valueString"]?.string {
       return texts(in: (try? JSONValue(parsing: Array(text.utf8))) ?? .null)
     }
-    if let text = value.string { return Set(text.split(whereSeparator: \.isWhitespace).map(String.init)) }
+    if let text = value.string { return text.isEmpty ? [] : [text] }
     let parts = value.array ?? (value.members ?? []).filter { $0.name != "url" }.map(\.value)
     return parts.reduce(into: []) { $0.formUnion(texts(in: $1)) }
   }

@@ -105,7 +105,7 @@ extension R4 {
     }
     mutating func setDisposition(_ coding: Coding, priority: Priority, rank: Int) {
       json.setExtension(
-        Self.dispositionURL, "valueCoding", .coding(coding.system, coding.code, coding.display))
+        Self.dispositionURL, "valueCoding", coding.json)
       json.setMember("priority", to: .priority(priority, rank: rank))
     }
   }

@@ -62,7 +62,9 @@ public struct OpenEncounter: EncounterOperation {
     case .new(let patient):
       try view.requireNew(patient, R4.Patient.type)
       try view.requireValidNumbers(patient)
-      return (try view.create(patient, role: "patient").id, patient)
+      // Alerts and earlier calls are judged by the patient as stored, whose date of birth or death may be repaired.
+      let stored: R4.Patient = R4.Patient(json: StoredContent(patient.json).json) ?? patient
+      return (try view.create(patient, role: "patient").id, stored)
     }
   }
 }

@@ -265,7 +265,7 @@ extension RequestAmbulance: StagedOperation {
   /// Fails fast if the call is stored in another nation that is partitioned, so that the user can open a new call
   /// instead of waiting. A transferred call remains in its original nation's keyspace.
   func check<Store>(_ reader: CheckReader<Store>, _ request: Request) async throws(EncounterError) {
-    guard let home, home != service.nation, await reader.isAway(home) else { return }
+    guard let home, home != service.nation, await reader.isAway(home, before: request.deadline) else { return }
     throw EncounterError(
       .unavailable,
       "this call is stored in '\(home)', which does not answer. "

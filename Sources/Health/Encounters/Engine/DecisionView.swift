@@ -41,8 +41,8 @@ public struct DecisionView: Sendable {
   var possibleRecords: [ResourceID] = []
   /// Whether the request takes the label of a restricted patient away. The access log shows that.
   var liftsRestriction = false
-  /// Whether the caller has sent whole resources, instead of asking for a change to stored ones.
-  var storesAsSent = false
+  /// The resources that the caller has sent whole, instead of asking for a change to them.
+  var sentWhole: Set<ResourceID> = []
   /// For the audit.
   var patient: ResourceID?
   var encounter: ResourceID?

@@ -173,7 +173,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
   public var substance: String?
   /// The Patient record that holds the allergy to ``substance``.
   package var owner = Uncompared<ResourceID>()
-  /// Set for a warning about a resource's content, unless it was replayed from a request record.
+  /// Set by ``StoredContent``. The request record does not store it.
   package var importIssue = Uncompared<ImportIssue>()
 
   /// The placeholder for ``substance`` if the allergy cannot be read, or must be hidden from a search.

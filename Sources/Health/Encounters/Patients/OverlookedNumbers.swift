@@ -42,7 +42,8 @@ extension CheckReader {
     let own = operation.amended ?? ResourceID(home: home, request: request.id, role: "patient")
     var warnings: [EncounterWarning] = []
     for (number, isVerified) in patient.numbers {
-      guard let found = await read(.sharedNumber, { try await $0.findPatients(number, timeout: $1.rest) }).value else {
+      guard let found = await read(.sharedNumber, { try await $0.findPatients(number, timeout: $1.rest / 2) }).value
+      else {
         continue
       }
       if isVerified { await write { await $0.releaseIfFormerNumber(number, found, timeout: request.deadline / 4) } }

@@ -27,7 +27,7 @@ extension R4.Patient {
     return all.filter(\.1).map(\.0)
   }
 
-  var isDeceased: Bool { json["deceasedBoolean"]?.bool == true || json["deceasedDateTime"]?.string != nil }
+  var isDeceased: Bool { json["deceasedBoolean"]?.bool == true || json["deceasedDateTime"]?.string?.isEmpty == false }
 
   private var labels: [JSONValue] { json["meta"]?["security"]?.array ?? [] }
 

@@ -40,7 +40,7 @@ public struct AmendPatient: EncounterOperation {
     let loaded = try view.subject(R4.Patient.self, id)
     try view.requireValidNumbers(patient, besidesThoseOf: loaded.resource.json)
     view.note(encounter: nil, patient: id)
-    view.storesAsSent = true
+    view.sentWhole = [id]
     if let replacedBy = loaded.resource.replacedBy {
       throw .refused(
         EncounterError(

@@ -40,12 +40,7 @@ extension EncounterWarning {
     if json.hasURNReference {
       warn(.unresolved, "danglingReference", "a 'urn:' reference matches no single entry, so it is stored unresolved")
     }
-    if json.hasDeceasedWithoutValue {
-      let text: String =
-        "'deceased' has an extension but no value, so no death is recorded: if the patient has died, send "
-        + "'deceasedBoolean: true'"
-      warn(.incomplete, Code.incomplete.name, text)
-    }
+    if json.hasDeceasedWithoutValue { warnings.append(.noDeathRecorded) }
     return warnings
   }
 }

@@ -47,7 +47,7 @@ package struct ReviseFinding: EncounterOperation {
     }
     try view.requireReferred(by: AnyResource(json), before: AnyResource(before.body))
     view.note(encounter: json.encounterReferred, patient: json[json.patientMember]?.referenced(R4.Patient.type))
-    view.storesAsSent = true
+    view.sentWhole = [id]
     try view.stageFinding(json, type, id, replacing: before)
     return VersionedID(type: type, id: id, version: before.head.version + 1)
   }

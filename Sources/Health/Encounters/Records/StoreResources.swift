@@ -78,7 +78,7 @@ public struct StoreResources: EncounterOperation {
   }
 
   func store(_ items: [Item], _ view: inout DecisionView) throws(DecisionStop) -> [VersionedID] {
-    view.storesAsSent = true
+    view.sentWhole = Set(items.map(\.id))
     let services = try self.services(&view, of: items)
     var written: [VersionedID] = []
     for (type, id, json) in items { written.append(try store(&view, type, id, json, of: services[id])) }

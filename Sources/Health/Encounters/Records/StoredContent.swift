@@ -9,7 +9,7 @@ package struct StoredContent {
   /// Valid FHIR R4, unless R4 does not have its type.
   package private(set) var json: JSONValue
   /// They name no resource yet.
-  private(set) var warnings: [EncounterWarning] = []
+  package private(set) var warnings: [EncounterWarning] = []
 
   /// The most warnings of one kind about one resource. They are stored in the request's record, which has a size limit.
   private static let warningsMax: Int = 4
@@ -44,12 +44,22 @@ package struct StoredContent {
     if let owner, PatientReference(in: json)?.record == nil, let path = json.restore(patient: owner) {
       changes.removeAll { $0 == .markedAbsent(path: path) }
     }
-    // A death stays recorded if only its time is malformed.
     if patient?.isDeceased == true, R4.Patient(json: json)?.isDeceased == false {
-      json.setMember("_deceasedDateTime", to: nil)
-      json.setMember("deceasedBoolean", to: true)
+      keepDeath(at: patient?.json["deceasedDateTime"]?.string ?? "")
     }
     append(changes.map(EncounterWarning.init))
+  }
+
+  /// Keeps a death whose time is malformed, if that names a year. Other texts, such as "N/A" or "0000-00-00", are how
+  /// some systems say that there is no death.
+  private mutating func keepDeath(at time: String) {
+    guard time.contains(/19[1-9]\d|20\d\d/) else {
+      if time.unlessBlank != nil { warnings.append(.noDeathRecorded) }
+      return
+    }
+    json.setMember("_deceasedDateTime", to: nil)
+    json.setMember("deceasedBoolean", to: true)
+    warnings.append(EncounterWarning(.replaced, "the death is recorded without its time, which is invalid: correct it"))
   }
 
   private mutating func append(_ found: [EncounterWarning]) {
@@ -68,7 +78,9 @@ extension DecisionView {
     guard !content.warnings.isEmpty else { return }
     // Only whoever sends a resource can mend it, so an operation does not warn again of what the resource had already.
     var known: [EncounterWarning] = []
-    if !storesAsSent, let before = staged.before { known = StoredContent(StoredContent(before.body).json).warnings }
+    if !sentWhole.contains(staged.id), let before = staged.before {
+      known = StoredContent(StoredContent(before.body).json).warnings
+    }
     for var warning in content.warnings where !known.contains(warning) {
       warning.about = ["\(staged.type)/\(staged.id)"]
       warnings.append(warning)
@@ -103,6 +115,9 @@ extension JSONValue {
 }
 
 extension EncounterWarning {
+  static let noDeathRecorded: EncounterWarning = EncounterWarning(
+    .incomplete,
+    "'deceased' has no valid value, so no death is recorded: if the patient has died, send 'deceasedBoolean: true'")
   static let birthDateHadTime: EncounterWarning = EncounterWarning(
     .replaced, "the date of birth had a time, so it may be off by a day: check it with the caller")
 
@@ -113,7 +128,6 @@ extension EncounterWarning {
         .replaced,
         "'\(path)' is not valid FHIR R4, so it was moved to the extension 'invalid-part', which no list or check "
           + "reads: correct it")
-    case .trimmed(let path): self.init(.replaced, "'\(path)' was stored without the blanks around it")
     case .markedAbsent(let path):
       self.init(.incomplete, "FHIR R4 requires '\(path)', so it is stored as unknown: add it")
     }

@@ -153,7 +153,13 @@ public struct Coding: Hashable, Sendable, Encodable {
     self.display = display
   }
 
-  var concept: JSONValue { .concept(system, code, display) }
+  /// Without the blanks around the system and the code, which R4 does not allow.
+  var json: JSONValue {
+    func trimmed(_ text: String) -> String { text.split(whereSeparator: \.isWhitespace).joined(separator: " ") }
+    return .coding(trimmed(system), trimmed(code), display)
+  }
+
+  var concept: JSONValue { ["coding": [json]] }
 }
 
 extension JSONValue: Encodable {

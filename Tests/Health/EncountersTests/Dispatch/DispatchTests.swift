@@ -275,7 +275,7 @@ struct DispatchTests {
       _ = try await ward.store.mutualAid(MutualAid(task, to: wales, reason: "nearer"), as: request)
       Issue.record("an allocated task was handed over")
     } catch {
-      #expect(error.code == .invalidTransition)
+      #expect(error.code == .conflict, "the claim has rolled the handover back")
     }
     #expect(try await ward.task(task).lead == "A1")
     #expect(try await ward.store.dispatchQueue(of: wales).isEmpty)

@@ -42,12 +42,29 @@ struct StoredContentTests {
   @Test("A malformed time of death still records the death, and a date of birth with a time warns")
   func patient() async throws {
     var patient = R4.Patient(unknown: nil)
-    patient.json.setMember("deceasedDateTime", to: "last night")
+    patient.json.setMember("deceasedDateTime", to: "3/1/2026")
     patient.json.setMember("birthDate", to: "1985-07-11T23:00:00Z")
     let done = try await perform(RegisterPatient(at: .england, patient))
     let stored = try await ward.store.read(R4.Patient.self, done.result.id).resource
     #expect(stored.alerts.contains(.deceased) && stored.json["birthDate"] == "1985-07-12")
-    #expect(done.warnings.map(\.code) == [.replaced, .replaced])
+    #expect(done.warnings.map(\.code) == [.replaced, .replaced, .replaced])
+  }
+
+  @Test("A placeholder for the time of death records no death", arguments: ["", "N/A", "0000-00-00"])
+  func noDeath(time: String) async throws {
+    var patient = R4.Patient(unknown: nil)
+    patient.json.setMember("deceasedDateTime", to: .string(time))
+    let done = try await perform(TakeCall(at: Ward.service111, about: patient, R4.Encounter(.virtual)))
+    #expect(try await ward.store.read(R4.Patient.self, done.result.patient).resource.alerts == [])
+    #expect(done.warnings.contains { $0.code == .incomplete } == !time.isEmpty)
+    #expect(!done.warnings.contains { $0.code == .deceased })
+  }
+
+  @Test("A former number whose end is malformed does not become the current one")
+  func formerNumber() {
+    let former: JSONValue = ["system": "https://example.org/id", "value": "1", "period": ["end": "1/2/2020"]]
+    let content = StoredContent(["resourceType": "Patient", "identifier": [former]])
+    #expect(content.json["identifier"] == nil && content.warnings.map(\.code) == [.replaced])
   }
 
   @Test("An allergy that names its patient in the wrong field stays in the record")
