@@ -115,11 +115,14 @@ public struct BundleScanner: Sendable {
   }
 
   /// Tells that the text ends here.
-  public func finish() throws(Fault) {
+  public func finish() throws(Fault) { _ = try envelope() }
+
+  /// The same, but returns the bundle without its entries.
+  package func envelope() throws(Fault) -> JSONValue {
     if let fault { throw fault }
     guard isOver else { throw depth == 0 && !isInText ? .notAnObject(line: line) : .endOfText(line: line) }
     do throws(JSONError) {
-      _ = try JSONValue(parsing: rest, limits: JSONLimits(bytesMax: bytesMax, valuesMax: JSONLimits.input.valuesMax))
+      return try JSONValue(parsing: rest, limits: JSONLimits(bytesMax: bytesMax, valuesMax: JSONLimits.input.valuesMax))
     } catch {
       guard !error.hasTooManyValues else { throw .tooLarge(line: line) }
       throw .malformed(line: error.line < entriesLine ? error.line : error.line + linesInEntries, error.reason)

@@ -29,6 +29,9 @@ public struct ImportOptions: Sendable {
   /// How long to keep retrying while the cluster is unavailable.
   public var patience = Interval.seconds(300)
 
+  /// Called with the error before each such retry.
+  package var onRetry: @Sendable (String) -> Void = { _ in }
+
   /// The minimum interval between saved checkpoints.
   public var markInterval = Interval.seconds(2)
 

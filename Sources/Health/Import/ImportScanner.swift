@@ -110,6 +110,7 @@ struct ImportScanner {
       let place = ImportPlace(source: input.name, line: fault.line, entry: "")
       stop = ImportRefusal(place, map.texts.count + 1, "json", fault.reason)
     }
+    if let envelope = reader.envelope { warnIfIncomplete(envelope, hasEntries: !map.texts.isEmpty, start, 1) }
     if form == .bundle { endBundle(map.nodes[...], start, 1) }
     if form != .bundle, map.texts.isEmpty {
       emptyInputs.append(ImportRefusal(start, 1, "emptyFile", "the file is empty"))
@@ -192,6 +193,7 @@ struct ImportScanner {
   ) {
     let index = catalogue.bundles.count
     catalogue.bundles.append(bundle)
+    warnIfIncomplete(json, hasEntries: !json.elements("entry").isEmpty, start, order)
     var place = start
     for (number, entry) in json.elements("entry").enumerated() {
       place.entry = bundle.path(ofEntry: number)
@@ -239,6 +241,14 @@ struct ImportScanner {
     guard !bundleTypes.contains(type) else { return nil }
     return ImportRefusal(
       place, order, "bundleType", "is not one of \(bundleTypes.joined(separator: " | "))", path: "Bundle.type")
+  }
+
+  private mutating func warnIfIncomplete(_ bundle: JSONValue, hasEntries: Bool, _ place: ImportPlace, _ order: Int) {
+    func warn(_ reason: String) { report.warn(ImportRefusal(place, order, "incomplete", reason, path: "Bundle")) }
+    if !hasEntries, bundle["type"] != "searchset" { warn("the bundle has no 'entry', so nothing of it was imported") }
+    if bundle.elements("link").contains(where: { $0["relation"] == "next" }) {
+      warn("the bundle is one page of a search result: make sure that you import the next page too")
+    }
   }
 
   /// Refuses the whole bundle if one entry is of another FHIR version.

@@ -171,6 +171,7 @@ extension ImportOptions {
         return try await question()
       } catch {
         guard error.isRetryable, ContinuousClock.now < end else { throw error }
+        onRetry(error.message)
         try? await Task.sleep(for: .milliseconds(min(100 << min(attempt, 6), 5_000)))
         attempt += 1
       }

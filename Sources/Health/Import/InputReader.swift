@@ -23,6 +23,9 @@ struct InputReader {
   /// Why reading stopped before the end.
   private(set) var fault: (line: Int, reason: String)?
 
+  /// The bundle without its entries, once all of it has been read.
+  private(set) var envelope: JSONValue?
+
   private let form: InputLayout
   private let stream: TextStream
   private var lines: LineReader
@@ -106,7 +109,7 @@ struct InputReader {
       guard let part = try stream.next() else {
         isOver = true
         do throws(BundleScanner.Fault) {
-          try scanner.finish()
+          envelope = try scanner.envelope()
         } catch {
           fault = (error.line, "\(error)")
         }

@@ -312,7 +312,7 @@ struct RecordFinder<Store: KeyValueStore> {
     // candidate must therefore have identical content too.
     let same = known.first {
       concernsSamePatient(node, $0.stored.body) && (isMapped || !mayBeRenamed(node) || hasIdenticalContent($0))
-        || catalogue.patient(of: node) == nil && $0.stored.body.patientReferred?.hasPrefix("#") == true
+        || catalogue.patient(of: node) == nil && $0.stored.body.patientReferred?.contains("/") != true
           && hasIdenticalContent($0)
     }
     // Skip the reference checks if an identical resource is stored, because it passed them when it was first imported.

@@ -6,6 +6,7 @@ import QuartetJSON
 import QuartetNetwork
 import QuartetClient
 import QuartetImport
+import Synchronization
 
 /// `quartet fhir import` and `export`.
 enum FHIRCommands {
@@ -128,6 +129,11 @@ enum FHIRCommands {
     if let caller = invocation.text("--as") {
       guard options.sources.isEmpty else { throw CommandFailure.usage("give either --as or --source") }
       options.caller = try await invocation.sender(named: caller).caller
+    }
+    let hasRetried = Atomic(false)
+    options.onRetry = { [console = invocation.console, patience = options.patience] reason in
+      guard !hasRetried.exchange(true, ordering: .relaxed) else { return }
+      console.say("retrying for up to \(Quantities.text(seconds: patience.milliseconds / 1_000)), because \(reason)")
     }
     let chosen = options
     let keys = try IndexKeyFile(invocation)

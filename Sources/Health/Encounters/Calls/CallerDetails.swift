@@ -1,7 +1,8 @@
+import QuartetFHIR
 import QuartetIdentifiers
 import QuartetJSON
 
-/// The patient details that a caller gave, validated and normalised. Invalid details are dropped with a warning.
+/// The patient details that a caller gave, normalised and limited in size. ``StoredContent`` deals with invalid ones.
 struct CallerDetails {
   private(set) var patient: R4.Patient = R4.Patient(unknown: nil)
   private(set) var warnings: [EncounterWarning] = []
@@ -19,8 +20,12 @@ struct CallerDetails {
   ]
 
   init(_ stated: R4.Patient) {
-    for member in stated.json.members ?? [] where patient.json[member.name] != member.value {
-      guard Self.storedMembers.contains(member.name) else {
+    var unknownCount: Int = 0
+    for member in stated.json.members ?? [] where patient.json[member.name] != member.value && member.value != "" {
+      // A misspelt field is kept, so that the last step before the commit moves it and names it.
+      let isUnknown: Bool = !ResourceValidator.defines(member.name, in: R4.Patient.type)
+      if isUnknown { unknownCount += 1 }
+      guard Self.storedMembers.contains(member.name) || isUnknown && unknownCount <= Self.elementsMax else {
         warn("a 'Patient' field was ignored, because fields such as 'id' and 'link' cannot be set on a new record")
         continue
       }
@@ -28,10 +33,8 @@ struct CallerDetails {
       let limit = ["identifier", "name", "address"].contains(member.name) ? Self.elementsMax : 4 * Self.elementsMax
       let kept = given.prefix(limit).compactMap { normalised($0, of: member.name) }.filter(Self.isStorable)
       if kept.count < given.count {
-        warn(
-          member.name == "birthDate"
-            ? "the date of birth was not understood, and was left out: write it as 12/4/1961"
-            : "'Patient.\(member.name)' is malformed or too long, and was not stored in full: ask the caller again")
+        let field: String = isUnknown ? "an unknown field" : "'Patient.\(member.name)'"
+        warn("\(field) is malformed or too long, and was not stored in full: ask the caller again")
       }
       if let first = kept.first {
         patient.json.setMember(member.name, to: member.value.array == nil ? first : .array(kept))
@@ -49,12 +52,13 @@ struct CallerDetails {
   private mutating func normalised(_ value: JSONValue, of member: String) -> JSONValue? {
     switch member {
     case "birthDate":
-      guard let (date, hadTime) = value.string.flatMap(BirthDateText.entered) else { return nil }
+      guard let (date, hadTime) = value.string.flatMap(BirthDateText.entered) else { return value }
       if hadTime { warnings.append(.birthDateHadTime) }
       return .string(date)
     case "gender":
       let word = value.string.map { codeText($0).lowercased() }
-      return .text(["male", "female", "other", "unknown"].first { $0 == word || String($0.prefix(1)) == word })
+      let code: String? = ["male", "female", "other", "unknown"].first { $0 == word || String($0.prefix(1)) == word }
+      return code.map { .string($0) } ?? value
     case "identifier" where value["system"]?.string.flatMap { PatientNumber.Scheme(system: $0) } != nil:
       // Derive the number's scheme (NHS, CHI or H&C) from its numeric range, because the person who rings may not know
       // which kind of number they have.

@@ -90,6 +90,10 @@ package struct OpenCallList: Sendable {
       for lost in ended where lost.hasEndedInVain && !(waiting + ended).contains(where: { $0.replaces(lost) }) {
         return Row(call: call, state: .stoodDown, work: [lost])
       }
+      // An open callback does not tell whether an ambulance was stood down.
+      if idle[call.encounter] != nil, endings[call.encounter] == nil {
+        return Row(call: call, state: .unread, work: waiting)
+      }
       guard waiting.isEmpty else { return Row(call: call, state: .withService, work: waiting) }
       return Row(
         call: call, state: endings[call.encounter] == nil ? .unread : .nothingWaiting, work: Array(ended.prefix(1)))

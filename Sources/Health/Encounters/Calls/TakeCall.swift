@@ -89,7 +89,8 @@ extension TakeCall: StagedOperation {
 
   func prepared<Store>(_ reader: CheckReader<Store>) async -> TakeCall {
     var prepared = self
-    let described = CallerDetails(patient).patient
+    // A malformed detail is not stored as such, so it must not count against a match.
+    let described = R4.Patient(json: StoredContent(CallerDetails(patient).patient.json).json) ?? patient
     let result = await reader.read(.existingRecords) { try await Self.searchInReach(for: described, in: $0, $1) }
     prepared.found = result.value ?? PatientSearchOutcome()
     if case .stale = result { prepared.found.isWhole = false }

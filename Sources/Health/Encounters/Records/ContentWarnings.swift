@@ -37,6 +37,10 @@ extension EncounterWarning {
       let advice: String = "send it with a 'reference' to the Encounter, and one to the Patient"
       warn(.unresolved, "unlisted", "the resource is not a part of its call: \(advice)")
     }
+    if json.lacksMedicine {
+      let advice: String = "give 'medicationCodeableConcept', or refer to a stored or contained Medication"
+      warn(.unresolved, "danglingReference", "no list or check can name the medicine: \(advice)")
+    }
     if json.hasURNReference {
       warn(.unresolved, "danglingReference", "a 'urn:' reference matches no single entry, so it is stored unresolved")
     }
@@ -56,12 +60,23 @@ extension JSONValue {
     return subject?.record == nil && subject?.number == nil
   }
 
-  /// Whether the resource names its encounter only by an identifier. A document or medication record is found through
+  /// Whether the resource refers to its medicine in a form that Quartet cannot follow, such as another system's URL.
+  fileprivate var lacksMedicine: Bool {
+    self["medicationReference"].map { $0.referenced("Medication") == nil } == true && medicine == nil
+  }
+
+  /// Whether the resource names its encounter only by an identifier or a bare id. A document or medication record is found through
   /// its patient, so it needs that reference too.
   fileprivate var lacksLinkToCall: Bool {
     let stated: [JSONValue] =
       [self["encounter"], self["context"]].compactMap(\.self) + (self["context"]?.elements("encounter") ?? [])
-    if stated.contains(where: { $0["identifier"] != nil && $0["reference"] == nil }) { return true }
+    for encounter in stated {
+      guard let text = encounter["reference"]?.string else {
+        if encounter["identifier"] != nil { return true }
+        continue
+      }
+      if ResourceID(text) != nil { return true }
+    }
     return !contextEncounters.isEmpty && PatientReference(in: self)?.record == nil
   }
 

@@ -123,6 +123,8 @@ extension EncounterWarning {
 
   fileprivate init(_ change: ResourceRepair.Change) {
     switch change {
+    case .moved(path: "Patient.birthDate"):
+      self.init(.replaced, "the date of birth was not understood, and is kept only as text: write it as 12/4/1961")
     case .moved(let path):
       self.init(
         .replaced,

@@ -5,22 +5,29 @@ import QuartetModel
 
 extension EncounterStore {
   /// Warns of a sender's new resources whose id an import gave to a resource of the same patient. The import was then
-  /// most likely the sender's own history, and has not been adopted. A failed read only omits the warning.
+  /// most likely the sender's own history, and has not been adopted.
   package func warningsOfImportedDuplicates(among entries: [ReceiveResources.Entry], timeout: Interval) async
     -> [EncounterWarning]
   {
     let new: [ReceiveResources.Entry] = entries.filter { $0.action == .create }
-    return await withTaskGroup(of: EncounterWarning?.self) { group in
+    let reader: CheckReader<Store> = CheckReader(self, home: new.first?.record.home, Deadline(timeout))
+    var found: [EncounterWarning] = await withTaskGroup(of: EncounterWarning?.self) { group in
       for entry in new {
         let patient: ResourceID? = PatientReference(in: entry.json)?.record
         let isOfStoredPatient: Bool = patient != nil && !new.contains { $0.record == patient }
         guard let name = entry.newName?.name, !name.isIdentifier, isOfStoredPatient || entry.type == R4.Patient.type
         else { continue }
-        group.addTask { try? await warning(ofDuplicate: entry, called: name, timeout: timeout) }
+        group.addTask {
+          await reader.read(.importedDuplicates) {
+            try await $0.warning(ofDuplicate: entry, called: name, timeout: $1.rest)
+          }.value ?? nil
+        }
       }
       let warnings: [EncounterWarning?] = await group.reduce(into: []) { $0.append($1) }
       return warnings.compactMap(\.self).sorted { $0.about[0] < $1.about[0] }
     }
+    found.append(gaps: reader.gaps)
+    return found
   }
 
   private func warning(ofDuplicate entry: ReceiveResources.Entry, called name: SourceID, timeout: Interval) async throws
@@ -60,4 +67,9 @@ extension EncounterStore {
     }
     return nil
   }
+}
+
+extension Check {
+  static let importedDuplicates: Check = Check(
+    subject: "imported resources with the same id", advice: "if your history was imported, look for a duplicate")
 }

@@ -1,4 +1,5 @@
 import QuartetEncounters
+import QuartetFHIR
 import QuartetHTTP
 import QuartetJSON
 
@@ -15,6 +16,13 @@ extension RequestContext {
   /// Returns the entries of a batch or transaction. They bypass the HTTP layer, so their limits are checked here.
   func entries(of bundle: JSONValue) throws(Problem) -> [JSONValue] {
     guard let entries = (bundle["entry"] ?? []).array else { throw .invalid("Bundle.entry", "'entry' must be a list") }
+    // Such a Bundle would be answered as done, although its resources stand in a misspelt field.
+    let hasUnknownField: Bool = (bundle.members ?? []).contains {
+      $0.value.array != nil && !ResourceValidator.defines($0.name, in: "Bundle")
+    }
+    guard !entries.isEmpty || !hasUnknownField else {
+      throw .invalid("Bundle.entry", "the Bundle has no 'entry', but an unknown field: check its spelling")
+    }
     guard entries.count <= Self.entriesMax else {
       throw .tooMuch("a bundle may have \(Self.entriesMax) entries at most. \(advice(onOversized: entries))")
     }
