@@ -12,7 +12,7 @@ extension HTTPResponse {
   func warning(ofIgnored query: [QueryItem]) -> HTTPResponse {
     guard !query.isEmpty else { return self }
     var response: HTTPResponse = self
-    response.headers.append("x-warning", "ignored")
+    response.add(warningCode: "ignored")
     for text in PagingParameters.warnings(ofIgnored: Set(query.map(\.name))).prefix(Self.warningTextsMax) {
       response.headers.append("x-warning-text", "ignored: \(text)")
     }
@@ -62,8 +62,15 @@ extension JSONValue {
   static func warning(_ issueType: String, code: String, _ text: String) -> JSONValue {
     [
       "severity": "warning", "code": .string(issueType),
-      "details": ["coding": [.coding("warning", code)], "text": .string(text)],
+      "details": ["extension": levelExtensions(of: code), "coding": [.coding("warning", code)], "text": .string(text)],
     ]
+  }
+
+  /// The `extension` member that gives a warning's level. It never shares an element with the extension `substance`,
+  /// because the board of earlier releases takes any extension there for the substance.
+  static func levelExtensions(of code: String) -> JSONValue {
+    let level: JSONValue = .string(EncounterWarning.Level(ofCode: code).rawValue)
+    return [["url": "https://quartet.example/StructureDefinition/warning-level", "valueCode": level]]
   }
 
   /// Adds the allergy warning's substance as an extension. Pass the warning through ``RequestContext/disclosing(_:isForCare:)``
@@ -87,9 +94,17 @@ extension JSONValue {
     return ["resourceType": "OperationOutcome", "issue": .array([done] + issues)]
   }
 
-  mutating func tag(_ code: String, _ text: String) {
+  mutating func tag(_ code: String, _ text: String) { add(tag: .coding("answer", code, display: text)) }
+
+  mutating func tag(_ warning: EncounterWarning) {
+    var coding: JSONValue = .coding("answer", warning.code.name, display: "\(warning)")
+    coding.setMember("extension", to: Self.levelExtensions(of: warning.code.name))
+    add(tag: coding)
+  }
+
+  private mutating func add(tag: JSONValue) {
     var meta = self["meta"] ?? [:]
-    meta.setMember("tag", to: .array((meta["tag"]?.array ?? []) + [.coding("answer", code, display: text)]))
+    meta.setMember("tag", to: .array((meta["tag"]?.array ?? []) + [tag]))
     setMember("meta", to: meta)
   }
 

@@ -127,7 +127,12 @@ class DeskTest(ClusterTest):
         page.locator("#call").get_by_role("button", name=action, exact=True).click()
         for name, value in fields.items():
             field = page.locator(f"#question [name={name}]")
-            field.select_option(value) if name in ("priority", "minutes", "kept") else field.fill(value)
+            if isinstance(value, bool):
+                field.set_checked(value)
+            elif name in ("priority", "minutes", "kept"):
+                field.select_option(value)
+            else:
+                field.fill(value)
         page.locator("#question-confirm").click()
 
     def take(self, page, priority, **fields):

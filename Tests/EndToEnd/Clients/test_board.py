@@ -145,11 +145,17 @@ class Board(DeskTest):
         page = self.open(self.token("call-handling")[1])
         page.get_by_role("button", name="Claim callback").click()
         expect(page.locator("#call-facts")).to_contain_text("07700 900123")
+        page.locator("#call-actions").get_by_role("button", name="Release").click()
+        expect(page.locator("#notice")).to_contain_text("Anybody may now claim")
+        self.assertNotIn("failed-attempts", str(self.get(task)))
+        page.locator("#call-actions").get_by_role("button", name="Claim").click()
         self.answer(page, "Put back", minutes="10", reason="no answer")
         page.locator("#call-actions").get_by_role("button", name="Claim").click()
         self.answer(page, "Complete", outcome="advice given")
         expect(page.locator("#call-facts")).to_contain_text(re.compile("Completed: advice given.*Put back in the queue: no answer"))
+        expect(page.locator("#notice")).to_contain_text("✓ Completed")
         self.assertEqual(self.get(task)["status"], "completed")
+        self.assertNotEqual(self.get(encounter)["status"], "finished")
 
     def test_a_paper_record_keeps_its_time_and_finds_allergies(self):
         known = self.encounter(identifier=NUMBER, name=[{"family": "Patient", "given": ["Test"]}], birthDate="1950-12-31")

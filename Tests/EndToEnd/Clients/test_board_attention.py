@@ -30,6 +30,7 @@ class Attention(DeskTest):
         return details
 
     def test_a_correct_call_without_a_number_has_no_amber(self):
+        self.call("Quarry Road")  # A service's first task gets a warning.
         page = self.open()
         for place in ("Mill Lane", "Canal Walk"):
             self.take(page, "C2", place=place, given="Test", family="Quiet", born="31/12/1950")
@@ -39,14 +40,26 @@ class Attention(DeskTest):
             self.assertNotIn("Patient/", page.locator("body").inner_text())
         expect(row(page, "Records")).to_contain_text("Test Quiet")
 
-    def test_only_known_housekeeping_is_quiet_and_allergy_warnings_look_alike(self):
+    def test_each_level_looks_different_and_an_unknown_one_needs_action(self):
         self.call("Mill Lane")
         page = self.open()
         details = self.open_with_own_details(page, "Mill Lane")
-        codes = ["allergy", "allergy-to-item", "already-assigned", "no-callback", "address-changed", "address-kept", "downgrade-undone", "past-supply", "task-stands", "of-a-later-release", None]
-        details["warnings"] = {"list": [{"at": 1, "code": code, "text": f"about {code}"} for code in [*codes, "also-changed"]]}
-        expect(row(page, "Warnings").locator("p")).to_have_class(["doubt"] * len(codes))
-        expect(row(page, "Remarks")).to_contain_text("also-changed")
+        levels = ["action", "information", None, "of-a-later-release", "danger"]
+        details["warnings"] = {"list": [{"at": 1, "code": "new-record", "level": level, "text": f"about {level}"} for level in levels]}
+        expect(row(page, "Warnings").locator("p")).to_have_class(["bad", "doubt", "doubt", "doubt"])
+        expect(row(page, "Remarks")).to_have_text(re.compile("about information$"))
+
+    def test_a_danger_is_marked_in_the_notice_and_in_the_stored_warnings(self):
+        encounter = self.encounter()["encounter"]
+        self.call("Mill Lane", "C2", encounter)
+        self.quartet("encounter", "amend", encounter, "--danger", "a loose dog")
+        page = self.open()
+        self.open_call(page, "Mill Lane")
+        self.answer(page, "Send a unit", callsign="a1")
+        expect(page.locator("#notice.warned")).to_contain_text("DANGER: the scene is unsafe")
+        page = self.open()
+        self.open_call(page, "Mill Lane")
+        expect(row(page, "Warnings").locator(".bad")).to_contain_text("the scene is unsafe")
 
     def test_the_warning_of_an_implicit_claim_is_shown(self):
         self.call("Mill Lane")

@@ -72,7 +72,7 @@ class Legibility(DeskTest):
         self.post(f"{encounter}/$requestAmbulance", service=self.service, priority="C2", need="ambulence")
         page = self.open()
         self.open_call(page, "ambulence")
-        expect(row(page, "Warnings").locator(".doubt")).to_contain_text("a second ambulance is now queued")
+        expect(row(page, "Warnings").locator(".doubt", has_text="a second ambulance is now queued")).to_be_visible()
 
     def test_only_a_colleagues_note_alerts_and_neither_hides_the_reminder_nor_outlives_its_call(self):
         self.call("Canal Walk")

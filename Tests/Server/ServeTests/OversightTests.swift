@@ -283,9 +283,16 @@ struct OversightTests {
     let issued = try await caller.call("\(encounter)/$issuePrescription", Sample.prescription(1))
     let warning = try #require(issued.values("warning").first { $0["code"] == "allergy" })
     #expect(warning["extension"]?[0]?["valueString"] == "latex")
+    let parameter = issued.json?["parameter"]?.array?.first { $0["valueCoding"] == warning }
+    #expect(parameter?["extension"]?[0]?["valueCode"] == "danger")
+    #expect(issued.headers["x-warning-level"]?.contains("allergy: danger") == true)
     #expect(!"\(issued.headers) \(warning["display"] ?? "")".contains("latex"))
     let possible = try await caller.create(Sample.patient(number).with("identifier", nil))
     let entries = try await caller.get("AllergyIntolerance?patient=\(possible)").elements("entry")
+    let issue = entries.first?["resource"]?["issue"]?.array?.first {
+      $0["details"]?["coding"]?[0]?["code"] == "possible-allergy"
+    }
+    #expect(issue?["details"]?["extension"]?[0]?["valueCode"] == "danger")
     #expect(
       entries.map { $0["search"]?["mode"] } == ["outcome"] && entries.first?.text().contains("latex") == !isRestricted)
     try await oversight.log.flush(timeout: .seconds(60))

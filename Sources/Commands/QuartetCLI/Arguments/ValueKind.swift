@@ -172,7 +172,7 @@ public enum ValueKind: Hashable, Sendable {
   }
 
   private static func priority(_ text: String) throws(Problem) -> String {
-    let urgencies = Priority.Urgency.allCases.map(\.rawValue)
+    let urgencies = Priority.withoutAmbulance.map(\.code)
     if let urgency = word(text, of: urgencies) { return urgency }
     var code = text.uppercased().filter { !$0.isWhitespace && $0 != "-" }
     for word in ["CATEGORY", "CAT"] where code.hasPrefix(word) { code = "C" + code.dropFirst(word.count) }

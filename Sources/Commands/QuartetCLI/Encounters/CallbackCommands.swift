@@ -7,7 +7,7 @@ enum CallbackCommands {
     "callback", "Call patients back: request, claim, complete",
     discussion: """
       A clinician claims a callback for a limited time, and passes the claim number to later commands. A newer claim \
-      invalidates that number.
+      invalidates that number. To give up a claim without ringing, use 'quartet dispatch release'.
       """,
     examples: [
       .init("quartet callback request ENCOUNTER --service england/X26 --priority callback-1h", "Prints the callback's id."),

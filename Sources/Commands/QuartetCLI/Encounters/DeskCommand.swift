@@ -163,5 +163,5 @@ enum DeskWords {
   static let priority = OptionSpec(
     "--priority", "CODE",
     "The nation's ambulance priority code (C1 to C5; purple to green), or callback-20m, callback-1h, callback-4h, "
-      + "primary-care-6h, primary-care-24h, routine, self-care.", .priority)
+      + "emergency-department-1h, primary-care-2h, primary-care-6h, primary-care-24h, routine, self-care.", .priority)
 }

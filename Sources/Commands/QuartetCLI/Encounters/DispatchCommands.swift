@@ -56,7 +56,7 @@ enum DispatchCommands {
     answer: { _, claimed in DeskAnswer("task", claimed) })
 
   private static let release = DeskCommand.operation(
-    "release", "Return a claimed task to the queue",
+    "release", "Return a claimed task or callback to the queue",
     arguments: [DeskWords.task], options: [DeskWords.lease] + DeskWords.writing,
     examples: [.init("quartet dispatch release TASK --lease 1",
       "Give up claim 1, so that another dispatcher can claim the task.")],

@@ -214,10 +214,9 @@ struct EncounterDesk: Sendable {
   func priority(_ nation: Nation, or other: Nation? = nil) throws(CommandFailure) -> Priority? {
     guard let text = invocation.text("--priority") else { return nil }
     if let priority = Priority(nation, text) ?? Priority(other ?? nation, text) { return priority }
-    if let urgency = Priority.Urgency(rawValue: text) { return Priority(urgency) }
     let codes = Priority.ambulance(of: nation).map(\.code).joined(separator: ", ")
     throw .usage("--priority takes a code of \(nation) (\(codes)); a triage or callback also takes "
-      + Priority.Urgency.allCases.map(\.rawValue).joined(separator: ", "))
+      + Priority.withoutAmbulance.map(\.code).joined(separator: ", "))
   }
 
   func neededPriority(_ nation: Nation?, or other: Nation? = nil) throws(CommandFailure) -> Priority {
@@ -291,7 +290,7 @@ struct EncounterDesk: Sendable {
   /// A substance goes to standard output, because standard error often ends in a log.
   func show(_ warnings: [EncounterWarning]) {
     for warning in warnings {
-      console.warn("\(warning)")
+      console.warn("\(warning.level.heading)\(warning)")
       guard let substance = warning.substance else { continue }
       console.line("\(warning.code == .possibleAllergy ? "possibly allergic, according to another record" : "allergic"): \(substance)")
     }
@@ -351,5 +350,16 @@ extension Invocation {
       throw .usage("--user, --role and --organisation must be at most 255 bytes each")
     }
     return agent
+  }
+}
+
+extension EncounterWarning.Level {
+  /// What follows `warning: ` on a warning's line. Scripts look for that prefix, so it is the same at every level.
+  var heading: String {
+    switch self {
+    case .danger: "DANGER: "
+    case .action: ""
+    case .information: "for information: "
+    }
   }
 }

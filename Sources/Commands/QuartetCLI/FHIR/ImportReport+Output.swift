@@ -1,4 +1,5 @@
 import QuartetBase
+import QuartetEncounters
 import QuartetImport
 import QuartetJSON
 
@@ -13,8 +14,9 @@ extension ImportReport {
         Nation.allCases.compactMap { nation in
           byNation[nation].map { JSONMember(nation.description, .integer($0)) }
         }),
-      "refusals": .array(refusals.sorted { ($0.place.source, $0.order) < ($1.place.source, $1.order) }.map(\.json)),
-      "warned": .array(warned.map(\.json)),
+      "refusals": .array(
+        refusals.sorted { ($0.place.source, $0.order) < ($1.place.source, $1.order) }.map { $0.json(isWarning: false) }),
+      "warned": .array(warned.map { $0.json(isWarning: true) }),
     ]
   }
 
@@ -49,12 +51,14 @@ extension ImportPlace {
 }
 
 extension ImportRefusal {
-  fileprivate var json: JSONValue {
-    .object(
-      place.json + [
-        JSONMember(
-          "issues",
-          .array(issues.map { ["code": .string($0.code), "path": .string($0.path), "reason": .string($0.reason)] }))
+  fileprivate func json(isWarning: Bool) -> JSONValue {
+    let listed: [JSONValue] = issues.map { issue in
+      .object(present: [
+        "code": .string(issue.code),
+        "level": isWarning ? .string(EncounterWarning.Level(ofCode: issue.code).rawValue) : nil,
+        "path": .string(issue.path), "reason": .string(issue.reason),
       ])
+    }
+    return .object(place.json + [JSONMember("issues", .array(listed))])
   }
 }

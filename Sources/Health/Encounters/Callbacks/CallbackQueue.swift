@@ -2,7 +2,7 @@ import QuartetClient
 
 public enum CallbackEvent: String, Hashable, Sendable, CaseIterable, Encodable {
   case claim
-  /// The patient did not answer, so the callback is requeued for a later attempt.
+  /// The callback returns to the queue, because the patient did not answer or the clinician released the claim.
   case putBack
   case complete
   case cancel

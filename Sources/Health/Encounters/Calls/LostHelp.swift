@@ -55,9 +55,7 @@ extension EncounterStore {
   fileprivate func warningsOfLostBookings(of call: R4.Encounter, _ id: ResourceID, _ clock: Deadline) async
     -> [EncounterWarning]
   {
-    guard [Priority(.primaryCareWithin6Hours), Priority(.primaryCareWithin24Hours)].contains(call.triage) else {
-      return []
-    }
+    guard call.triage?.isPrimaryCare == true else { return [] }
     let bookings: [StoredJSON] = await callParts(of: id, types: [R4.Appointment.type], clock).read
     let statuses: [AppointmentStatus?] = bookings.map { R4.Appointment(json: $0.json)?.status }
     guard !bookings.isEmpty, statuses.allSatisfy({ $0 == .cancelled || $0 == .noshow }) else { return [] }

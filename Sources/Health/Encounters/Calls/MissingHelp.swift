@@ -42,7 +42,7 @@ extension DecisionView {
     let ids: [ResourceID] = calls.map(\.id) + [kept].compactMap(\.self)
     if triage.isAmbulance {
       postpone(.confirm(.ambulance, calls: ids))
-    } else if triage.rank <= Priority.clinicianCallbackRank, calls.last?.resource.isAttendedSinceTriage == false {
+    } else if triage.isCallback, calls.last?.resource.isAttendedSinceTriage == false {
       postpone(.confirm(.callback, calls: ids))
     }
   }
@@ -148,10 +148,14 @@ private struct HelpSearch<Store: KeyValueStore> {
   }
 
   /// Returns when each claim of a callback began. Renewing a claim begins none, because a program may do that unasked.
+  /// A released claim does not count, because its clinician has not rung.
   private func claims(of callback: ResourceID) async throws(EncounterError) -> [Instant] {
     var (begun, heldUntil): ([Instant], Instant) = ([], SharedRow.epoch)
     for record in try await store.records(thatWrote: R4.Task.type, callback, clock) {
-      if [PutBackCallback.name, MoveCallback.name].contains(record.operation) { heldUntil = SharedRow.epoch }
+      if [PutBackCallback.name, MoveCallback.name, ReleaseTask.name].contains(record.operation) {
+        heldUntil = SharedRow.epoch
+      }
+      if record.operation == ReleaseTask.name { _ = begun.popLast() }
       guard record.operation == ClaimCallback.name,
         let claim = Claimed(recorded: record.result, home: callback.home ?? .england)
       else { continue }

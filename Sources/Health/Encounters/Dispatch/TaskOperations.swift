@@ -110,7 +110,8 @@ public struct ClaimTask: EncounterOperation {
   }
 }
 
-/// Releases a dispatcher's claim on a task, so that another dispatcher can claim it.
+/// Releases the claim on an ambulance task or a callback, so that somebody else can claim it. The task keeps its place
+/// and its deadline, and a callback gets no failed attempt.
 public struct ReleaseTask: EncounterOperation {
   public static let name = "releaseTask"
   public var task: ResourceID
@@ -124,7 +125,8 @@ public struct ReleaseTask: EncounterOperation {
   public var home: Nation? { task.home }
 
   public func decide(_ view: inout DecisionView) throws(DecisionStop) -> VersionedID {
-    let item = try view.dispatch(task, .release)
+    let isCallback: Bool = try view.subject(R4.Task.self, task).resource.kind == .callback
+    let item = try isCallback ? view.callback(task, .putBack) : view.dispatch(task, .release)
     try view.requireLease(lease, on: item.loaded.resource.lease, of: item.loaded.reference)
     return try view.advance(item) { $0.endLease() }
   }

@@ -190,8 +190,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
   /// The warning as it appears in the commands' JSON output.
   package var json: JSONValue {
     .object(present: [
-      "code": .string(code.name), "message": .string(message), "about": .array(about.map { .string($0) }),
-      "substance": substance.map { .string($0) },
+      "code": .string(code.name), "level": .string(level.rawValue), "message": .string(message),
+      "about": .array(about.map { .string($0) }), "substance": substance.map { .string($0) },
     ])
   }
 
@@ -199,6 +199,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
   /// read allergies can read request records.
   var recorded: JSONValue {
     var recorded = json
+    recorded.setMember("level", to: nil)
     if substance != nil { recorded.setMember("substance", to: true) }
     return recorded
   }

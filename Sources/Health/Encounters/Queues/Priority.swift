@@ -11,7 +11,8 @@ public struct Priority: Hashable, Sendable, CustomStringConvertible {
   /// From the start of the clock to when it is to be answered; nil where no target is set.
   public let targetSeconds: Int64?
 
-  /// The ambulance priority of this name in a nation, in any letter case; nil if the nation has none of it.
+  /// The priority of this name in a nation, in any letter case; nil if the nation has none of it. It also finds the
+  /// priorities that need no ambulance, including those that ``Urgency`` lacks, such as `primary-care-2h`.
   public init?(_ nation: Nation, _ code: String) {
     let code = codeText(code)
     guard let row = Self.table.first(where: { $0.nations.contains(nation) && codeText($0.code) == code }) else {
@@ -41,6 +42,14 @@ public struct Priority: Hashable, Sendable, CustomStringConvertible {
   package static func ambulance(of nation: Nation) -> [Priority] {
     table.filter { $0.nations.contains(nation) }.map { Priority($0) }.filter(\.isAmbulance)
   }
+
+  /// The priorities that need no ambulance, the most urgent first. They are the same in all nations.
+  package static let withoutAmbulance: [Priority] = table.map { Priority($0) }.filter { !$0.isAmbulance }
+
+  /// Whether it asks for a clinician to ring the patient.
+  var isCallback: Bool { Self.callbacks.contains { $0.code == code && $0.system == system } }
+  /// Whether it asks for primary care within a stated time.
+  var isPrimaryCare: Bool { Self.primaryCare.contains { $0.code == code && $0.system == system } }
 
   /// Whether it asks for an ambulance, in the words of any nation.
   var isAmbulance: Bool { system != Vocabulary.urgency }
@@ -94,11 +103,24 @@ public struct Priority: Hashable, Sendable, CustomStringConvertible {
     arp([.england], first: 420) + arp([.northernIreland], first: 480)
     + colours(.wales, Vocabulary.ambulancePriorityWales, ["purple", "red", "orange", "yellow", "green"])
     + colours(.scotland, Vocabulary.ambulancePriorityScotland, ["purple", "red", "amber", "yellow", "green"])
-    + [
-      urgency(.callbackWithin20Minutes, 3, 1_200), urgency(.callbackWithin1Hour, 4, 3_600),
-      urgency(.callbackWithin4Hours, 5, clinicianCallbackSeconds), urgency(.primaryCareWithin6Hours, 6, 21_600),
-      urgency(.primaryCareWithin24Hours, 7, 86_400), urgency(.routine, 8, nil), urgency(.selfCare, 9, nil),
+    + urgencies
+
+  private static let urgencies: [Row] = {
+    let others: [Row] = [
+      urgency("emergency-department-1h", 4, 3_600), urgency(.routine, 8, nil), urgency(.selfCare, 9, nil),
     ]
+    return (callbacks + primaryCare + others).sorted { $0.rank < $1.rank }
+  }()
+
+  private static let callbacks: [Row] = [
+    urgency(.callbackWithin20Minutes, 3, 1_200), urgency(.callbackWithin1Hour, 4, 3_600),
+    urgency(.callbackWithin4Hours, 5, clinicianCallbackSeconds),
+  ]
+
+  private static let primaryCare: [Row] = [
+    urgency("primary-care-2h", 5, 7_200), urgency(.primaryCareWithin6Hours, 6, 21_600),
+    urgency(.primaryCareWithin24Hours, 7, 86_400),
+  ]
 
   private static func arp(_ nations: [Nation], first: Int64) -> [Row] {
     let categories: [(codes: [String], rank: Int, target: Int64?)] = [
@@ -121,7 +143,12 @@ public struct Priority: Hashable, Sendable, CustomStringConvertible {
   }
 
   private static func urgency(_ urgency: Urgency, _ rank: Int, _ target: Int64?) -> Row {
-    Row(nations: Nation.allCases, system: Vocabulary.urgency, code: urgency.rawValue, rank: rank, target: target)
+    Self.urgency(urgency.rawValue, rank, target)
+  }
+
+  /// ``Urgency`` gets no new case, because that would break a program that switches over it.
+  private static func urgency(_ code: String, _ rank: Int, _ target: Int64?) -> Row {
+    Row(nations: Nation.allCases, system: Vocabulary.urgency, code: code, rank: rank, target: target)
   }
 }
 

@@ -57,6 +57,7 @@ struct CallDetailsBuilder: Sendable {
       let warnings = overview.warnings?.map {
         [
           "at": .integer($0.at.milliseconds), "code": .string($0.warning.code.name),
+          "level": .string($0.warning.level.rawValue),
           "text": .string($0.warning.message), "about": .array($0.warning.about.filter(isShown).map(JSONValue.string)),
         ] as JSONValue
       }

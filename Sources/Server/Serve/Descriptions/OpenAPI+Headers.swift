@@ -97,6 +97,7 @@ extension OpenAPI.SharedHeader {
       "X-Repeat", type: "boolean",
       "True if this request was already applied. The original result is returned, but the warnings may differ."),
     Self("X-Warning", "A warning's code. The header is repeated for each code."),
+    Self("X-Warning-Level", "`CODE: LEVEL`, repeated for each code. The level is danger, action or information."),
     Self("X-Warning-Text", "`CODE: TEXT`, repeated for the first eight warnings. Show them to the user."),
     Self("X-Cluster-Time", "The cluster's time."),
     Self("X-Stated-Time", "The time that the request stated, if it differs from cluster time by over a minute."),

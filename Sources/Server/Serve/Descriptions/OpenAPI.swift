@@ -288,9 +288,7 @@ enum OpenAPI {
 
   private static let prioritySchemas: [JSONMember] = {
     let lists =
-      Nation.allCases.map { ("\($0)", Priority.ambulance(of: $0)) } + [
-        ("without-ambulance", Priority.Urgency.allCases.map { Priority($0) })
-      ]
+      Nation.allCases.map { ("\($0)", Priority.ambulance(of: $0)) } + [("without-ambulance", Priority.withoutAmbulance)]
     return lists.map { name, priorities in
       var schema = choice(priorities.map(\.code))
       let ranks = priorities.map { "\($0)" }.joined(separator: ", ")

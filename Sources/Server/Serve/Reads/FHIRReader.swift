@@ -52,7 +52,7 @@ struct FHIRReader: Sendable {
     // appointment, for this response only. Omit the ETag then: the stored version is unchanged, so its ETag would tell
     // a caller that a cached copy with the wrong patient is still valid.
     if corrected[0].json != found.json { answer.headers = [:] }
-    for warning in warnings { answer.json.tag(warning.code.name, "\(warning)") }
+    for warning in warnings { answer.json.tag(warning) }
     answer.isVariant = !warnings.isEmpty || R4.Encounter(json: found.json)?.archiveFile != nil
     return answer
   }
@@ -82,9 +82,7 @@ struct FHIRReader: Sendable {
       "history", entries, of: PagingParameters.ResultCount(count: Int(current.name.version)), by: self)
     // Put warnings in the Bundle's `meta.tag`, because a history, unlike a search result, cannot contain an
     // OperationOutcome entry.
-    for warning in R4.Encounter(json: current.json)?.archiveWarnings ?? [] {
-      answer.json.tag(warning.code.name, "\(warning)")
-    }
+    for warning in R4.Encounter(json: current.json)?.archiveWarnings ?? [] { answer.json.tag(warning) }
     for text in page.warnings { answer.json.tag("ignored", text) }
     if let row = ledger.damage.rows.first {
       answer.json.tag("damaged", "Versions are left out, because \(row.warning)")

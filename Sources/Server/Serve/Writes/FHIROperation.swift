@@ -70,7 +70,11 @@ struct FHIROperation: Sendable {
     "at", "instant", "The time of the event, if it is entered later from a paper form."
   )
   .optional
-  private static let warning = OperationParameter("warning", "Coding").times(0, .max)
+  private static let warning: OperationParameter = {
+    var warning = OperationParameter("warning", "Coding").times(0, .max)
+    warning.extensions = { JSONValue.levelExtensions(of: $0["code"]?.string ?? "") }
+    return warning
+  }()
 
   /// Defines an operation with its own `run` closure, for example one that needs several transactions.
   init<Output: OperationOutput>(

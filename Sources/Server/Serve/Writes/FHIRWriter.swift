@@ -271,9 +271,14 @@ extension HTTPResponse {
   /// transactions also list their warnings in the body.
   static let warningTextsMax: Int = 8
 
+  mutating func add(warningCode code: String) {
+    headers.append("x-warning", code)
+    headers.append("x-warning-level", "\(code): \(EncounterWarning.Level(ofCode: code).rawValue)")
+  }
+
   mutating func add(_ warnings: [EncounterWarning]) {
     var codes: Set<EncounterWarning.Code> = []
-    for warning in warnings where codes.insert(warning.code).inserted { headers.append("x-warning", warning.code.name) }
+    for warning in warnings where codes.insert(warning.code).inserted { add(warningCode: warning.code.name) }
     for warning in warnings.prefix(Self.warningTextsMax) {
       headers.append("x-warning-text", "\(warning.code): \(warning)".shortened(to: TextLimit.name))
     }

@@ -120,7 +120,7 @@ struct OperationArguments: Sendable {
     try one("priority") { json in
       guard let code = json.string else { return nil }
       let own = nations.compactMap { nation in nation.flatMap { Priority($0, code) } }
-      return own.first ?? Priority.Urgency(rawValue: code).map { Priority($0) }
+      return own.first ?? Priority.withoutAmbulance.first { $0.code == code }
     }
   }
 }

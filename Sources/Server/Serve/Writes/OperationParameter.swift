@@ -11,6 +11,8 @@ struct OperationParameter: Sendable {
   /// The allowed values, or empty if the parameter has no fixed list.
   var codes: [String] = []
   var (min, max): (Int, Int) = (1, 1)
+  /// Returns the extensions that an output has beside its value.
+  var extensions: (@Sendable (_ value: JSONValue) -> JSONValue)?
 
   init(_ name: String, _ type: String = "string", _ documentation: String? = nil) {
     self.name = name
@@ -59,7 +61,10 @@ extension JSONValue {
   /// Returns a Parameters resource, given the values of each output.
   static func parameters(_ outputs: [OperationParameter], _ values: [[JSONValue]]) -> JSONValue {
     let parameters: [JSONValue] = zip(outputs, values).flatMap { output, values in
-      values.map { .object([JSONMember("name", .string(output.name)), JSONMember(output.member, $0)]) }
+      values.map { value in
+        let extensions: [JSONMember] = output.extensions.map { [JSONMember("extension", $0(value))] } ?? []
+        return .object([JSONMember("name", .string(output.name))] + extensions + [JSONMember(output.member, value)])
+      }
     }
     return .object(present: ["resourceType": "Parameters", "parameter": .list(parameters)])
   }

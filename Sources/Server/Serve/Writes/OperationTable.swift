@@ -27,7 +27,7 @@ extension FHIROperation {
   private static let priority = OperationParameter(
     "priority", "code",
     Nation.allCases.map { "In \($0): \(Priority.ambulance(of: $0).map(\.code).joined(separator: ", ")). " }.joined()
-      + "Without an ambulance: " + Priority.Urgency.allCases.map(\.rawValue).joined(separator: ", "))
+      + "Without an ambulance: " + Priority.withoutAmbulance.map(\.code).joined(separator: ", "))
 
   private static let calls: [FHIROperation] = [
     FHIROperation(
@@ -237,7 +237,7 @@ extension FHIROperation {
       claim.seconds = try $0.given.seconds ?? claim.seconds
       return claim
     },
-    FHIROperation(on: "Task", "Releases the claim on a task.", [lease]) {
+    FHIROperation(on: "Task", "Releases the claim on a task or a callback. No failed attempt is recorded.", [lease]) {
       try ReleaseTask($0.id, lease: $0.given.lease)
     },
     FHIROperation(

@@ -23,7 +23,7 @@ struct ContractMove: CustomStringConvertible {
         [
           .requestCallback, .requestCallback, .requestCallback, .claimCallback, .claimCallback, .completeCallback,
           .completeCallback, .completeCallback, .putBackCallback, .moveCallback, .cancelCallback, .triage, .close,
-          .reopen,
+          .reopen, .releaseCallback,
         ]
       case .prescribing:
         [
@@ -53,7 +53,8 @@ struct ContractMove: CustomStringConvertible {
   enum Kind {
     case takeCall, openCall, amend, recordTriage, triage, move, transfer, close, cancel, join, enterInError, reopen
     case request, claim, release, sendUnit, unitStatus, upgrade, downgrade, reject, standDown, mutualAid
-    case requestCallback, claimCallback, completeCallback, putBackCallback, moveCallback, cancelCallback
+    case requestCallback, claimCallback, completeCallback, putBackCallback, releaseCallback, moveCallback,
+      cancelCallback
     case prescribe, dispense, void, cancelPrescription, cancelItem, recordAllergy, endAllergy, storeFact
     case amendPatient, correctNumber, mergePatient, link, finishLink
     case triageForPrimaryCare, withdrawSlot, book, rebook, cancelBooking, missBooking, attend

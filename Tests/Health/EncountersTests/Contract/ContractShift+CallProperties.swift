@@ -164,7 +164,7 @@ extension ContractShift {
 
   /// Checks that the move warned exactly if it leaves a call for primary care with only cancelled or missed bookings.
   func checkBookings(of call: Call) throws {
-    let isNeeded = call.triage?.priority == Priority(.primaryCareWithin6Hours) && !call.isInError
+    let isNeeded = call.triage?.priority.code.hasPrefix("primary-care") == true && !call.isInError
     try require(.place, .belowTriage, isTrue: isNeeded && call.bookings?.isEmpty == true)
   }
 

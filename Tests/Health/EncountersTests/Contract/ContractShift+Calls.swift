@@ -38,7 +38,10 @@ extension ContractShift {
     case .triage:
       let call = try pickCall(record.openCalls)
       try await triage(call, as: random.oneIn(2) ? ambulancePriority(in: call.nation) : callbackPriority())
-    case .triageForPrimaryCare: try await triage(pickCall(record.openCalls), as: Priority(.primaryCareWithin6Hours))
+    case .triageForPrimaryCare:
+      let call = try pickCall(record.openCalls)
+      let codes = ["primary-care-6h", "primary-care-6h", "primary-care-2h", "emergency-department-1h"]
+      try await triage(call, as: priority(.england, pick(codes)))
     case .move:
       let (call, step) = (try pickCall(record.openCalls), try pick(MoveEncounter.Step.allCases + [.attend, .comeBack]))
       try await perform(MoveEncounter(call.id, step), as: .callHandling)

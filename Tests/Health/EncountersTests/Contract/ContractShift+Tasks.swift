@@ -48,6 +48,11 @@ extension ContractShift {
       let again = PutBackCallback(job.id, lease: try await lease(of: job), due: now.minutes(10), reason: "no answer")
       try await perform(again, as: .callHandling)
       job.lease = nil
+    case .releaseCallback:
+      let job = try pickJob(callbacks)
+      try await perform(ReleaseTask(job.id, lease: lease(of: job)), as: .callHandling)
+      job.lease = nil
+      job.claims.removeLast()
     case .moveCallback:
       let job = try pickJob(callbacks)
       let provider = try pick(Self.services.filter { $0.nation == job.service.nation })

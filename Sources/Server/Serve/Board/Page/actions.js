@@ -4,8 +4,7 @@ import { account, ask, currentServer, leave, leaveRefusing, reason } from "./ser
 import { knownCalls, reference, state } from "./state.js";
 
 const RESEND_MAX_MS = 30000;
-// These warnings are about keeping records tidy. Every other code is prominent, including one that this page does not know.
-const HOUSEKEEPING = ["first-task", "new-record", "possible-record", "also-changed", "not-merged", "facts-left-out", "doubtful-code"];
+const LEVEL_URL = "https://quartet.example/StructureDefinition/warning-level";
 const NOUNS = {
   AllergyIntolerance: ["allergy", "allergies"],
   Appointment: ["appointment", "appointments"],
@@ -24,7 +23,13 @@ const OTHER_NOUNS = ["record", "records"];
 let underWay = 0;
 
 export const isSending = () => underWay > 0;
-export const isHousekeeping = ({ code }) => HOUSEKEEPING.includes(code);
+
+// Groups warnings by level. One without a known level needs action: the page makes some itself, and a server of the
+// previous release sends no levels.
+export function byLevel(warnings) {
+  const groups = Object.groupBy(warnings, ({ level }) => (["danger", "information"].includes(level) ? level : "action"));
+  return { danger: [], action: [], information: [], ...groups };
+}
 
 async function codesOf(answer) {
   const outcome = await answer.clone().json().catch(() => null);
@@ -50,10 +55,12 @@ export function warningText(message, about = []) {
 
 // Parses a warning, whose text ends with resource ids in brackets. If it names an allergy's substance, that is shown
 // instead of the ids.
-function readWarning({ code, display, extension }) {
+function readWarning(parameter) {
+  const { code, display, extension } = parameter.valueCoding;
+  const level = parameter.extension?.find(({ url }) => url === LEVEL_URL)?.valueCode;
   const [, message, ids] = display.match(/^(.*?)(?: \(((?:[A-Z]\w+\/[^\s,)]+(?:, )?)+)\))?$/s);
   const about = ids?.split(", ");
-  return { code, about, text: extension ? `${extension[0].valueString}: ${warningText(message)}` : warningText(message, about) };
+  return { code, level, about, text: extension ? `${extension[0].valueString}: ${warningText(message)}` : warningText(message, about) };
 }
 
 export const text = (valueString) => ({ valueString });
@@ -84,7 +91,7 @@ export async function perform(path, values, unansweredID) {
         const answer = await ask(`fhir/R4/${path}`, request);
         if (answer.ok) {
           const results = (await answer.json()).parameter ?? [];
-          const warnings = results.filter(({ name }) => name === "warning").map(({ valueCoding }) => readWarning(valueCoding));
+          const warnings = results.filter(({ name }) => name === "warning").map(readWarning);
           return { results, warnings, codes: warnings.map(({ code }) => code) };
         }
         const isFinal = answer.status < 500 && answer.status !== 429;
@@ -120,8 +127,9 @@ export function warningsOf(outcome, failure) {
 }
 
 function tellDone(done, warnings) {
-  const prominent = warnings.filter((warning) => !isHousekeeping(warning)).map((warning) => `⚠ ${warning.text}.`);
-  const remarks = warnings.filter(isHousekeeping).map((warning) => `Note: ${warning.text}.`);
+  const { danger, action, information } = byLevel(warnings);
+  const prominent = [...danger.map(({ text }) => `⚠ DANGER: ${text}.`), ...action.map(({ text }) => `⚠ ${text}.`)];
+  const remarks = information.map(({ text }) => `Note: ${text}.`);
   tell([`✓ ${done}`, ...new Set(prominent), ...remarks].join(" "), prominent.length > 0 ? "warned" : "");
 }
 

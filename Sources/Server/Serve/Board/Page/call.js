@@ -60,7 +60,7 @@ const ACTIONS = {
     [["Amend", canAmend, askToAmend]],
     [["Patient", canAmend, askForPatient]],
     [["Ambulance", canGetAmbulance, askForAmbulance]],
-    [],
+    [["Release", isHeld, dialogs.release]],
     [["Sooner", isRead, askToRingSooner]],
     [["Stand down", isOurs, askToStandDown], END],
   ],

@@ -104,16 +104,13 @@ export function act(task, operation, values, { what, done, needsClaim = false, k
   return turn;
 }
 
-// Releases all claims. Callbacks have no release operation, so they are put back with their current due time.
 export function releaseAll() {
   return Promise.all([...held.keys()].map((task) => inTurn(task, () => {
-    const [call, lease] = [state.calls.get(task), { valueInteger: held.get(task)?.lease }];
+    const lease = { valueInteger: held.get(task)?.lease };
     ended.set(task, lease.valueInteger);
     held.delete(task);
     remember();
-    if (call?.kind !== "callback") return perform(`Task/${task}/$releaseTask`, { lease });
-    const due = { valueInstant: new Date(call.waiting.deadline ?? clusterNow()).toISOString() };
-    return perform(`Task/${task}/$putBackCallback`, { lease, due, reason: { valueString: "the desk signed out" } });
+    return perform(`Task/${task}/$releaseTask`, { lease });
   })));
 }
 

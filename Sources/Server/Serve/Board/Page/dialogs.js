@@ -80,7 +80,7 @@ export function sendUnit(task, callsign) {
 }
 
 export function release(task) {
-  return act(task, "releaseTask", {}, { what: `release ${describe(task)}`, done: `Any dispatcher may take ${describe(task)}.`, needsClaim: true });
+  return act(task, "releaseTask", {}, { what: `release ${describe(task)}`, done: `Anybody may now claim ${describe(task)}.`, needsClaim: true });
 }
 
 export function askToSend(task) {

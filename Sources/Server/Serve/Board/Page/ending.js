@@ -13,7 +13,9 @@ export const NEXT_STATUSES = {
 };
 
 const crewOf = (call) => call.units.map(({ callsign, status }) => `${callsign} (${words(status ?? "allocated")})`).join(", ");
-const endField = () => option("checkbox", "ends", "End the call too, if it is this service's and nothing else is open for it", { checked: true });
+// The box is never ticked after a callback, because the clinician may have promised more, such as a home visit. If the
+// call then ended by default, its patient would be on no list.
+const endField = (kind) => option("checkbox", "ends", "End the call too, if it is this service's and nothing else is open for it", { checked: kind !== "callback" });
 
 export const isOwnOpenCall = (call) => call.is_open && call.service === service().split("/")[1];
 
@@ -74,7 +76,7 @@ export function stepUnit(task, callsign, status) {
   // If no unit reached the patient, leave the call open for another ambulance.
   const end = ({ codes }) => (codes.includes("not-reached") ? [] : endCall(task, { outcome: "crew-cleared" }));
   question({
-    task, title: `${callsign} is clear?`, confirm: "Yes, clear", isEnding: true, fields: isLast ? [endField()] : [], applies: (now) => crewOf(now) === crew,
+    task, title: `${callsign} is clear?`, confirm: "Yes, clear", isEnding: true, fields: isLast ? [endField(call.kind)] : [], applies: (now) => crewOf(now) === crew,
     effect: `On the task: ${crew}. ${isLast ? "This ends it for good, and queues no other unit." : `This frees only ${callsign}.`}`,
     run: ({ ends }) => setStatus(task, callsign, status, ends ? end : (outcome) => offerBackup(task, callsign, outcome)),
   });
@@ -97,7 +99,7 @@ export function askToStandDown(task) {
   const call = state.calls.get(task);
   const [crew, isCallback] = [crewOf(call), call.kind === "callback"];
   question({
-    task, title: "Stand the call down", confirm: "Stand down", isEnding: true, fields: [reasonField(), endField()], applies: (now) => crewOf(now) === crew,
+    task, title: "Stand the call down", confirm: "Stand down", isEnding: true, fields: [reasonField(), endField(call.kind)], applies: (now) => crewOf(now) === crew,
     effect: `${crew ? `This frees ${crew}.` : isCallback ? "Nobody will ring back." : "No ambulance will go for this request."}`,
     run: ({ reason, ends }) => {
       // The warnings of ending the call. One without a code reports a failure, and the call's alert is then due.
@@ -112,7 +114,7 @@ export function askToStandDown(task) {
 
 export function askToComplete(task) {
   question({
-    task, title: "Complete the callback", effect: "It leaves the queue. This cannot be taken back.", fields: [input("outcome", "Outcome"), endField()],
+    task, title: "Complete the callback", effect: "It leaves the queue. This cannot be taken back.", fields: [input("outcome", "Outcome"), endField("callback")],
     confirm: "Complete", isEnding: true,
     run: ({ outcome, ends }) => act(task, "completeCallback", { outcome: text(outcome) }, {
       what: `complete ${describe(task)}`, done: `Completed: ${describe(task)}.`, needsClaim: true, next: ends && (() => endCall(task, { outcome: "called-back" })),

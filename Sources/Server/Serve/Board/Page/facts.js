@@ -1,5 +1,5 @@
 // Turns the details of a call into the rows of its panel. A row says what is recorded, and what could not be read.
-import { isHousekeeping, warningText } from "./actions.js";
+import { byLevel, warningText } from "./actions.js";
 import { isMine, runningClaim } from "./claims.js";
 import { question } from "./dialogs.js";
 import { button, dayOf, element, span, words } from "./elements.js";
@@ -174,7 +174,7 @@ export function facts(opened, glassButtons) {
   const isListNewer = problem && !isStale();
   const isPlaceListed = call?.place && (!details.place?.lines || isListNewer);
   const isComplaintListed = details.complaint?.text === undefined && call?.complaint;
-  const { housekeeping = [], prominent = [] } = Object.groupBy(allWarnings(task, details), (one) => (isHousekeeping(one) ? "housekeeping" : "prominent"));
+  const { danger, action, information } = byLevel(allWarnings(task, details));
   const dated = ({ at, text }) => `${when(at)} ${text}`;
   return [
     ["Now", call?.units.length ? call.units.map(unitLine) : [line(call ? standing(call) : unlistedStanding(details, state.others.get(task)))]],
@@ -184,7 +184,7 @@ export function facts(opened, glassButtons) {
     ["Scene", details.scene?.is_safe ? [line(details.scene.text)] : []],
     ["Patient", [...part(details.patient, patientLines), ...glassButtons]],
     ["Allergies", part(details.allergies, (allergies) => allergyLines(allergies, details.patient))],
-    ["Warnings", [...prominent.map(dated).map(doubt), ...part(details.warnings)]],
+    ["Warnings", [...danger.map(dated).map(harm), ...action.map(dated).map(doubt), ...part(details.warnings)]],
     ["Ring", part(details.patient, phoneLines)],
     ["Notes", noteLines(details)],
     ["Past calls", part(details.recent_calls, recentCallLines)],
@@ -194,7 +194,7 @@ export function facts(opened, glassButtons) {
     ["Also", part(details.others, ({ lines, gaps }) => [...lines.map(plain), ...gaps.map((text) => gap(text))])],
     ["Before", part(details.earlier, ({ lines }) => lines.map(plain))],
     ["So far", part(details.history, historyLines)],
-    ["Remarks", housekeeping.map(dated).map(quiet)],
-    ["Id", details.call ? [idLine(task, details.call, prominent)] : []],
+    ["Remarks", information.map(dated).map(quiet)],
+    ["Id", details.call ? [idLine(task, details.call, [...danger, ...action])] : []],
   ];
 }

@@ -208,10 +208,7 @@ async function submit(call) {
   if (isStillHere) openCall(task, kind);
   // Claim a call from paper at once, so that no other dispatcher sends a unit when one may already have gone.
   const claiming = isClaimed && claim(task);
-  // If this is another service's first task, its code may be mistyped. Drop the warning's code, which makes it
-  // prominent.
-  const requested = outcome.warnings.map((warning) => (other && warning.code === "first-task" ? { text: warning.text } : warning));
-  const warnings = [...call.warnings, ...requested];
+  const warnings = [...call.warnings, ...outcome.warnings];
   // Store the danger and a callback's location only now, so that they cannot delay the ambulance or callback request.
   if (Object.keys(facts).length > 0) {
     const amend = () => perform(`${call.encounter}/$amendEncounter`, facts);
