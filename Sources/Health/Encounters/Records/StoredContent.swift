@@ -76,7 +76,7 @@ extension DecisionView {
     let content: StoredContent = StoredContent(staged.body)
     staged.body = content.json
     guard !content.warnings.isEmpty else { return }
-    // Only whoever sends a resource can mend it, so an operation does not warn again of what the resource had already.
+    // Only a resource's sender can fix it, so an operation does not warn again of faults that it already had.
     var known: [EncounterWarning] = []
     if !sentWhole.contains(staged.id), let before = staged.before {
       known = StoredContent(StoredContent(before.body).json).warnings
