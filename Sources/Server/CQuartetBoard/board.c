@@ -76,6 +76,9 @@ static const struct {
   {"history.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/history.js" suffix(, 0)
   }},
+  {"layout.js", (const unsigned char[]){
+#embed "../Serve/Board/Page/layout.js" suffix(, 0)
+  }},
   {"lists.js", (const unsigned char[]){
 #embed "../Serve/Board/Page/lists.js" suffix(, 0)
   }},

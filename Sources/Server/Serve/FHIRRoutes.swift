@@ -9,7 +9,8 @@ extension RequestContext {
     "Task": [RequestAmbulance.name, RequestCallback.name], "ServiceRequest": [RequestAmbulance.name],
     "Appointment": [BookAppointment.name], "Schedule": [PublishSlots.name],
     "MedicationRequest": [IssuePrescription.name],
-    "MedicationDispense": [RecordDispense.name], "QuestionnaireResponse": [RecordTriage.name],
+    "MedicationDispense": [RecordDispense.name, RecordDispense.Supply.name],
+    "QuestionnaireResponse": [RecordTriage.name],
     "CarePlan": [SetDisposition.name],
     "Flag": [AmendEncounter.name], "Location": [AmendEncounter.name],
   ]

@@ -121,7 +121,7 @@ class Attention(DeskTest):
         primary.click()
         expect(primary).to_have_text(["Send a unit"])
         self.answer(page, "Send a unit", callsign="a1")
-        expect(primary).to_have_text(["mobile"])
+        expect(primary).to_have_text(["Mark mobile"])
         expect(page.locator(".urgent")).to_have_count(0)
         self.assertEqual(amend.bounding_box(), place)
         self.answer(page, "Stand down", reason="a hoax")

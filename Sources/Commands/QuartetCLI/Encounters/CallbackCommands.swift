@@ -30,13 +30,14 @@ enum CallbackCommands {
     "request", "Add an encounter to a callback queue",
     discussion: """
       If the patient is a repeat caller, a priority less urgent than callback-4h is changed to callback-4h. If the \
-      encounter already has an open callback, the request is merged into it. Exit code 75: that open callback is in \
-      another service's queue.
+      encounter already has an open callback with the same label, the request is merged into it. Exit code 75: that \
+      open callback is in another service's queue.
       """,
     arguments: [DeskWords.encounter],
     options: [
       OptionSpec("--service", "NATION/ODS", "The service, in the encounter's nation.", .service), DeskWords.priority,
       OptionSpec("--due", "TIME", "When the call is due. Default: set by the priority.", .moment),
+      OptionSpec("--label", "TEXT", "Work other than a telephone call, such as 'home visit'. Lists show it."),
     ] + DeskWords.writing,
     examples: [
       .init("quartet callback request ID --service england/X26 --priority callback-20m",
@@ -46,8 +47,10 @@ enum CallbackCommands {
       let service = try desk.neededService("--service", "the service that will call back")
       let priority = try desk.neededPriority(service.nation)
       let due = try desk.moment("--due")
-      return RequestCallback(
+      var request = RequestCallback(
         for: try await desk.subject(R4.Encounter.type, "ENCOUNTER"), by: service, priority, due: due)
+      request.label = desk.invocation.text("--label")
+      return request
     },
     answer: { _, result in
       let task = result.made["task"]

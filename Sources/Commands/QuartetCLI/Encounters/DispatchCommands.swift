@@ -99,7 +99,7 @@ enum DispatchCommands {
       A task can have several units, and takes its status from the leading one. The status on-scene also sets the \
       encounter to in-progress, if it is stored in the same nation. The status clear frees only the named unit. If \
       that was the leading unit, another takes the lead, and clearing the last unit ends the task. A status cannot go \
-      backwards.
+      backwards, but with --at you can enter one that the unit missed. That changes no present status.
       """,
     arguments: [DeskWords.task],
     options: [

@@ -25,9 +25,10 @@ extension EncounterDesk {
   /// - Parameter places: each patient's location, by task id. Nil for a callback queue.
   func printQueue(_ items: [QueueItem], at now: Instant, places: [ResourceID: String]? = nil) {
     if invocation.isJSON { return console.json(["queue": json(items, at: now, places: places)]) }
+    let hasLabels: Bool = items.contains { $0.label != nil }
     var table = TextTable(
       ["TASK", "PRIORITY", ">RANK", "SINCE", ">LEFT", "STATUS", "CLAIMED BY", "REFERENCE"]
-        + (places == nil ? [] : ["LOCATION"]))
+        + (places == nil ? [] : ["LOCATION"]) + (hasLabels ? ["LABEL"] : []))
     for item in items {
       let deadline = item.isDueAgain ? item.originalDeadline : item.deadline
       let retry = item.originalDeadline == nil ? "" : item.isDueAgain ? ", due again" : ", requeued"
@@ -39,7 +40,7 @@ extension EncounterDesk {
           (item.isDamaged ? "corrupt" : item.status.rawValue) + (item.movedTo == nil ? "" : ", moved")
             + (item.isBeingHandedOver ? ", being handed over" : "") + retry,
           item.isFree(at: now) ? "-" : item.lease?.holder ?? "-", item.task.radioReference,
-        ] + (places.map { [$0[item.task] ?? Self.unknown] } ?? []))
+        ] + (places.map { [$0[item.task] ?? Self.unknown] } ?? []) + (hasLabels ? [item.label ?? "-"] : []))
     }
     console.write(table.text)
     if items.isEmpty { hintAtMistypedService() }
@@ -61,6 +62,7 @@ extension EncounterDesk {
       items.map { item in
         var row = json(item, now)
         if item.isDamaged { row.setMember("damaged", to: true) }
+        if let label = item.label { row.setMember("label", to: .string(label)) }
         if let original = item.originalDeadline {
           row.setMember("original_deadline", to: .string("\(original)"))
           row.setMember("due_again", to: .bool(item.isDueAgain))

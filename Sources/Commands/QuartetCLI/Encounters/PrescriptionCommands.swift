@@ -12,7 +12,7 @@ enum PrescriptionCommands {
       .init("quartet prescription status 24F5DA-A83008-7EFE6Z", "Its items and their status."),
       .init("quartet prescription list FH123 --nation england", "List the items sent to a pharmacy."),
     ],
-    commands: [status, list, SafetyCommands.ofItem, dispense, void, cancel, cancelItem])
+    commands: [status, list, SafetyCommands.ofItem, dispense, supply, void, cancel, cancelItem])
 
   private static let item = ArgumentSpec("ITEM", "The id of one of its items, or MedicationRequest/ID.")
 
@@ -72,9 +72,10 @@ enum PrescriptionCommands {
   private static let void = DeskCommand.operation(
     "void", "Mark a dispense as entered in error",
     discussion: """
-      'quartet prescription status' lists the dispenses. Voiding a dispense never reopens an item that has ended: \
-      issue a new prescription instead. If the item is still open and has no other dispense, it returns to the \
-      pharmacy that it was first sent to.
+      'quartet prescription status' lists an item's dispenses, and 'quartet patient list ID medicines' also the \
+      supplies without a prescription. Voiding a dispense never reopens an item that has ended: issue a new \
+      prescription instead. If the item is still open and has no other dispense, it returns to the pharmacy that it \
+      was first sent to.
       """,
     arguments: [ArgumentSpec("DISPENSE", "Its id, or MedicationDispense/ID.")], options: [DeskWords.reason] + DeskWords.writing,
     examples: [.init("quartet prescription void DISPENSE --reason 'not handed over'",

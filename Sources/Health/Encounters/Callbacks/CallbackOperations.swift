@@ -1,6 +1,6 @@
 /// Puts an encounter into the queue of a clinical assessment service. A repeat caller's callback ranks no lower than
-/// ``Priority/clinicianCallbackRank``, and is due within four hours. A second request while the first callback is open is
-/// merged into it, and can only make it more urgent.
+/// ``Priority/clinicianCallbackRank``, and is due within four hours. A second request with the same ``label`` is merged
+/// into the open callback, and can only make it more urgent.
 public struct RequestCallback: EncounterOperation {
   public static let name = "requestCallback"
   public var encounter: ResourceID
@@ -10,6 +10,9 @@ public struct RequestCallback: EncounterOperation {
   /// When the callback is due. If nil or implausible, the priority's target time is added to the time of the request. A
   /// repeat caller's callback is due within four hours at most.
   public var due: Instant?
+  /// What is to be done instead of a telephone call, such as "home visit". It has at most 64 bytes. Every list shows it,
+  /// so put no patient data in it.
+  public var label: String?
 
   /// How far ahead a callback may be due. A later time is assumed to have a mistyped month or year.
   fileprivate static let dueSecondsMax: Int64 = 27 * 86_400
@@ -34,10 +37,8 @@ public struct RequestCallback: EncounterOperation {
     let due = view.plausible(due, ahead: Self.dueSecondsMax, called: "due")
     let deadline = [due ?? priority.targetSeconds.map { view.at.adding(seconds: $0) }, latest].compactMap { $0 }.min()
     let unchanged = VersionedID(type: R4.Encounter.type, id: encounter, version: loaded.version)
-    if let open = try view.openWork(encounter).first(where: { $0.value.string == R4.Task.Kind.callback.rawValue }),
-      let id = ResourceID(open.id, at: view.home)
-    {
-      let waiting = try view.require(R4.Task.self, id)
+    let label: String? = try view.validLabel(label)
+    if let waiting = try view.openCallbacks(of: encounter).first(where: { $0.resource.hasLabel(label) }) {
       view.warnUnless(waiting, isWith: provider)
       if waiting.resource.lease?.isRunning(at: view.now) == true {
         let text =
@@ -52,6 +53,7 @@ public struct RequestCallback: EncounterOperation {
     }
     var task = R4.Task(.callback, encounter: encounter, patient: loaded.resource.json["subject"], at: view.at)
     task.setService(provider.code)
+    if let label { task.setLabel(label) }
     task.setPriority(priority, rank: rank)
     task.setClock(start: min(view.at, view.now), deadline: deadline)
     let made = try view.createInMinute(task, role: "task")

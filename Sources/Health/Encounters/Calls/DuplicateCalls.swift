@@ -66,7 +66,10 @@ struct MergeDuplicateCall: EncounterOperation {
     let open: [R4.Task.Kind] = try view.openWork(kept).compactMap { R4.Task.Kind(rawValue: $0.value.string ?? "") }
     var hasAmbulance: Bool = open.contains(.dispatch)
     if !hasAmbulance { hasAmbulance = try !view.workElsewhere(kept).isEmpty }
-    guard ended.allSatisfy({ hasAmbulance || $0.kind == .callback && open.contains(.callback) }) else {
+    let unserved: [R4.Task] = ended + tasks.filter { $0.status != .completed }
+    let callbacks: [Loaded<R4.Task>] = try unserved.contains { $0.kind == .callback } ? view.openCallbacks(of: kept) : []
+    func isReplaced(_ task: R4.Task) -> Bool { callbacks.contains { $0.resource.isSameWork(as: task) } }
+    guard ended.allSatisfy({ hasAmbulance || isReplaced($0) }) else {
       let text =
         "cancelling this duplicate would stand down its task, and the other call has no open task to replace it: "
         + "request the same help on the other call first, or keep this call"
@@ -82,7 +85,6 @@ struct MergeDuplicateCall: EncounterOperation {
         + "stand the task down, or keep this call instead"
       throw .refused(EncounterError(.conflict, text, about: about))
     }
-    let unserved: [R4.Task] = ended + tasks.filter { $0.status != .completed }
     let priorities: [Priority] =
       (unserved.map { $0.input("priority")?["valueCodeableConcept"]?.statedPriority } + [call.triage]).compactMap(
         \.self)
@@ -111,8 +113,12 @@ struct MergeDuplicateCall: EncounterOperation {
     }
     // A task that was handed over has ended unserved, but its successor may have been served.
     try view.keepWaitingTimes(of: unserved.filter { $0.successor == nil }, in: kept)
-    if unserved.contains(where: { $0.kind == .callback }), !open.contains(.callback) {
+    let lost: [R4.Task] = unserved.filter { $0.kind == .callback && !isReplaced($0) }
+    if lost.contains(where: \.isTelephoneCall) {
       doubts.append("the duplicate had a callback, but the kept call has no open callback: request one if it is needed")
+    }
+    if lost.contains(where: { $0.label != nil }) {
+      doubts.append("the duplicate had a labelled task, such as a visit, that the kept call lacks: request it if needed")
     }
     view.warnings += doubts.map { EncounterWarning(.belowTriage, $0, about: about) }
   }

@@ -43,6 +43,7 @@ extension R4 {
     }
     /// The common rank of its priority.
     public var rank: Int? { json["priority"]?.rank }
+    package var priorityCode: String? { json["priority"]?.priorityCode }
     /// The priority that its triage gave.
     var triage: Priority? { json["priority"]?.statedPriority }
 

@@ -38,7 +38,7 @@ extension EncounterStore {
     var ended: [(key: ResourceID, value: R4.Task)] = []
     for call in calls {
       ended += try await tasks(of: call, besides: id, in: home, clock).byID.filter { _, other in
-        other.kind == task.kind && other.need == task.need && other.status?.isOpen == false && other.successor == nil
+        other.isSameWork(as: task) && other.need == task.need && other.status?.isOpen == false && other.successor == nil
       }
     }
     guard let (lost, last) = ended.max(by: { $0.value.changed.orLatest < $1.value.changed.orLatest }),

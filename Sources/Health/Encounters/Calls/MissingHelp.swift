@@ -135,14 +135,14 @@ private struct HelpSearch<Store: KeyValueStore> {
   private func answers(_ task: R4.Task, _ id: ResourceID, _ help: PendingStep.Help, _ triage: LatestTriage)
     async throws(EncounterError) -> Bool
   {
-    if help == .clinician { return task.kind != nil && task.status == .completed }
+    if help == .clinician { return task.kind != nil && task.label == nil && task.status == .completed }
     if task.kind == .dispatch {
       // A task that was handed over still changes afterwards, so only its successor tells when the help ended.
       return task.status?.isOpen == true || triage.isFollowed(by: task.json["authoredOn"]?.instant)
         || task.successor == nil && triage.isFollowed(by: task.changed)
     }
     // A triage raises the open callbacks, so one that is still less urgent was not made for it.
-    guard help == .callback, task.kind == .callback, task.rank.orLeastUrgent <= triage.rank else { return false }
+    guard help == .callback, task.isTelephoneCall, task.rank.orLeastUrgent <= triage.rank else { return false }
     if triage.at == nil || task.status?.isOpen == true && task.lease?.isRunning(at: now) != true { return true }
     return try await claims(of: id).contains(where: triage.isFollowed)
   }

@@ -10,6 +10,7 @@ package struct OpenCallList: Sendable {
   package struct Work: Hashable, Sendable {
     package var task: ResourceID
     package var kind: R4.Task.Kind
+    package var label: String?
     package var service: Service?
     package var status: TaskStatus
     package var changed: Instant?
@@ -164,7 +165,7 @@ extension TaskChains {
       let service: Service? = id.home.flatMap { home in task.service.flatMap { Service(home, $0) } }
       found.append(
         OpenCallList.Work(
-          task: id, kind: kind, service: service, status: status, changed: task.changed,
+          task: id, kind: kind, label: task.label?.shortened(to: TextLimit.code), service: service, status: status, changed: task.changed,
           requested: task.json["authoredOn"]?.instant ?? SharedRow.epoch, hasEndedInVain: task.hasEndedInVain))
     }
     return found

@@ -20,8 +20,8 @@ extension R4.Task {
 }
 
 extension DecisionView {
-  /// Gives each open task of a call the waiting time of the `unserved` tasks of its kind. The patient has rung again, so
-  /// a callback that they had missed no longer waits for its next attempt.
+  /// Gives each open task of a call the waiting time of the `unserved` tasks for the same work. The patient has rung
+  /// again, so a callback that they had missed no longer waits for its next attempt.
   ///
   /// For a task that was handed over, the time is stored on the original task, from which ``SyncTask`` copies it.
   /// - Parameter need: if given, only the task for this need changes.
@@ -33,7 +33,7 @@ extension DecisionView {
         continue
       }
       var changed: R4.Task = task.resource
-      changed.takeWaitingTime(of: unserved.filter { $0.kind == changed.kind })
+      changed.takeWaitingTime(of: unserved.filter(changed.isSameWork))
       if let due = changed.deadline(ifPatientRingsAt: at) { changed.bringForward(to: due, at: at) }
       guard changed != task.resource, need == nil || need == changed.need else { continue }
       // A minimal request is of a role that may not write the callback queue.

@@ -25,6 +25,8 @@ struct CheckedFields {
   /// Task: the kind of help requested, and the task in another nation that this one replaces.
   var need: String?
   var origin: ResourceID?
+  /// Task: its label, in lower case.
+  var label: String?
   /// Task or Patient: the resource that replaced this one in a handover or merge.
   var successor: ResourceID?
   var slot: ResourceID?
@@ -93,6 +95,7 @@ struct CheckedFields {
       rank = task.rank
       encounter = task.encounter
       need = task.need
+      label = task.label?.lowercased()
       origin = task.origin
       successor = task.successor
       intent = task.intent

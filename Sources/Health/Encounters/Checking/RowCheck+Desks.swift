@@ -65,12 +65,15 @@ extension RowCheck {
   private mutating func checkOneCallback(_ name: ResourceName, _ facts: CheckedFields) {
     guard facts.kind == .callback, facts.status.flatMap({ TaskStatus(rawValue: $0) })?.isOpen == true,
       let encounter = facts.encounter,
-      let row = rows.bytes(Keys.openWork(encounter), of: nation).flatMap({ SharedRow($0) }),
-      let other = row.entries.first(where: { $0.value.string == R4.Task.Kind.callback.rawValue && $0.id < name.id.text }
-      )
+      let row = rows.bytes(Keys.openWork(encounter), of: nation).flatMap({ SharedRow($0) })
     else { return }
-    report(
-      4, "this callback's encounter has another open callback", name, ["\(R4.Task.type)/\(other.id)"], isNote: true)
+    for other in row.entries where other.value.string == R4.Task.Kind.callback.rawValue && other.id < name.id.text {
+      guard let id = ResourceID(other.id, at: nation), self.facts(R4.Task.type, id)?.label == facts.label else {
+        continue
+      }
+      return report(
+        4, "this callback's encounter has another open callback", name, ["\(R4.Task.type)/\(id)"], isNote: true)
+    }
   }
 
   /// Reports an item that several pharmacies have dispensed. Each dispense also writes a version of the item, so the

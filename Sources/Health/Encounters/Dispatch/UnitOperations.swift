@@ -54,6 +54,9 @@ public struct AllocateUnit: EncounterOperation {
 
 /// Records a unit's progress on a task. The leading unit's status determines the task's. Each unit reports `clear`
 /// separately: if the leading unit does, a supporting one takes the lead, and the last unit completes the task.
+///
+/// A status that the unit missed can be entered afterwards, by a request from paper that has its true time. That changes
+/// no present status, but a missed arrival marks the patient as reached.
 public struct UpdateUnitStatus: EncounterOperation {
   public static let name = "updateUnitStatus"
   public var task: ResourceID
@@ -73,6 +76,7 @@ public struct UpdateUnitStatus: EncounterOperation {
     try view.require(
       unit.service.nation == view.home && unit.service.code == loaded.resource.service, "unit",
       "the unit and the task belong to different services")
+    if let recorded = try recordIfMissed(on: loaded, &view) { return recorded }
     // Decide whether this is the lead unit. Spellings such as `A1` and `A-01` normally mean the same unit, but older
     // clients may have allocated them as two. So a callsign that exactly matches a supporting unit is not the lead.
     let leads = unit.answers(to: loaded.resource.lead) && !loaded.resource.support.contains(unit.callsign)
@@ -143,7 +147,8 @@ public struct UpdateUnitStatus: EncounterOperation {
       EncounterError(
         .invalidTransition,
         "cannot set the unit's status to '\(status.rawValue)': "
-          + "it is already '\(before.rawValue)', and can only move forward",
+          + "it is already '\(before.rawValue)', and can only move forward. "
+          + "To enter a missed status, give the time at which it happened",
         about: [about]))
   }
 }

@@ -34,7 +34,8 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let taskChanged = Code("task-changed")
     /// The recorded dispenses add up to more than was prescribed.
     public static let overSupplied = Code("over-supplied")
-    /// A claimed outbox message is for prescription items that have since been cancelled, or dispensed elsewhere.
+    /// A claimed outbox message is for prescription items that have since been cancelled, or dispensed elsewhere. Or
+    /// a call was corrected after its message had been given up.
     public static let superseded = Code("superseded")
     /// A dispense was voided, but its prescription item had already ended and was not reopened.
     public static let notReopened = Code("not-reopened")
@@ -116,7 +117,7 @@ public struct EncounterWarning: Hashable, Sendable, CustomStringConvertible {
     public static let newRecord = Code("new-record")
     /// The patient has a prescription that must be checked against an allergy.
     public static let openPrescription = Code("open-prescription")
-    /// Another prescribed item has the same code or name. This is only a hint, and its absence does not rule out
+    /// Another prescribed item or supply has the same code or name. This is only a hint, and its absence does not rule out
     /// duplicates.
     public static let sameMedicine = Code("same-medicine")
     /// A prescription has expired, or is not valid yet.

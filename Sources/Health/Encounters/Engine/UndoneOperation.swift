@@ -114,7 +114,7 @@ package struct UndoneOperation {
     var effects: [RealWorldEffect] = []
     if operation == RequestAmbulance.name { effects.append(.ambulanceRequest) }
     if operation == IssuePrescription.name { effects.append(.prescription) }
-    if operation == RecordDispense.name { effects.append(.dispense) }
+    if [RecordDispense.name, RecordDispense.Supply.name].contains(operation) { effects.append(.dispense) }
     if !newKeys(in: rows, under: unitPrefix).isEmpty { effects.append(.unit) }
     if !newKeys(in: rows, under: slotClaimPrefix).isEmpty { effects.append(.booking) }
     if !newKeys(in: rows, under: messagePrefix).isEmpty { effects.append(.message) }
@@ -131,6 +131,7 @@ package struct UndoneOperation {
 
   private static func subjects(_ changes: [UndoneChange], _ record: RequestRecord) -> [String] {
     var subjects = changes.map { "\($0.type)/\($0.id)" }
+    if record.operation == RecordDispense.Supply.name { subjects += record.writes.map(\.reference) }
     if let encounter = record.encounter, !changes.contains(where: { $0.id == encounter }) {
       subjects.append("\(R4.Encounter.type)/\(encounter)")
     }

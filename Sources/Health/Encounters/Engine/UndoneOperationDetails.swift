@@ -13,6 +13,7 @@ package struct UndoneOperationDetails {
     R4.MedicationRequest.type, R4.Appointment.type,
   ].map { Array("r/\($0)/".utf8) }
   /// The maximum number of patient merges to follow, because merges can form a cycle while one is in progress.
+  private static let medicineTypes: [String?] = [R4.MedicationRequest.type, R4.MedicationDispense.type]
   private static let mergesMax: Int = 8
 
   package private(set) var service: String = ""
@@ -44,10 +45,10 @@ package struct UndoneOperationDetails {
     let bodies = try subjects.compactMap(LocalReference.init).compactMap { try body($0.type, $0.id) }
     let task = bodies.lazy.compactMap { R4.Task(json: $0) }.first
     let encounter = bodies.lazy.compactMap { R4.Encounter(json: $0) }.first
-    let items = bodies.compactMap { R4.MedicationRequest(json: $0) }
+    let items = bodies.filter { Self.medicineTypes.contains($0.resourceType) }
 
     service = Self.code(task?.service ?? encounter?.service)
-    medicine = items.map(Self.describe).joined(separator: "; ")
+    medicine = items.map(Self.describe(medicine:)).joined(separator: "; ")
     place = try describePlace(of: task) ?? Self.describePlace(among: bodies)
 
     if let first = subjects.first.flatMap(LocalReference.init), let main = try body(first.type, first.id) {
@@ -77,7 +78,7 @@ package struct UndoneOperationDetails {
     rank = urgency.rank
     priority = Self.code(urgency.code)
     let status = current["status"]?.string ?? ""
-    isCompleted = UndoneChange.completedStatuses.contains(status) && main.resourceType != R4.MedicationRequest.type
+    isCompleted = UndoneChange.completedStatuses.contains(status) && !Self.medicineTypes.contains(main.resourceType)
     isCancelled = UndoneChange.cancelledStatuses.contains(status)
   }
 
@@ -105,7 +106,9 @@ package struct UndoneOperationDetails {
   /// Returns the text to show instead of an address: a prescription's pharmacy, or an appointment's time.
   private static func describePlace(among bodies: [JSONValue]) -> String {
     for body in bodies {
-      if let pharmacy = R4.MedicationRequest(json: body)?.pharmacy { return "pharmacy \(code(pharmacy))" }
+      if let pharmacy = R4.MedicationRequest(json: body)?.pharmacy ?? R4.MedicationDispense(json: body)?.pharmacy {
+        return "pharmacy \(code(pharmacy))"
+      }
       if body.resourceType == R4.Appointment.type, let start = body["start"]?.string {
         return "appointment at \(code(start))"
       }
@@ -113,13 +116,13 @@ package struct UndoneOperationDetails {
     return ""
   }
 
-  private static func describe(_ item: R4.MedicationRequest) -> String {
-    let concept = item.json["medicationCodeableConcept"]
+  private static func describe(medicine item: JSONValue) -> String {
+    let concept = item["medicationCodeableConcept"]
     let coding = concept?["coding"]?[0]
-    let name = (concept?["text"] ?? coding?["display"] ?? item.json["medicationReference"]?["display"])?.string
+    let name = (concept?["text"] ?? coding?["display"] ?? item["medicationReference"]?["display"])?.string
     let code = coding?["code"]?.string.map { "code \($0)" }
-    let prescription = item.group.map { "prescription \($0.value)" }
-    return joined([name, code, item.json["dosageInstruction"]?[0]?["text"]?.string, prescription])
+    let prescription = R4.MedicationRequest(json: item)?.group.map { "prescription \($0.value)" }
+    return joined([name, code, item["dosageInstruction"]?[0]?["text"]?.string, prescription])
   }
 
   private static func describe(_ patient: R4.Patient) -> String {

@@ -76,7 +76,8 @@ struct RelinkFollowUp<Store: KeyValueStore> {
   ) async
     -> [StoredJSON]
   {
-    let sent = parts.filter { [R4.MedicationRequest.type, R4.Communication.type].contains($0.type) }
+    let types: [String] = [R4.MedicationRequest.type, R4.MedicationDispense.type, R4.Communication.type]
+    let sent = parts.filter { types.contains($0.type) }
     var moved: [StoredJSON] = []
     for nation in Nation.allCases where sent.contains(where: { $0.nation == nation }) {
       let own = sent.filter { $0.nation == nation }
@@ -142,8 +143,10 @@ struct RelinkFollowUp<Store: KeyValueStore> {
         warn("the paper prescription shows the previous patient's name: have it replaced", [part.reference])
       }
     }
-    guard let message = R4.Communication(json: part.json), message.channel == .postEvent, part.json["topic"] == nil
-    else { return true }
+    if R4.MedicationDispense(json: part.json)?.isSupplyWithoutPrescription == true {
+      warn("the medicine was supplied in the previous patient's name: check who received it", [part.reference])
+    }
+    guard let message = R4.Communication(json: part.json), message.isReport else { return true }
     var isStopped = false
     if message.status?.isQueued == true {
       let stopping = GiveUpMessage(part.id, reason: "its encounter was linked to another patient")
@@ -169,7 +172,8 @@ struct RelinkFollowUp<Store: KeyValueStore> {
       await $0.now(orElse: request.at, of: encounter.home, within: $1)
     }
     let found = await reader.recheckPrescriptions(in: encounter, at: now.value.flatMap(\.self) ?? request.at)
-    var isConcerned = parts.has(R4.MedicationRequest.type) || parts.has(R4.AllergyIntolerance.type)
+    var isConcerned = [R4.MedicationRequest.type, R4.MedicationDispense.type, R4.AllergyIntolerance.type].contains(
+      where: parts.has)
     if !isConcerned, !found.isEmpty { isConcerned = await reader.read(.allergies, callerHasAllergy).value != false }
     warnings += found.filter { isConcerned || $0.code == .allergyToItem }
   }

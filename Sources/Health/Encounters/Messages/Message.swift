@@ -42,13 +42,18 @@ extension R4 {
       case cancelItem = "cancel-item"
       /// Corrects the order's patient to the message's `subject`.
       case correctPatient = "correct-patient"
+      /// Corrects what an earlier message has said of the call.
+      case correctEncounter = "correct-encounter"
     }
 
     var topic: RequestedAction? { json["topic"]?.code(in: Vocabulary.topic).flatMap { RequestedAction(rawValue: $0) } }
 
-    /// True if the message must not be sent once its call is entered in error. Cancellations and corrections are still
-    /// sent.
-    var endsWithItsCall: Bool { topic == .issue || channel == .postEvent && json["topic"] == nil }
+    /// True if the message tells the patient's practice of the call.
+    var isReport: Bool { channel == .postEvent && (json["topic"] == nil || topic == .correctEncounter) }
+
+    /// True if the message must not be sent once its call is entered in error. Cancellations and corrections of orders
+    /// are still sent.
+    var endsWithItsCall: Bool { topic == .issue || isReport }
 
     mutating func setTopic(_ topic: RequestedAction) {
       json.setMember("topic", to: .concept(Vocabulary.topic, topic.rawValue))

@@ -3,8 +3,6 @@ public import QuartetJSON
 extension R4.MedicationRequest {
   /// The default validity of an item without an end date: six months.
   private static let validSeconds: Int64 = 184 * 86_400
-  /// How long after dispensing the patient may still be taking an item.
-  private static let courseSeconds: Int64 = 7 * 86_400
   private static let dispensedURL: String = Vocabulary.extensionBase + "last-dispensed"
 
   /// When the item was last dispensed. Nil if it never was, or if an earlier release or another system recorded the
@@ -38,8 +36,10 @@ extension R4.MedicationRequest {
 
   var medication: ResourceID? { referenced("medicationReference", "Medication") }
 
-  /// Returns true if the item is still open, or was dispensed so recently that the patient may be taking it.
-  func isCurrent(at now: Instant) -> Bool { isOpenOrDispensed(since: now.adding(seconds: -Self.courseSeconds)) }
+  /// Names the item's prescription number and its pharmacy, as far as it has them.
+  package var prescriptionWords: [String] {
+    [group.map { "prescription \($0.value)" }, pharmacy.map { "pharmacy \($0)" }].compactMap(\.self)
+  }
 
   func isOpenOrDispensed(since: Instant) -> Bool {
     if status == .active || status == .onHold { return true }

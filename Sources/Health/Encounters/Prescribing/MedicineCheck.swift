@@ -6,11 +6,24 @@ struct MedicineCheck {
   struct MedicineItem {
     /// The name of the item in warnings.
     var name: String
-    var resource: R4.MedicationRequest
+    /// A MedicationRequest, or the MedicationDispense of a supply without a prescription.
+    var json: JSONValue
     /// The medicine as a FHIR CodeableConcept. Nil if the item refers to a Medication that cannot be read.
     var medicine: JSONValue?
     var isCertain: Bool = true
+
+    fileprivate var medication: ResourceID? { json["medicationReference"]?.referenced("Medication") }
+
+    /// Whether it is still open, or was supplied so recently that the patient may be taking it.
+    fileprivate func isCurrent(at now: Instant) -> Bool {
+      json.isMedicine(takenSince: now.adding(seconds: -MedicineCheck.courseSeconds))
+    }
   }
+
+  /// The parts of a safety summary that the check needs, besides the allergies.
+  static let sources: [SafetySummary.Source] = [.items, .dispenses]
+  /// How long after a supply the patient may still be taking the medicine.
+  private static let courseSeconds: Int64 = 7 * 86_400
 
   /// The items that are checked.
   var items: [MedicineItem]
@@ -58,7 +71,7 @@ struct MedicineCheck {
         .sameMedicine,
         "\(whose) has another open or recently dispensed item with the same medicine as \(item.name): "
           + "cancel one unless both are intended",
-        about: same.filter { $0.resource.id != nil }.prefix(SafetySummary.namedMax).map(\.name))
+        about: same.filter { $0.json["id"] != nil }.prefix(SafetySummary.namedMax).map(\.name))
     }
   }
 }
@@ -77,21 +90,20 @@ extension EncounterStore {
 }
 
 extension CheckReader {
-  /// - Parameter found: a safety summary that was requested with the patient's prescription items (`.items`).
+  /// - Parameter found: a safety summary that was requested with ``MedicineCheck/sources``.
   func medicineCheck(of items: [MedicineCheck.MedicineItem], _ found: SafetySummary, near home: Nation) async
     -> MedicineCheck
   {
     let now: Instant =
       await read(.medicines) { await $0.now(orElse: $0.clock(), of: home, within: $1) ?? $0.clock() }.value ?? .now
-    let current = found.items.compactMap { entry -> MedicineCheck.MedicineItem? in
-      guard let item = R4.MedicationRequest(json: entry.resource.json), item.isCurrent(at: now) else { return nil }
-      return MedicineCheck.MedicineItem(name: entry.reference, resource: item, isCertain: entry.isCertain)
-    }
-    let ids = (items + current).compactMap(\.resource.medication)
+    let current: [MedicineCheck.MedicineItem] = found.items.map {
+      MedicineCheck.MedicineItem(name: $0.reference, json: $0.resource.json, isCertain: $0.isCertain)
+    }.filter { $0.isCurrent(at: now) }
+    let ids = (items + current).compactMap(\.medication)
     let stored = await read(.medicines) { try await $0.bodies("Medication", ids, near: home, $1) }.value ?? [:]
     func named(_ item: MedicineCheck.MedicineItem) -> MedicineCheck.MedicineItem {
       var item = item
-      item.medicine = item.resource.medicine ?? item.resource.medication.flatMap { stored[$0]?["code"] }
+      item.medicine = item.json.medicine ?? item.medication.flatMap { stored[$0]?["code"] }
       return item
     }
     return MedicineCheck(items: items.map(named), current: current.map(named))

@@ -7,7 +7,7 @@ import QuartetJSON
 extension IssuePrescription: StagedOperation {
   func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
     guard let home else { return nil }
-    let named = items.enumerated().map { MedicineCheck.MedicineItem(name: "items[\($0)]", resource: $1) }
+    let named = items.enumerated().map { MedicineCheck.MedicineItem(name: "items[\($0)]", json: $1.json) }
     return await reader.advice(on: named, about: .call(encounter), near: home)
   }
 
@@ -39,8 +39,23 @@ extension RecordDispense: StagedOperation {
     guard case let (resource, subject)?? = found.value else {
       return AllergyAdvice(warnings: [.allergiesUnchecked("the item could not be read in time")], status: .unread)
     }
-    let named = MedicineCheck.MedicineItem(name: "\(type)/\(item)", resource: resource)
+    let named = MedicineCheck.MedicineItem(name: "\(type)/\(item)", json: resource.json)
     return await reader.advice(on: [named], about: subject, near: home)
+  }
+}
+
+extension RecordDispense.Supply: StagedOperation {
+  func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
+    guard let home else { return nil }
+    let named: MedicineCheck.MedicineItem = MedicineCheck.MedicineItem(name: "the supply", json: supply.json)
+    let subject: SafetySummarySubject = encounter.map { .call($0) } ?? SafetySummarySubject(home: home, patient: patient)
+    return await reader.advice(on: [named], about: subject, near: home)
+  }
+
+  func followUp<Store>(_ reader: CheckReader<Store>, _ request: Request, _ performed: inout Performed<VersionedID>)
+    async
+  {
+    await reader.readSubstances(of: &performed.warnings, near: performed.nation)
   }
 }
 
@@ -70,12 +85,14 @@ extension CheckReader {
   )
     async -> AllergyAdvice
   {
-    let found = await safetySummary(about: subject, adding: [.items], for: .allergies)
+    let found = await safetySummary(about: subject, adding: MedicineCheck.sources, for: .allergies)
     let check = await medicineCheck(of: items, found, near: home)
-    return AllergyAdvice(
-      patient: found.patient,
-      warnings: check.warnings(of: found.activeAllergies) + check.duplicateWarnings + found.warnings,
-      status: found.allergyStatus)
+    var warnings: [EncounterWarning] = check.warnings(of: found.activeAllergies) + check.duplicateWarnings + found.warnings
+    if !found.unreadableItems.isEmpty {
+      let text: String = "not all of the patient's medicines were compared, because \(SafetySummary.lackOfRole)"
+      warnings.append(EncounterWarning(.unchecked, text))
+    }
+    return AllergyAdvice(patient: found.patient, warnings: warnings, status: found.allergyStatus)
   }
 
   /// Checks the patient's current items against the active allergies among these resources.
@@ -85,7 +102,7 @@ extension CheckReader {
     let allergies = resources.compactMap { R4.AllergyIntolerance(json: $0) }.filter(\.isActive)
     guard let home, let first = allergies.first, let patient = patient ?? first.patient else { return [] }
     let found = await safetySummary(
-      about: SafetySummarySubject(home: home, patient: patient), adding: [.items], for: .allergies)
+      about: SafetySummarySubject(home: home, patient: patient), adding: MedicineCheck.sources, for: .allergies)
     var check = await medicineCheck(of: [], found, near: home)
     check.items = check.current
     let matching = Set(allergies.flatMap(check.items(matching:)).map(\.name))
@@ -108,17 +125,17 @@ extension CheckReader {
   /// allergies to that patient.
   func recheckPrescriptions(in encounter: ResourceID, at time: Instant) async -> [EncounterWarning] {
     guard let home = encounter.home else { return [] }
-    let found = await safetySummary(about: .call(encounter), adding: [.items], for: .allergies)
+    let found = await safetySummary(about: .call(encounter), adding: MedicineCheck.sources, for: .allergies)
     var check = await medicineCheck(of: [], found, near: home)
     var warnings = found.warnings.filter { $0.code == .unchecked }
     check.items = check.current
     if !found.activeAllergies.isEmpty, !(check.items.isEmpty && found.unreadableItems.isEmpty) {
       warnings += check.warnings(of: found.activeAllergies) + Self.warnings(ofItems: check.items.map(\.name), found)
     }
-    check.items.removeAll { $0.resource.encounter != encounter }
-    let open = check.items.filter { $0.resource.status == .active }
+    check.items.removeAll { $0.json.encounterReferred != encounter }
+    let open = check.items.filter { $0.json["status"] == "active" }
     return warnings + check.duplicateWarnings
-      + open.compactMap { $0.resource.validityWarning(at: time, about: $0.name) }
+      + open.compactMap { R4.MedicationRequest(json: $0.json)?.validityWarning(at: time, about: $0.name) }
   }
 
   private static var currentItemsText: String { "these items are open or were recently dispensed" }

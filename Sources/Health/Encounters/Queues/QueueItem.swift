@@ -27,6 +27,8 @@ public struct QueueItem: Hashable, Sendable {
   public var isStartKnown = true
   /// Whether the task cannot be read. The item then has only what the key of its row tells. Somebody may still wait.
   public var isDamaged = false
+  /// See ``R4/Task/label``.
+  public var label: String?
   /// How often a callback was put back unanswered.
   package var failedAttempts = 0
   /// When its row was last written.
@@ -58,6 +60,7 @@ public struct QueueItem: Hashable, Sendable {
     deadline = task.deadline
     originalDeadline = task.originalDeadline
     failedAttempts = task.failedAttempts
+    label = task.label
     lease = task.lease
     movedTo = task.movedTo
     isRankKnown = task.rank != nil

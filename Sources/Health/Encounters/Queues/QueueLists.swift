@@ -30,7 +30,8 @@ extension IndexEntries {
     guard status.isQueued else { return entries }
     let (rank, start) = (task.rank, task.clockStart ?? task.toldStart.latest)
     var whole = task
-    let isPlain = whole.writeOut() && rank != nil && task.clockStart != nil
+    // The row has no field for a label. An empty row makes a list read the Task, also in earlier releases.
+    let isPlain = whole.writeOut() && rank != nil && task.clockStart != nil && task.label == nil
     let row = isPlain ? QueueItem(task, id).row : IndexEntry.untold
     switch kind {
     case .dispatch:
@@ -144,6 +145,7 @@ extension QueueItem: ListItem {
   private var shortened: QueueItem {
     var item = self
     item.priorityCode = priorityCode.shortened(to: TextLimit.code)
+    item.label = label?.shortened(to: TextLimit.code)
     if let holder = lease?.holder { item.lease?.holder = holder.shortened(to: TextLimit.name) }
     return item
   }

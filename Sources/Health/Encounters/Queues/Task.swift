@@ -50,6 +50,8 @@ extension R4 {
     public var service: String? { input("service")?["valueIdentifier"]?["value"]?.string.map { codeText($0) } }
     /// What the encounter needs: one open task for each.
     public var need: String? { input("need")?["valueCode"]?.string }
+    /// What a callback asks for instead of a telephone call, such as "home visit".
+    public var label: String? { input("label")?["valueString"]?.string }
     /// Where the patient is now, if that has changed since the task was made.
     public var movedTo: ResourceID? { input("moved-to")?["valueReference"]?.referenced(Location.type) }
     public var priorityCode: String? { input("priority")?["valueCodeableConcept"]?.priorityCode }
@@ -106,6 +108,7 @@ extension R4 {
       if let old = input(name) { json.setMember("input", to: .array(json.elements("input").filter { $0 != old })) }
     }
 
+    mutating func setLabel(_ label: String) { setInput("label", "valueString", .string(label)) }
     mutating func setNeed(_ need: String) { setInput("need", "valueCode", .string(need)) }
     mutating func setPriority(_ priority: Priority, rank: Int) {
       setInput("priority", "valueCodeableConcept", .priority(priority, rank: rank))

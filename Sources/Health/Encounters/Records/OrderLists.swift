@@ -117,7 +117,7 @@ extension EncounterStore {
       let name = "\(R4.MedicationRequest.type)/\(orders[place].id)"
       var warnings: [EncounterWarning] = summary.warnings.filter { $0.code == .unchecked }
       if !summary.activeAllergies.isEmpty {
-        let listed = MedicineCheck.MedicineItem(name: name, resource: item)
+        let listed = MedicineCheck.MedicineItem(name: name, json: item.json)
         warnings = await allergyWarnings(for: listed, summary, near: subject.home, clock) + warnings
       }
       if summary.alerts.contains(.deceased) {

@@ -274,7 +274,9 @@ public struct StoreResources: EncounterOperation {
     if before.bytes != sent.serialized() {
       try requireSameRecord(before.body, json, type, id, at: view.at)
       let undoesMerge = R4.Patient(json: before.body)?.replacedBy != nil && R4.Patient(json: json)?.replacedBy == nil
-      guard replaces, !undoesMerge, sender != nil ? true : try isAsImported(&view, type, id, before.head) else {
+      guard replaces, !undoesMerge, sender != nil || before.body.operationFields.isEmpty,
+        sender != nil ? true : try isAsImported(&view, type, id, before.head)
+      else {
         throw .refused(
           EncounterError(
             .duplicate,

@@ -57,7 +57,7 @@ extension JSONValue {
 
   /// The medicine of a prescription item or medication statement, as a CodeableConcept. Nil if it refers to a
   /// separately stored Medication.
-  var medicine: JSONValue? {
+  package var medicine: JSONValue? {
     let reference: String? = self["medicationReference"]?["reference"]?.string
     return self["medicationCodeableConcept"]
       ?? elements("contained").first { "#\($0["id"]?.string ?? "")" == reference }?["code"]

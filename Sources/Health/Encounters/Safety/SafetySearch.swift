@@ -231,7 +231,9 @@ struct SafetySearch<Store: KeyValueStore> {
         guard summary.calls.contains(where: { !$0.resource.json.archiveTags.isEmpty }) else { return }
         for part in [SafetySummary.Part.calls, .medicines] { noteGap("some recent calls are archived", in: part) }
       } else {
-        if extra == .items { summary.items = entries }
+        summary.items += entries.filter {
+          extra == .items || R4.MedicationDispense(json: $0.resource.json)?.isSupplyWithoutPrescription == true
+        }
         let recent: [RecordEntry] = entries.filter {
           $0.isCertain && $0.resource.json.isMedicine(takenSince: since) && !summary.isToldByItem($0.resource.json)
         }
@@ -244,12 +246,13 @@ struct SafetySearch<Store: KeyValueStore> {
     } catch {
       let lacksRole: Bool = error.code == .unauthorised && extra != .calls
       noteGap(lacksRole ? SafetySummary.lackOfRole : Self.reason(for: error), in: extra.part)
-      guard extra == .items else { return }
+      guard MedicineCheck.sources.contains(extra) else { return }
       // A caller without permission to read the items can still list their ids, because every role may read the index.
       if error.code == .unauthorised, let names = try? await records.candidates() {
-        summary.unreadableItems = names.map(\.description)
+        summary.unreadableItems += names.map(\.description)
       } else {
-        summary.warnings.append(EncounterWarning(.unchecked, "the patient's other prescriptions could not be read"))
+        let noun: String = extra == .items ? "prescriptions" : "supplies"
+        summary.warnings.append(EncounterWarning(.unchecked, "the patient's other \(noun) could not be read"))
       }
     }
   }

@@ -83,7 +83,7 @@ extension SafetySummary {
           item?.status == .active && item?.validityWarning(at: now, about: entry.reference) != nil
             ? "not valid now" : nil,
           standing.callStatus == .enteredInError ? "its call was entered in error" : nil,
-        ]
+        ] + (item?.prescriptionWords ?? [])
       let text = "\(details.joined(separator: ", ")) [\(states.compactMap(\.self).joined(separator: ", "))]"
       return Entry(entry, text: text, time: item?.lastDispensed ?? json.medicineTime.flatMap { Instant($0) })
     }

@@ -74,6 +74,7 @@ extension JSONValue {
       (item?.isPartlyGiven == true && item?.status != .completed, "part supplied"),
       (item?.hasPastSupply == true, "has a past supply"), (item?.hasVoidedDispense == true, "a dispense was voided"),
       (R4.MedicationDispense(json: self)?.pastSupply != nil, "past supply"),
+      (R4.MedicationDispense(json: self)?.isSupplyWithoutPrescription == true, "without a prescription"),
     ]
     return remarks.filter(\.isTrue).map(\.text)
   }

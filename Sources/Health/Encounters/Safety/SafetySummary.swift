@@ -35,8 +35,8 @@ extension PatientRecord {
 
     /// The allergies of all related records, in the order of ``allergies``.
     var allergyEntries: [RecordEntry] = []
-    /// The prescription items of all related records. Operations compare them with allergies and new items to produce
-    /// warnings.
+    /// The prescription items of all related records, and their supplies without a prescription. Operations compare them
+    /// with allergies and new items to produce warnings.
     var items: [RecordEntry] = []
     /// The items that the caller's roles may not read, as `Type/id`.
     var unreadableItems: [String] = []

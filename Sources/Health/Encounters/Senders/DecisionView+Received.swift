@@ -116,7 +116,8 @@ extension DecisionView {
   mutating func check(received staged: Staged) throws(DecisionStop) {
     let type: String = staged.type
     let body: JSONValue = staged.body
-    try requireReferred(by: AnyResource(body), before: staged.before.map { AnyResource($0.body) })
+    let sent: JSONValue = staged.before == nil ? body : body.withoutOperationFields
+    try requireReferred(by: AnyResource(sent), before: staged.before.map { AnyResource($0.body) })
     if let patient = R4.Patient(json: body) {
       try requireValidNumbers(patient, besidesThoseOf: staged.before?.body)
       if staged.before == nil { try reserveNumbers(of: patient, for: staged.id) }
@@ -189,7 +190,7 @@ extension R4.Patient {
 }
 
 extension JSONValue {
-  fileprivate var isQuartetExtension: Bool { self["url"]?.string?.hasPrefix(Vocabulary.extensionBase) == true }
+  var isQuartetExtension: Bool { self["url"]?.string?.hasPrefix(Vocabulary.extensionBase) == true }
 
   /// Returns the resource with the `meta.lastUpdated` of `sent`, and without a version number.
   ///

@@ -193,7 +193,7 @@ package struct ReceiveResources: EncounterOperation {
     guard let before = try view.stored(entry.type, entry.record) else {
       throw .refused(.notFound(entry.type, entry.record))
     }
-    let json: JSONValue? = try view.replacement(of: before, by: entry, from: sender)
+    let json: JSONValue? = try view.replacement(of: before, by: entry, from: sender, isAlone: entries.count == 1)
     if let patient = json.flatMap({ R4.Patient(json: $0) }), let earlier = R4.Patient(json: before.body) {
       try view.require(
         patient.isActive == earlier.isActive, "Patient.active", "'active' cannot be changed: use $mergePatients")

@@ -14,20 +14,31 @@ extension DecisionView {
       new.start == nil || new.start != old.start
     else { return }
     let about: [String] = ["\(staged.type)/\(staged.id)"]
-    if let before = old.toldStart.earliest, let after = new.toldStart.earliest, after > before {
-      for requested in try requestTimes(ofOpenTasksIn: staged.id) {
-        let wasBefore: Bool = before.seconds(since: requested) <= Self.clockSlackSeconds
-        guard wasBefore, after.seconds(since: requested) > Self.lateStartSeconds else { continue }
-        let text: String =
-          "the stored call has an open task that was requested before this version's start, so this seems to be "
-          + "another call: use a new id for a new call, or resend the stored start"
-        throw .refused(EncounterError(.anothersRecord, text, about: about))
-      }
-    }
+    try requireSameCall(new, as: old, staged.id, keepsEnd: false)
     let text: String =
       "the start of the call has changed. If this is another call, it has replaced the first: "
       + "send the earlier version from '_history' again, and use a new id"
     warnings.append(EncounterWarning(.contradiction, text, about: about))
+  }
+
+  /// - Parameter keepsEnd: whether the stored end stays, so that the new version cannot move the whole call.
+  mutating func requireSameCall(_ new: R4.Encounter, as old: R4.Encounter, _ id: ResourceID, keepsEnd: Bool)
+    throws(DecisionStop)
+  {
+    guard let before = old.toldStart.earliest, let after = new.toldStart.earliest, after > before else { return }
+    func refusal(_ cause: String) -> DecisionStop {
+      let text: String =
+        "the stored call \(cause) before this version's start, so this seems to be "
+        + "another call: use a new id for a new call, or resend the stored start"
+      return .refused(EncounterError(.anothersRecord, text, about: ["\(R4.Encounter.type)/\(id)"]))
+    }
+    if keepsEnd, let end = old.end, after > end { throw refusal("ended") }
+    for requested in try requestTimes(ofOpenTasksIn: id) {
+      let wasBefore: Bool = before.seconds(since: requested) <= Self.clockSlackSeconds
+      if wasBefore, after.seconds(since: requested) > Self.lateStartSeconds {
+        throw refusal("has an open task that was requested")
+      }
+    }
   }
 
   /// For a task that was handed over, the time is that of the original.

@@ -10,6 +10,8 @@ enum SenderOwnership {
   /// The sender created the resource, but replacing it would lose somebody else's later change. `sent` is the sender's
   /// last version, if known.
   case changed(sent: JSONValue?)
+  /// The resource is the sender's visit, and operations have changed it. `sent` is as above.
+  case operatedOn(sent: JSONValue?)
   /// The resource is an encounter that the sender's POST opened as a call, so Quartet's operations manage its status.
   case call
   /// The sender did not create the resource.
@@ -33,9 +35,11 @@ extension DecisionView {
 
   /// Returns the version to store in place of `before`, or nil if the entry is skipped with a warning. Refuses a
   /// resource that the sender may not replace.
-  mutating func replacement(of before: StoredResource, by entry: ReceiveResources.Entry, from sender: ResourceSender)
-    throws(DecisionStop) -> JSONValue?
-  {
+  ///
+  /// - Parameter isAlone: whether the request has no other entry.
+  mutating func replacement(
+    of before: StoredResource, by entry: ReceiveResources.Entry, from sender: ResourceSender, isAlone: Bool = false
+  ) throws(DecisionStop) -> JSONValue? {
     let isAmendable: Bool = ([R4.Patient.type] + SaveResources.findingTypes).contains(entry.type)
     let advice: String =
       "omit this entry, or " + (isAmendable ? ReceiveResources.amendingAdvice : "use a FHIR $operation")
@@ -45,18 +49,22 @@ extension DecisionView {
       let text: String = "this version was skipped, because it is older than your amendment of the resource"
       warnings.append(EncounterWarning(.olderVersion, text, about: [entry.reference]))
       return Optional.none
+    case .replaceable where !before.body.operationFields.isEmpty:
+      return try visit(entry, after: before, lastSent: before.body, isAlone: isAlone)
     case .replaceable, .amended: return try version(received: entry, after: before.body)
     // Keep the stored patient and only warn, so that somebody else's correction of the record does not block the rest
     // of the transaction.
     case _ where entry.type == R4.Patient.type && entry.expectedVersion == nil:
       warnings.append(.patientKept(entry.record))
       return Optional.none
-    case .changed(let sent?) where entry.expectedVersion == nil && sent.hasSameContent(as: entry.json):
+    case .changed(let sent?) where entry.expectedVersion == nil && sent.hasSameContent(as: entry.json),
+      .operatedOn(let sent?) where entry.expectedVersion == nil && sent.hasSameContent(as: entry.json):
       let text: String =
         "this version was skipped, because it was sent before, "
         + "and storing it again would undo a later change to the resource"
       warnings.append(EncounterWarning(.olderVersion, text, about: [entry.reference]))
       return Optional.none
+    case .operatedOn(let sent): return try visit(entry, after: before, lastSent: sent, isAlone: isAlone)
     case .changed: cause = "an operation or another caller has changed it: \(advice)"
     case .foreign: cause = "it was not originally sent by this caller: \(advice)"
     case .call:
@@ -97,6 +105,7 @@ extension DecisionView {
     if isAdopted, try adopter(of: type, id) != sender.source { return .foreign }
     if type == R4.Encounter.type, !current.isImported { return .call }
     var isChanged: Bool = false
+    var isOperatedVisit: Bool = type == R4.Encounter.type && !current.isHidden
     var amendedAt: Instant?
     for version in (1...current.version).suffix(Int(Self.versionsMax)).reversed() {
       guard let record = try writer(ofVersion: version, type, id, current) else { break }
@@ -107,14 +116,15 @@ extension DecisionView {
         if type == R4.Patient.type, version > 1, stored?.contains(where: { $0.id == id }) == false { continue }
         guard isChanged || amendedAt != nil else { return .replaceable }
         let sent: JSONValue? = try row(Keys.oldBody(type, id, version)).flatMap { try? JSONValue(parsing: $0) }
-        guard !isChanged, let amendedAt else { return .changed(sent: sent) }
+        guard !isChanged, let amendedAt else { return isOperatedVisit ? .operatedOn(sent: sent) : .changed(sent: sent) }
         return .amended(at: amendedAt, sent: sent)
       }
+      if record.operation == StoreResources.name { isOperatedVisit = false }
       let isOwnAmendment: Bool = sender.hasMade(record) && Self.amendments.contains(record.operation)
       if isOwnAmendment { amendedAt = amendedAt ?? record.at }
       if !isOwnAmendment, !Self.preserved.contains(record.operation) { isChanged = true }
     }
-    return .changed(sent: Optional.none)
+    return isOperatedVisit ? .operatedOn(sent: Optional.none) : .changed(sent: Optional.none)
   }
 
   mutating func adopter(of type: String, _ id: ResourceID) throws(DecisionStop) -> String? {

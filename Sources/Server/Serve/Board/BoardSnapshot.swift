@@ -51,10 +51,6 @@ struct BoardSnapshot: Sendable {
   static let rowsMax: Int = 2_000
   private static let patience: Interval = .milliseconds(1_200)
   private static let ageMax: Interval = .seconds(7 * 86_400)
-  /// The ambulance categories of all nations. A board offers those that are valid in its own nation.
-  private static let categories: [String] = [
-    "C1", "C2", "C3", "C4", "C5", "purple", "red", "orange", "amber", "yellow", "green",
-  ]
 
   /// Returns the server-sent event for one viewer, without the locations and other texts that the viewer may not read.
   func event(for pass: AuthenticatedCaller?, page: Int = 1, isolated: [String] = []) throws(Problem) -> [UInt8] {
@@ -129,7 +125,10 @@ struct BoardSnapshot: Sendable {
     let crewed = units.map { (task: $0.task, encounter: $0.encounter) }
     await texts.readComplaints(
       of: waiting + due, crewed, withAddressesOf: Set(due.map(\.task)), in: service.nation, from: cluster)
-    let categories = Self.categories.compactMap { Priority(service.nation, $0) }
+    // The usual category of each rank comes first, ahead of those for requests by professionals and between hospitals.
+    let all: [Priority] = Priority.ambulance(of: service.nation)
+    let usual: [Priority] = all.filter { one in all.first { $0.rank == one.rank } == one }
+    let categories: [Priority] = usual + all.filter { !usual.contains($0) }
     let now = ledger.facts.withLock { $0.clusterTime } ?? Clock.wall()
     var json: JSONValue = [
       "tasks": .array(waiting.map { Self.row($0, texts, now: now) }),
@@ -172,7 +171,7 @@ struct BoardSnapshot: Sendable {
       "danger": .text(texts.danger(of: item.task)), "encounter": .text(item.encounter?.text),
       "notes": texts.noteCount(of: item.task).map { .integer($0) }, "claim": claim,
       "patient": .text(texts.patient(of: item.task)?.text),
-      "need": .text(texts.need(of: item.task)),
+      "need": .text(texts.need(of: item.task)), "label": .text(item.label),
       "original_deadline": item.originalDeadline.map { .integer($0.milliseconds) },
       "is_due_again": item.originalDeadline.map { _ in .bool(item.isDueAgain) },
       "failed_attempts": item.failedAttempts > 0 ? .integer(item.failedAttempts) : nil,

@@ -375,7 +375,8 @@ struct CallDetailsBuilder: Sendable {
       "holder": .text(task.lease.flatMap { $0.isHeld && !$0.isOfHandOver ? $0.holder : nil }), "lead": .text(task.lead),
       "unit_status": .text(task.unitStatus?.rawValue), "support": .array(task.support.map { .string($0) }),
       "moved_to": .text(task.movedTo?.text), "is_unsafe": .bool(task.danger != nil),
-      "successor": .text(task.successor?.text),
+      "successor": .text(task.successor?.text), "label": .text(task.label),
+      "missed": .text(task.missedStatuses.last?.words), "missed_at": task.missedStatuses.last.map { .integer($0.at.milliseconds) },
       "reason": .text(task.json["statusReason"]?["text"]?.string),
       "outcome": .text(task.json["output"]?[0]?["valueString"]?.string),
     ])

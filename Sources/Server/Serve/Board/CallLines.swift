@@ -24,9 +24,10 @@ extension CallOverview {
     case R4.Task.type:
       guard let task = R4.Task(json: json), let kind = task.kind, task.successor == nil else { return [] }
       let facts = [task.priorityCode, task.service, status, task.lead, json["output"]?[0]?["valueString"]?.string]
-      return [
-        "\(kind == .callback ? "Callback" : "Ambulance") \(part.id.radioReference): \(facts.compactMap(\.self).joined(separator: ", "))"
-      ]
+      let name: String = task.label.map { "Task '\($0)'" } ?? (kind == .callback ? "Callback" : "Ambulance")
+      return ["\(name) \(part.id.radioReference): \(facts.compactMap(\.self).joined(separator: ", "))"]
+    case R4.MedicationDispense.type where R4.MedicationDispense(json: json)?.isSupplyWithoutPrescription == true:
+      return ["Supplied without a prescription: \(json.medicine?.conceptText ?? "a medicine")"]
     case R4.QuestionnaireResponse.type: return answers(in: json)
     case R4.CarePlan.type: return [json["description"]?.string].compactMap(\.self).map { "Advice: \($0)" }
     case R4.Appointment.type: return ["Appointment: \(status)"]

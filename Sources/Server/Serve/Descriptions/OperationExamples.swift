@@ -53,6 +53,11 @@ enum OperationExamples {
       ],
     ],
     "requestAmbulance": ["location": R4.Location("by the bandstand").json],
+    "correctEncounter": ["reason": "the wrong name was chosen", "clinician": "the duty doctor"],
+    "recordSupply": [
+      "supply": R4.MedicationDispense(of: Coding(system: "https://dmd.nhs.uk", code: "322236009")).json,
+      "encounter": ["reference": "Encounter/ID"],
+    ],
     "moveEncounter": ["step": "attend"],
     "closeEncounter": ["outcome": disposition, "sendTo": "A83008"],
     "registerPatient": ["patient": patient],

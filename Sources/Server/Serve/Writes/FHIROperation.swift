@@ -86,7 +86,7 @@ struct FHIROperation: Sendable {
     self.takesID = takesID
     self.summary = summary
     self.inputs = inputs + [Self.paperTime]
-    let readsAllergies: Bool = [IssuePrescription.name, RecordDispense.name].contains(name)
+    let readsAllergies: Bool = [IssuePrescription.name, RecordDispense.name, RecordDispense.Supply.name].contains(name)
     let outputs: [OperationParameter] =
       Output.outputs + [Self.warning] + (readsAllergies ? [SafetySummaryEndpoint.allergyStatus] : [])
     self.outputs = outputs

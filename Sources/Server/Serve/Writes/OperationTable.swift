@@ -79,6 +79,20 @@ extension FHIROperation {
         telephone: $0.given.optionalText("telephone"), note: $0.given.optionalText("note"), scene: scene)
     },
     FHIROperation(
+      on: "Encounter",
+      "Corrects a call's outcome, start, end or clinician, also after the call has ended. "
+        + "An unsent message to the practice is replaced, and a claimed or sent one is followed by a correction.",
+      [
+        reason, OperationParameter("outcome", "Coding").optional, OperationParameter("start", "instant").optional,
+        OperationParameter("end", "instant").optional,
+        OperationParameter("clinician", "string", "The clinician's name.").optional,
+      ]
+    ) {
+      try AmendEncounter.Correction(
+        $0.id, reason: $0.given.reason, outcome: $0.given.has("outcome") ? $0.given.coding("outcome") : nil,
+        start: $0.given.instant("start"), end: $0.given.instant("end"), clinician: $0.given.optionalText("clinician"))
+    },
+    FHIROperation(
       on: "Encounter", "Saves the answers of the triage so far.",
       [
         OperationParameter("response", "QuestionnaireResponse"),
@@ -246,7 +260,10 @@ extension FHIROperation {
     ) {
       try AllocateUnit($0.given.unit, to: $0.id, as: $0.given.choice("part", or: .lead), lease: $0.given.optionalLease)
     },
-    FHIROperation(on: "Task", "Updates a unit's status.", [unit, .choice("status", UnitStatus.self)]) {
+    FHIROperation(
+      on: "Task", "Updates a unit's status. With `at`, it also records a status that the unit missed.",
+      [unit, .choice("status", UnitStatus.self)]
+    ) {
       try UpdateUnitStatus($0.given.unit, on: $0.id, $0.given.choice("status"))
     },
     FHIROperation(on: "Task", "Makes a task more urgent.", [priority, reason]) {
@@ -274,10 +291,22 @@ extension FHIROperation {
   ]
 
   private static let callbacks: [FHIROperation] = [
-    FHIROperation(on: "Encounter", "Asks a clinician to call back.", [.service("provider"), priority, due.optional]) {
+    FHIROperation(
+      on: "Encounter", "Asks a clinician to call back, or queues other work under a label.",
+      [
+        .service("provider"), priority, due.optional,
+        OperationParameter(
+          "label", "string",
+          "What is to be done instead of a telephone call, such as home visit. "
+            + "Only requests with the same label are merged. Every list shows it, so put no patient data in it."
+        ).optional,
+      ]
+    ) {
       let provider = try $0.given.service("provider")
-      return try RequestCallback(
+      var request = try RequestCallback(
         for: $0.id, by: provider, $0.given.priority(in: provider.nation), due: $0.given.instant("due"))
+      request.label = try $0.given.optionalText("label")
+      return request
     },
     FHIROperation(on: "Task", "Claims a callback for a limited time.", claim) {
       var claim = try ClaimCallback($0.id, holder: $0.given.text("holder"))
@@ -383,6 +412,20 @@ extension FHIROperation {
         return RecordDispense.Quantity(value, unit: (json["unit"] ?? json["code"])?.string)
       }.first
       return dispense
+    },
+    FHIROperation(
+      on: "MedicationDispense", takesID: false,
+      "Records a supply that has no prescription, such as an emergency supply. Give its encounter, or else its patient.",
+      [
+        OperationParameter("supply", "MedicationDispense"),
+        OperationParameter("pharmacy", "string", "The ODS code of the pharmacy or service that supplied it."),
+        .reference("encounter", to: "Encounter").optional, .reference("patient", to: "Patient").optional,
+      ]
+    ) {
+      try await RecordDispense.Supply(
+        $0.given.resource("supply"), by: $0.given.text("pharmacy"),
+        encounter: $0.optionalReference("encounter", to: "Encounter"),
+        patient: $0.optionalReference("patient", to: "Patient"))
     },
     FHIROperation(
       on: "MedicationDispense",

@@ -28,7 +28,7 @@ enum PlainWriteRules {
     case R4.ServiceRequest.type where isOpen && isForAmbulance(resource):
       return advice("an ambulance request", RequestAmbulance.name)
     case R4.MedicationRequest.type where isOpen: return advice("a live prescription", IssuePrescription.name)
-    case R4.MedicationDispense.type: return advice("a dispense", RecordDispense.name)
+    case R4.MedicationDispense.type: return advice("a dispense", RecordDispense.name, RecordDispense.Supply.name)
     case R4.Slot.type: return advice("a slot", PublishSlots.name)
     case R4.Appointment.type where isOpen || resource["slot"] != nil && resource["status"] != "cancelled":
       return advice("a booking", BookAppointment.name)

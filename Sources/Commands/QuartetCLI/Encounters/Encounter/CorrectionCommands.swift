@@ -55,6 +55,33 @@ extension EncounterCommands {
     ],
     make: { try await $0.amending() }, answer: { _, result in DeskAnswer("encounter", result.encounter, "amended") })
 
+  static let correct: DeskCommand = .operation(
+    "correct", "Correct a call's outcome, start, end or clinician, also after it has ended",
+    discussion: """
+      If the call's message to the practice is still unsent, it is replaced. If it was claimed or sent, a correction \
+      follows it. 'quartet encounter show --history' lists the earlier versions.
+      """,
+    arguments: [DeskWords.encounter],
+    options: [
+      DeskWords.reason, OptionSpec("--outcome", "CODE", "How the call ended, as a SNOMED CT code."),
+      OptionSpec("--outcome-system", "URL", "With --outcome: another code system."),
+      OptionSpec("--start", "TIME", "When the call began.", .moment),
+      OptionSpec("--end", "TIME", "When the call ended.", .moment),
+      OptionSpec("--clinician", "NAME", "Who dealt with the call."),
+    ] + DeskWords.writing,
+    examples: [
+      .init(
+        "quartet encounter correct ID --outcome 182992009 --reason 'chose the wrong line'",
+        "Correct the outcome of a closed call.")
+    ],
+    make: { try await $0.correcting() },
+    answer: { _, result in
+      let message: VersionedID? = result.made["message"]
+      return DeskAnswer(
+        [JSONMember("encounter", result.encounter.json), JSONMember("message", message?.json ?? .null)],
+        message.map { "corrected; the message \($0.id) is queued for the practice" } ?? "corrected")
+    })
+
   static let finishLinks: DeskCommand = DeskCommand(
     "finish-links", "Move the remaining resources of linked calls to the correct patient",
     discussion: """
@@ -121,6 +148,19 @@ extension EncounterDesk {
       try await subject(R4.Encounter.type, "ENCOUNTER"), complaint: said("--complaint"), location: location,
       telephone: said("--telephone"), note: said("--note"),
       scene: invocation.has("--safe") ? .safe : said("--danger").map(SceneSafety.danger))
+  }
+
+  fileprivate func correcting() async throws -> AmendEncounter.Correction {
+    let details: [String] = ["--outcome", "--start", "--end", "--clinician"]
+    guard details.contains(where: { said($0) != nil }) else {
+      throw CommandFailure.usage("specify at least one of \(details.joined(separator: ", "))")
+    }
+    let reason: String = try need("--reason", "why the call is being corrected")
+    let outcome: Coding? = invocation.has("--outcome") || invocation.has("--outcome-system") ? try outcome() : nil
+    let (start, end): (Instant?, Instant?) = (try moment("--start"), try moment("--end"))
+    return AmendEncounter.Correction(
+      try await subject(R4.Encounter.type, "ENCOUNTER"), reason: reason, outcome: outcome, start: start, end: end,
+      clinician: said("--clinician"))
   }
 
   fileprivate func finishLinks() async throws -> ExitCode {

@@ -93,7 +93,7 @@ extension EncounterDesk {
   }
 
   /// Parses `--outcome` as a SNOMED CT code. With `--outcome-system`, the code is accepted without validation.
-  private func outcome() throws(CommandFailure) -> Coding {
+  func outcome() throws(CommandFailure) -> Coding {
     let code = try need("--outcome", "a SNOMED CT code, such as 182992009 (treatment completed)").trimmed
     if let system = invocation.text("--outcome-system") { return Coding(system: system, code: code) }
     guard code.utf8.allSatisfy({ (0x30...0x39).contains($0) }) else {

@@ -66,17 +66,20 @@ extension EncounterDesk {
       }
       return items
     }
-    let code = try need("--medicine", "the medicine's dm+d code, or use --items FILE")
-    do throws(IdentifierFault) {
-      _ = try SNOMEDCode(code)
-    } catch {
-      throw CommandFailure.usage("--medicine takes a dm+d code; this one \(error)")
-    }
-    let medicine = Coding(system: "https://dmd.nhs.uk", code: code, display: invocation.text("--display"))
+    let medicine = try medicine(need("--medicine", "the medicine's dm+d code, or use --items FILE"))
     var item = R4.MedicationRequest(medicine, dosage: try need("--dosage", "the instructions for the patient"))
     if let (number, unit) = try quantity() { item.setQuantity(number, unit: unit) }
     if let end = try moment("--valid-until") { item.setValidity(until: end) }
     return [item]
+  }
+
+  func medicine(_ code: String) throws(CommandFailure) -> Coding {
+    do throws(IdentifierFault) {
+      _ = try SNOMEDCode(code)
+    } catch {
+      throw .usage("--medicine takes a dm+d code; this one \(error)")
+    }
+    return Coding(system: "https://dmd.nhs.uk", code: code, display: invocation.text("--display"))
   }
 
   func quantity() throws(CommandFailure) -> (number: JSONNumber, unit: String?)? {

@@ -1,16 +1,17 @@
 import QuartetBase
 import QuartetEncounters
+import QuartetJSON
 
 extension EncounterCommands {
   static let show = DeskCommand(
     "show", "Show an encounter's status and related resources",
     discussion: """
-      The summary shows no patient details except alerts, such as deceased; --json has the full resources. Exit code \
-      1: the encounter does not exist.
+      The summary shows the call's address and alerts, such as deceased, but not the patient's name; --json has the \
+      full resources. Exit code 1: the encounter does not exist.
       """,
     arguments: [DeskWords.encounter],
     options: [
-      OptionSpec("--details", nil, "Add the complaint, address, telephone, danger at the scene and notes."),
+      OptionSpec("--details", nil, "Add the complaint, telephone, danger at the scene and notes."),
       OptionSpec("--history", nil, "Its versions, newest first, with the requests that made them."),
       OptionSpec("--version", "N", "The resource as it was in this version.", .wholeNumber),
     ] + DeskWords.asking,
@@ -118,10 +119,11 @@ extension EncounterDesk {
       ])
   }
 
-  /// Prints the encounter's summary as text. The complaint, address, telephone and notes need `--details`, and only
+  /// Prints the encounter's summary as text. The complaint, telephone and notes need `--details`, and only
   /// `--json` prints the resources themselves.
   private func printPage(_ found: Found<R4.Encounter>, _ parts: [StoredJSON], _ alerts: [PatientAlert]) {
     let encounter = found.resource
+    let place = encounter.latestPlace(among: parts.map(\.json))
     var rows: [(String, String?)] = [
       (
         "encounter",
@@ -130,16 +132,17 @@ extension EncounterDesk {
       ("keyspace", "\(found.nation) at revision \(found.revision)"),
       ("status", encounter.status?.rawValue), ("service", encounter.service),
       ("start", encounter.start?.shown ?? encounter.json["period"]?["start"]?.string),
-      ("disposition", encounter.disposition), ("rank", encounter.rank.map { "\($0)" }),
+      ("end", encounter.end?.shown ?? encounter.json["period"]?["end"]?.string),
+      ("address", parts.filter { $0.id == place }.compactMap { R4.Location(json: $0.json)?.text }.first),
+      ("disposition", encounter.disposition), ("priority", encounter.priorityCode), ("rank", encounter.rank.map { "\($0)" }),
+      ("outcome", encounter.outcome?["coding"]?[0]?["code"]?.string), ("clinician", encounter.clinician),
       ("repeat caller", encounter.repeatCaller?.text), ("patient", encounter.patient?.text),
       ("alerts", alerts.text), ("part of", encounter.partOf?.text), ("archive file", encounter.archiveFile),
     ]
     if invocation.has("--details") {
-      let id = encounter.latestPlace(among: parts.map(\.json))
       rows += [
         ("complaint", encounter.json.complaint.unlessBlank),
-        ("address", parts.filter { $0.id == id }.compactMap { R4.Location(json: $0.json)?.text }.first),
-        ("telephone", encounter.telephone), ("scene", encounter.scene?.words),
+        ("telephone", encounter.telephone), ("scene", encounter.scene?.words), ("corrected", encounter.correctionReason),
       ]
       rows += encounter.notes.map { ("note", "\($0.at?.shown ?? "") \($0.author ?? ""): \($0.text)") }
     } else if encounter.scene?.isSafe == false {
@@ -151,10 +154,25 @@ extension EncounterDesk {
       console.line(name + String(repeating: " ", count: 15 - name.utf8.count) + value.shortened(to: limit))
     }
     guard parts.count > 1 else { return }
-    var table = TextTable(["TYPE", "ID", "STATUS"])
+    var table = TextTable(["TYPE", "ID", "STATUS", "DETAILS"])
     for part in parts.dropFirst() {
-      table.add([part.type, part.id.text, part.json["status"]?.string?.shortened(to: TextLimit.code) ?? "-"])
+      let status: String = part.json["status"]?.string?.shortened(to: TextLimit.code) ?? "-"
+      let details: String? = part.details.joined(separator: ", ").unlessBlank?.shortened(to: TextLimit.name)
+      table.add([part.type, part.id.text, status, details ?? "-"])
     }
     console.write("\n" + table.text)
+  }
+}
+
+extension StoredJSON {
+  /// What tells a task or an order apart from the call's others, without patient data.
+  fileprivate var details: [String] {
+    if let item = R4.MedicationRequest(json: json) { return item.prescriptionWords }
+    if let dispense = R4.MedicationDispense(json: json) { return dispense.pharmacy.map { ["pharmacy \($0)"] } ?? [] }
+    guard let task = R4.Task(json: json), let kind = task.kind else { return [] }
+    let name: String = task.label ?? (kind == .callback ? "callback" : task.need ?? "ambulance")
+    let lead: String? = task.lead.map { "unit \($0) \(task.unitStatus?.rawValue ?? "sent")" }
+    return [name, task.priorityCode, task.service.map { "service \($0)" }, lead].compactMap(\.self)
+      + task.support.map { "with \($0)" } + task.missedStatuses.map { "\($0.words) at \($0.at.shown)" }
   }
 }

@@ -10,6 +10,11 @@ import { openCall } from "./panel.js";
 import { describe, keepSent, keepWarnings, reference, service, serviceName, state, unmarked } from "./state.js";
 
 export const CALLBACKS = { "callback-20m": "Ring in 20 min", "callback-1h": "Ring in 1 hour", "callback-4h": "Ring in 4 hours" };
+// A labelled task is no telephone call, and may be due later than any callback.
+const DEADLINES = {
+  "callback-20m": "Within 20 min", "callback-1h": "Within 1 hour", "primary-care-2h": "Within 2 hours", "callback-4h": "Within 4 hours",
+  "primary-care-6h": "Within 6 hours", "primary-care-24h": "Within 24 hours",
+};
 
 const knownPlace = (details) => unmarked(details.place?.lines?.[0] ?? "");
 const categoryChoice = (label, categories) => choice("priority", label, categories.map(({ priority }) => [priority, priority]));
@@ -69,10 +74,14 @@ export function askForCategory(task, details) {
 }
 
 export function askToRingSooner(task, details) {
+  // The request must have the task's label, or it would queue a second task.
+  const label = state.calls.get(task)?.label;
+  const urgencies = label ? DEADLINES : CALLBACKS;
   question({
-    task, title: "Ring sooner", effect: "It stays as it is if it is due sooner already.", fields: [choice("priority", "Urgency", Object.entries(CALLBACKS))], confirm: "Change it",
-    run: ({ priority }) => act(task, "requestCallback", { provider: text(service()), priority: { valueCode: priority } },
-      { on: `Encounter/${details.call.id}`, keepsClaim: true, what: `ring ${reference(task)} sooner`, done: `${reference(task)}: ${CALLBACKS[priority]} at the latest.` }),
+    task, title: label ? "Make it due sooner" : "Ring sooner", effect: "It stays as it is if it is due sooner already.",
+    fields: [choice("priority", "Urgency", Object.entries(urgencies))], confirm: "Change it",
+    run: ({ priority }) => act(task, "requestCallback", { provider: text(service()), priority: { valueCode: priority }, ...(label && { label: text(label) }) },
+      { on: `Encounter/${details.call.id}`, keepsClaim: true, what: `make ${reference(task)} due sooner`, done: `${reference(task)}: ${urgencies[priority]} at the latest.` }),
   });
 }
 
@@ -122,7 +131,24 @@ function helpRequester(task, details, kind) {
   };
 }
 
+export function askForLabelledTask(task, details, value = "") {
+  const request = helpRequester(task, details, "callback");
+  question({
+    title: `Queue a visit or other task for ${reference(task)}`, effect: "It waits among the callbacks, under its label.", confirm: "Put it in the queue", isAskedAgain: true,
+    fields: [
+      input("label", "Label, without patient data", { maxLength: 64, placeholder: "home visit", value }), choice("priority", "Urgency", Object.entries(DEADLINES)),
+      input("to", "Service that will do it", { value: service() }),
+    ],
+    run: ({ label, priority, to }) => request({ provider: text(serviceName(to.trim())), priority: { valueCode: priority }, label: text(label) }, {
+      what: `queue ${label} for ${reference(task)}`,
+      done: (made) => `${reference(made)} (${label}) is in the queue of ${serviceName(to.trim())}.`,
+    }),
+  });
+}
+
+// Queues a callback, or the task that the panel shows once more.
 export function askForCallback(task, details) {
+  if (details.task.label) return askForLabelledTask(task, details, details.task.label);
   const request = helpRequester(task, details, "callback");
   const subject = details.task.kind === "callback" ? `callback ${reference(task)} again` : `a callback for ${reference(task)}`;
   question({

@@ -6,6 +6,7 @@ import { deskName, keepClaims, recallClaims, releaseAll, touch } from "./claims.
 import { watchCluster } from "./cluster.js";
 import { askedTask, closeQuestion, drawQuestion } from "./dialogs.js";
 import { byID, element, hidePanel, pause, setText, span, tell, timeOfDay } from "./elements.js";
+import { shareColumns } from "./layout.js";
 import { drawLists } from "./lists.js";
 import { takeOtherCalls } from "./other-calls.js";
 import { drawOtherCalls, watchPages } from "./other-list.js";
@@ -42,9 +43,13 @@ function drawStatus() {
   setText(byID("clock"), view ? timeOfDay(clusterNow()) : "");
 }
 
+function drawColumns() {
+  setText(byID("covered"), shareColumns() ? "⚠ More calls: move the pointer off the rows" : "");
+}
+
 function draw() {
   keepClaims();
-  for (const drawPart of [drawStatus, drawLists, drawOtherCalls, drawAlerts, drawCall, drawForm, drawQuestion]) drawPart();
+  for (const drawPart of [drawStatus, drawLists, drawOtherCalls, drawColumns, drawAlerts, drawCall, drawForm, drawQuestion]) drawPart();
 }
 
 // Events

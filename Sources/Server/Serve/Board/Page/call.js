@@ -1,5 +1,5 @@
 // The panel of one call: reads its details, keeps them through an outage, and offers the actions that apply.
-import { askForAmbulance, askForBackup, askForCategory, askForCallback, askToAmend, askToRingSooner } from "./amending.js";
+import { askForAmbulance, askForBackup, askForCategory, askForCallback, askForLabelledTask, askToAmend, askToRingSooner } from "./amending.js";
 import { claim, isMine, runningClaim } from "./claims.js";
 import { readDetails, requestDetails } from "./details.js";
 import * as dialogs from "./dialogs.js";
@@ -60,7 +60,7 @@ const ACTIONS = {
     [["Amend", canAmend, askToAmend]],
     [["Patient", canAmend, askForPatient]],
     [["Ambulance", canGetAmbulance, askForAmbulance]],
-    [["Release", isHeld, dialogs.release]],
+    [["Release", isHeld, dialogs.release], ["Visit or other", canGetAmbulance, askForLabelledTask]],
     [["Sooner", isRead, askToRingSooner]],
     [["Stand down", isOurs, askToStandDown], END],
   ],
@@ -70,7 +70,7 @@ const ACTIONS = {
     [["Amend", isOpen, askToAmend]],
     [["Patient", isOpen, askForPatient]],
     [],
-    [],
+    [["Visit or other", isOpen, askForLabelledTask]],
     [],
     [["End call", canEndTaskless, askToEnd]],
   ],
@@ -222,7 +222,7 @@ export function drawCall() {
   if (!openedTask()) return;
   const call = state.calls.get(opened.task);
   readIfDue(call);
-  const title = ` ${reference(opened.task)} ${words(call?.need ?? "")}`;
+  const title = ` ${reference(opened.task)} ${call?.label ?? opened.details?.task?.label ?? words(call?.need ?? "")}`;
   setChildren(byID("call-title"), [opened.kind === "call" ? element("span", {}, "Call") : category(call ?? opened.details?.task ?? {}), element("span", {}, title)]);
   drawActions(call);
   drawFacts();

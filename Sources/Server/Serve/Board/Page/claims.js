@@ -5,13 +5,17 @@ import { tell } from "./elements.js";
 import { clusterNow, describe, isStale, keepWarnings, service, state } from "./state.js";
 
 const RENEW_BEFORE_MS = 60000;
+// How long the lists may take to show a new claim, on a busy server.
+const ECHO_MAX_MS = 10000;
+const ENDED_MAX = 200;
 // A claim is not renewed after this much inactivity, so that an unattended screen does not block a call.
 const IDLE_MAX_MS = { dispatch: 3 * 60000, callback: 30 * 60000 };
 
 // This tab's claims, as `{ lease, touchedAt }` by task. The task ids are saved in session storage, so that a claim that
 // is lost during a refresh still raises an alert.
 const held = new Map();
-// The lease numbers of the claims that this tab has ended, by task. The lists may still show them for a moment.
+// The lease numbers of the claims that this tab has ended, by task. Lists that were read earlier may still arrive with
+// such a claim, even after a list without it.
 const ended = new Map();
 // The latest pending request of each task. Requests about one task run one at a time, because a renewal changes the
 // claim's lease number.
@@ -19,6 +23,13 @@ const turns = new Map();
 
 const storageKey = () => `claims of ${service()}`;
 const remember = () => sessionStorage.setItem(storageKey(), JSON.stringify([...held.keys()]));
+
+function end(task) {
+  ended.set(task, held.get(task)?.lease);
+  if (ended.size > ENDED_MAX) ended.delete(ended.keys().next().value);
+  held.delete(task);
+  remember();
+}
 
 export function recallClaims() {
   held.clear();
@@ -90,11 +101,7 @@ export function act(task, operation, values, { what, done, needsClaim = false, k
     const outcome = await send(`${on}/$${operation}`, { ...values, ...lease });
     // If the user lacks permission, release the claim that was just taken, so that it does not block other dispatchers.
     const isGivenBack = isClaimedForIt && outcome.status === 403 && (await perform(`Task/${task}/$releaseTask`, lease)).results;
-    if ((outcome.results || isGivenBack) && !keepsClaim && held.has(task)) {
-      ended.set(task, held.get(task).lease);
-      held.delete(task);
-      remember();
-    }
+    if ((outcome.results || isGivenBack) && !keepsClaim && held.has(task)) end(task);
     if (outcome.results && next) outcome.warnings.push(...(await next(outcome)));
     keepWarnings(task, outcome.warnings);
     if (claimed) outcome.warnings?.unshift(...claimed.warnings);
@@ -107,9 +114,7 @@ export function act(task, operation, values, { what, done, needsClaim = false, k
 export function releaseAll() {
   return Promise.all([...held.keys()].map((task) => inTurn(task, () => {
     const lease = { valueInteger: held.get(task)?.lease };
-    ended.set(task, lease.valueInteger);
-    held.delete(task);
-    remember();
+    end(task);
     return perform(`Task/${task}/$releaseTask`, { lease });
   })));
 }
@@ -122,7 +127,6 @@ function lossText(task) {
 
 export function keepClaims() {
   if (!state.view?.tasks || isStale()) return;
-  for (const task of ended.keys()) if (!isMine(task)) ended.delete(task);
   for (const task of state.calls.keys()) {
     if (!isMine(task) || turns.has(task) || ended.get(task) >= runningClaim(task).lease) continue;
     const isNew = !held.has(task);
@@ -131,15 +135,16 @@ export function keepClaims() {
     const mine = held.get(task);
     const { lease, until } = runningClaim(task);
     if (lease < mine.lease) continue;
-    mine.lease = lease;
+    Object.assign(mine, { lease, claimedAt: undefined });
     const isWorkedOn = performance.now() - mine.touchedAt < IDLE_MAX_MS[state.calls.get(task).kind];
     if (!isWorkedOn || until - clusterNow() > RENEW_BEFORE_MS || performance.now() - mine.renewedAt < 5000) continue;
     mine.renewedAt = performance.now();
     inTurn(task, () => request(task));
   }
-  for (const [task, { claimedAt }] of held) {
-    // Allow two seconds before reporting a new claim as lost, because the lists may have been read before it was made.
-    if (isMine(task) || turns.has(task) || state.listsAt < claimedAt + 2000) continue;
+  for (const [task, { lease, claimedAt }] of held) {
+    // Until the lists have shown a new claim, they may have been read before it was made. Only a later claim disproves that.
+    const mayBeOlder = state.listsAt < claimedAt + ECHO_MAX_MS && !(runningClaim(task)?.lease > lease);
+    if (isMine(task) || turns.has(task) || mayBeOlder) continue;
     held.delete(task);
     remember();
     raise(task, "claim", "Claim lost", () => lossText(task));

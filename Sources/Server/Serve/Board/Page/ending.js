@@ -17,6 +17,9 @@ const crewOf = (call) => call.units.map(({ callsign, status }) => `${callsign} (
 // call then ended by default, its patient would be on no list.
 const endField = (kind) => option("checkbox", "ends", "End the call too, if it is this service's and nothing else is open for it", { checked: kind !== "callback" });
 
+// A labelled task is no evidence that a clinician rang.
+const callbackOutcome = (label) => (label ? "task-completed" : "called-back");
+
 export const isOwnOpenCall = (call) => call.is_open && call.service === service().split("/")[1];
 
 // Closes the encounter if there is an outcome, and cancels it otherwise.
@@ -30,8 +33,8 @@ function endEncounter({ call, patient }, { outcome, reason }) {
 // Opens the dialog that ends a call with no open task. That happens if, for example, another service ended its last
 // task.
 export function askToEnd(task, details) {
-  const { status, kind } = details.task;
-  const outcome = status === "completed" && (kind === "callback" ? "called-back" : "crew-cleared");
+  const { status, kind, label } = details.task;
+  const outcome = status === "completed" && (kind === "callback" ? callbackOutcome(label) : "crew-cleared");
   question({
     task, mayBeUnlisted: true, title: "End the call", effect: "It leaves this service's open encounters.",
     fields: outcome ? [] : [reasonField()], confirm: "End it", isEnding: true,
@@ -100,7 +103,7 @@ export function askToStandDown(task) {
   const [crew, isCallback] = [crewOf(call), call.kind === "callback"];
   question({
     task, title: "Stand the call down", confirm: "Stand down", isEnding: true, fields: [reasonField(), endField(call.kind)], applies: (now) => crewOf(now) === crew,
-    effect: `${crew ? `This frees ${crew}.` : isCallback ? "Nobody will ring back." : "No ambulance will go for this request."}`,
+    effect: `${crew ? `This frees ${crew}.` : call.label ? `Nobody will do this: ${call.label}.` : isCallback ? "Nobody will ring back." : "No ambulance will go for this request."}`,
     run: ({ reason, ends }) => {
       // The warnings of ending the call. One without a code reports a failure, and the call's alert is then due.
       let warnings;
@@ -113,11 +116,12 @@ export function askToStandDown(task) {
 }
 
 export function askToComplete(task) {
+  const label = state.calls.get(task)?.label;
   question({
-    task, title: "Complete the callback", effect: "It leaves the queue. This cannot be taken back.", fields: [input("outcome", "Outcome"), endField("callback")],
+    task, title: `Complete the ${label ?? "callback"}`, effect: "It leaves the queue. This cannot be taken back.", fields: [input("outcome", "Outcome"), endField("callback")],
     confirm: "Complete", isEnding: true,
     run: ({ outcome, ends }) => act(task, "completeCallback", { outcome: text(outcome) }, {
-      what: `complete ${describe(task)}`, done: `Completed: ${describe(task)}.`, needsClaim: true, next: ends && (() => endCall(task, { outcome: "called-back" })),
+      what: `complete ${describe(task)}`, done: `Completed: ${describe(task)}.`, needsClaim: true, next: ends && (() => endCall(task, { outcome: callbackOutcome(label) })),
     }),
   });
 }

@@ -104,7 +104,7 @@ function noteLines({ notes, patient }) {
 function unitLine({ task, callsign, part: role, status = "allocated" }) {
   const control = (text, label, run) => Object.assign(button(text, () => !isStale() && run()), { ariaLabel: label });
   const statuses = [...new Set([...(NEXT_STATUSES[status] ?? []), "clear"])];
-  const steps = statuses.map((next) => control(words(next), `${callsign} is ${words(next)}`, () => stepUnit(task, callsign, next)));
+  const steps = statuses.map((next) => control(`Mark ${words(next)}`, `${callsign} is ${words(next)}`, () => stepUnit(task, callsign, next)));
   if (role === "lead") steps[0].className = "main";
   const text = element("span", {}, `${callsign} is ${words(status)}.`);
   return element("p", { className: "unit" }, text, ...steps, control("divert", `Divert ${callsign}`, () => askToDivert(task, callsign)));

@@ -21,6 +21,7 @@ function changes(old, now, isWhole) {
     old.lead && !now.lead && `${old.lead} was taken off`,
     old.holder && !now.holder && now.status === "requested" && "Put back in the queue",
     now.unit_status && now.unit_status !== old.unit_status && `${now.lead} is ${words(now.unit_status)}`,
+    now.missed && (now.missed !== old.missed || now.missed_at !== old.missed_at) && `Entered later: ${words(now.missed)}`,
     added.length > 0 && `${added.join(", ")} was sent as support`,
     now.status !== old.status && (now.successor ? `Handed over as ${reference(now.successor)}` : ENDS[now.status]),
   ].filter(Boolean);

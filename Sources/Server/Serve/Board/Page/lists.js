@@ -123,11 +123,12 @@ function noteOf({ task, notes }) {
 }
 
 function complaintCell(item) {
-  const { task, danger, need } = item;
+  const { task, danger } = item;
+  const need = item.label ?? words(item.need ?? "");
   const latest = noteOf(item);
   const make = () => [
-    danger && element("strong", { className: "bad", title: danger }, "⚠\u00a0UNSAFE"),
-    need && element("strong", { className: "need" }, words(need)),
+    danger && element("strong", { className: "bad unsafe", title: danger }, "⚠\u00a0UNSAFE"),
+    need && element("strong", { className: "need" }, need),
     clamped(complaintOf(task)),
     latest && clamped(`✎ ${latest}`, "latest"),
   ].filter(Boolean);
@@ -182,7 +183,7 @@ function taskCells(item) {
 function unitCells(unit) {
   const status = unit.status ?? "allocated";
   const steps = NEXT_STATUSES[status] ?? [];
-  const stepButton = (step) => button(words(step), () => stepUnit(unit.task, unit.callsign, step));
+  const stepButton = (step) => button(`Mark ${words(step)}`, () => stepUnit(unit.task, unit.callsign, step));
   return [
     textCell("kind callsign", `${unit.callsign}${unit.part === "lead" ? "" : " +"}`), textCell("place", `${unit.priority ?? "?"} · ${placeOf(unit.task)}`), openCell(unit),
     { state: words(status), className: "status" }, { state: unit.since === undefined ? "" : span(clusterNow() - unit.since), className: "since" }, complaintCell(unit),
@@ -193,7 +194,7 @@ function unitCells(unit) {
 function callbackCells(item) {
   const claimAndOpen = async () => (await claim(item.task)) && openCall(item.task);
   return [
-    textCell("kind", words(item.priority?.replace("callback-", "in ") || "?")), { ...complaintCell(item), className: "place" }, openCell(item), textCell("complaint", telephoneOf(item.task)),
+    textCell("kind", words(item.priority?.replace(/^.*-(?=\d)/, "in ") || "?")), { ...complaintCell(item), className: "place" }, openCell(item), textCell("complaint", telephoneOf(item.task)),
     textCell("attempts doubt", attemptsText(item)), timeCell(item),
     obstacleCell(item) ?? (isMine(item.task) ? { state: "With you" } : claimCell(item.task, claimAndOpen)),
   ];

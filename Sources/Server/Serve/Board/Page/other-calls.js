@@ -3,7 +3,7 @@ import { ENDS, when } from "./history.js";
 import { reference, state, tasklessName } from "./state.js";
 
 /**
- * @typedef {{ task: string, kind: string, status: string, service?: string, at?: number }} Work
+ * @typedef {{ task: string, kind: string, label?: string, status: string, service?: string, at?: number }} Work
  * @typedef {{ encounter: string, nation?: string, state: string, lacks_help?: boolean, start?: number, complaint?: string | null, tasks: Work[] }} Row
  *
  * @typedef {object} List One page of the list, as the server sends it.
@@ -37,7 +37,7 @@ export const otherReport = () => /** @type {{ other_calls?: Report } | null} */ 
 export const otherList = () => state.otherList;
 
 /** @param {Work} work */
-const noun = ({ kind }) => (kind === "callback" ? "callback" : "ambulance");
+const noun = ({ kind, label }) => label ?? (kind === "callback" ? "callback" : "ambulance");
 /** @param {Work} work */
 const byWhom = ({ service, at }) => `${service ? ` by ${service}` : ""}${at === undefined ? "" : ` at ${when(at).slice(0, -3)}`}`;
 

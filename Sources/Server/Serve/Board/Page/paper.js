@@ -39,7 +39,7 @@ function sheets() {
   const age = performance.now() - state.listsAt;
   const doubt = isStale() ? " NOT LIVE: newer calls may be missing." : "";
   const stamp = `${service()} as of ${dateAndTime(clusterNow() - age)}. The list was ${view.age_is_least ? "at least " : ""}${span(age)} old when it was printed.${doubt}`;
-  const name = (task) => `${reference(task).replace("-", "\u2011")} ${words(state.calls.get(task).need ?? "")}`;
+  const name = (task) => `${reference(task).replace("-", "\u2011")} ${state.calls.get(task).label ?? words(state.calls.get(task).need ?? "")}`;
   return [
     element("p", {}, `${stamp} A text that ends with … is cut short: the open call has all of it.`),
     ...(view.damaged ? [element("p", {}, "Some records are corrupt, so calls may be missing or incomplete.")] : []),

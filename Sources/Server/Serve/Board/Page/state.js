@@ -16,7 +16,7 @@ export const state = {
   refusal: "",
   // The name under which this tab claims tasks.
   holder: "",
-  // Each task of the lists: `{ task, priority, rank, place, danger, encounter, patient, need, notes, latestNote, complaint, telephone, kind, waiting, units }`.
+  // Each task of the lists: `{ task, priority, rank, place, danger, encounter, patient, need, label, notes, latestNote, complaint, telephone, kind, waiting, units }`.
   calls: new Map(),
   // Like `calls`, for tasks that recently left the lists or that this page sent to another service (`sentTo`). Oldest
   // first.
@@ -65,9 +65,9 @@ export function takeView(next) {
   state.listsAt = listsAt;
   const calls = new Map();
   const add = (item, kind) => {
-    const { task, priority, rank, place, danger, encounter, patient, need, notes, is_place_withheld: isPlaceWithheld } = item;
+    const { task, priority, rank, place, danger, encounter, patient, need, label, notes, is_place_withheld: isPlaceWithheld } = item;
     const texts = { complaint: next.complaints?.[task], telephone: next.telephones?.[task], latestNote: next.latest_notes?.[task] };
-    if (!calls.has(task)) calls.set(task, { task, priority, rank, place, danger, encounter, patient, need, notes, ...texts, isPlaceWithheld, kind, units: [] });
+    if (!calls.has(task)) calls.set(task, { task, priority, rank, place, danger, encounter, patient, need, label, notes, ...texts, isPlaceWithheld, kind, units: [] });
     return calls.get(task);
   };
   for (const item of next.tasks) add(item, "dispatch").waiting = item;
@@ -145,12 +145,12 @@ function hasNumber(telephone, typed) {
 
 // True if the search matches the call's telephone number, or if one of the call's texts contains all its words.
 export function isFound(task, search) {
-  const { place = "", complaint, telephone = "", units = [] } = state.calls.get(task) ?? state.departed.get(task) ?? {};
+  const { place = "", complaint, telephone = "", label = "", units = [] } = state.calls.get(task) ?? state.departed.get(task) ?? {};
   if (hasNumber(telephone, search)) return true;
   // A search word must match from the start of a word, but may span several, because postcodes are typed without the
   // space.
   const tails = (text) => wordsOf(text).map((_, at, all) => all.slice(at).join(""));
-  const texts = [reference(task), place, complaint ?? "", telephone, ...units.map(({ callsign }) => callsign), ...(state.others.get(task)?.searched ?? [])].map(tails);
+  const texts = [reference(task), place, complaint ?? "", telephone, label, ...units.map(({ callsign }) => callsign), ...(state.others.get(task)?.searched ?? [])].map(tails);
   return texts.some((text) => wordsOf(search).every((word) => text.some((tail) => tail.startsWith(word))));
 }
 
@@ -176,6 +176,6 @@ export function keepWarnings(task, warnings = []) {
 // Describes a call for messages, with its current category, reference and location.
 export function describe(task, call = state.calls.get(task)) {
   if (!call) return `call ${reference(task)}`;
-  if (call.kind === "callback") return `callback ${reference(task)}`;
+  if (call.kind === "callback") return `${call.label ?? "callback"} ${reference(task)}`;
   return `${call.priority || "call"} ${call.need ? `${call.need} ` : ""}${reference(task)} at ${call.place ?? "an unknown place"}`;
 }

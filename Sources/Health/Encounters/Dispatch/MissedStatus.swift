@@ -1,0 +1,96 @@
+import QuartetBase
+import QuartetJSON
+
+extension R4.Task {
+  /// A unit's status that was entered afterwards with its true time.
+  package struct MissedStatus: Hashable, Sendable {
+    package var callsign: String
+    package var status: UnitStatus
+    package var at: Instant
+
+    package var words: String { "\(callsign) was \(status.rawValue)" }
+  }
+
+  private static let missedURL: String = Vocabulary.extensionBase + "missed-status"
+
+  /// In the order of their entry.
+  package var missedStatuses: [MissedStatus] { json.elements("extension").compactMap(Self.missedStatus) }
+
+  private static func missedStatus(_ entry: JSONValue) -> MissedStatus? {
+    guard entry["url"]?.string == missedURL, let callsign = entry.extension("callsign")?["valueString"]?.string,
+      let status = entry.extension("status")?["valueCode"]?.string.flatMap({ UnitStatus(rawValue: $0) }),
+      let time = entry.extension("at")?["valueInstant"]?.instant
+    else { return nil }
+    return MissedStatus(callsign: callsign, status: status, at: time)
+  }
+
+  /// Replaces an earlier entry for the same unit and status, so that a mistyped time can be corrected.
+  fileprivate mutating func add(_ missed: MissedStatus) {
+    let others: [JSONValue] = json.elements("extension").filter { entry in
+      Self.missedStatus(entry).map { $0.callsign != missed.callsign || $0.status != missed.status } ?? true
+    }
+    let parts: JSONValue = [
+      ["url": "callsign", "valueString": .string(missed.callsign)],
+      ["url": "status", "valueCode": .string(missed.status.rawValue)], ["url": "at", "valueInstant": .instant(missed.at)],
+    ]
+    json.setMember("extension", to: .array(others + [["url": .string(Self.missedURL), "extension": parts]]))
+  }
+
+  fileprivate func member(_ unit: Unit) -> Supporter? {
+    crew.first { $0.callsign == unit.callsign } ?? crew.first { unit.answers(to: $0.callsign) }
+  }
+}
+
+extension UpdateUnitStatus {
+  /// The most versions of a task that are searched for a unit which has left it.
+  private static let versionsMax: Int = 48
+
+  /// Records a status that is entered with its true time, if the unit has reached or passed it, or has left the task.
+  ///
+  /// - Returns: nil if the status is the unit's next step, or if the unit was never on the task.
+  func recordIfMissed(on loaded: Loaded<R4.Task>, _ view: inout DecisionView) throws(DecisionStop) -> VersionedID? {
+    guard view.request.isFromPaper, let (member, next) = try passedMember(of: loaded, &view) else { return nil }
+    if let next, view.at.seconds(since: next) > DecisionView.clockSlackSeconds {
+      let text: String =
+        "the unit cannot have been '\(status.rawValue)' at that time, because it had moved on by \(next): check the time"
+      throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference]))
+    }
+    if let start = loaded.resource.clockStart, start.seconds(since: view.at) > DecisionView.clockSlackSeconds {
+      let text: String =
+        "this time is before the task began to wait, at \(start): if it is wrong, enter the status again with the right time"
+      view.warnings.append(EncounterWarning(.contradiction, text, about: [loaded.reference]))
+    }
+    // `lastModified` stays, because for an ended task it says when the task ended.
+    var changed: R4.Task = loaded.resource
+    changed.add(R4.Task.MissedStatus(callsign: member.callsign, status: status, at: view.at))
+    if status.hasReachedPatient { changed.setReached(true) }
+    if loaded.resource.member(unit)?.status == status { changed.noteStatusTime(of: unit, view.at) }
+    return try view.update(loaded, changed)
+  }
+
+  /// Returns the unit as it last stood on the task, and the time of whatever came after the missed status, if that is
+  /// known.
+  private func passedMember(of loaded: Loaded<R4.Task>, _ view: inout DecisionView) throws(DecisionStop)
+    -> (member: R4.Task.Supporter, next: Instant?)?
+  {
+    let task: R4.Task = loaded.resource
+    if let member = task.member(unit) {
+      let order: Int = member.status?.order ?? -1
+      if status.order < order { return (member, task.statusTime(of: member.callsign)) }
+      if status.order == order { return (member, nil) }
+      return task.status?.isOpen == true ? nil : (member, status == .clear ? nil : task.changed)
+    }
+    let keys: [Key] = (1..<loaded.version).reversed().prefix(Self.versionsMax).map {
+      Keys.oldBody(R4.Task.type, loaded.id, $0)
+    }
+    try view.need(keys)
+    var later: R4.Task = task
+    for key in keys {
+      guard let earlier = try view.row(key).flatMap({ try? JSONValue(parsing: $0) }).flatMap({ R4.Task(json: $0) })
+      else { break }
+      if let member = earlier.member(unit) { return (member, status == .clear ? nil : later.changed) }
+      later = earlier
+    }
+    return nil
+  }
+}
