@@ -45,7 +45,7 @@ struct RouteExpectations {
     downgradePriority claimTask releaseTask allocateUnit updateUnitStatus rejectTask standDown mutualAid moveCallback
     claimCallback putBackCallback completeCallback cancelCallback publishSlots withdrawSlot bookAppointment
     rebookAppointment cancelAppointment markAttendance recordDispense cancelItem cancelPrescription claimMessage
-    putBackMessage acknowledgeMessage giveUpMessage voidDispense
+    putBackMessage acknowledgeMessage giveUpMessage voidDispense correctEncounter recordSupply
     """.split(whereSeparator: \.isWhitespace)
 
   static func fields(readableBy role: String) throws -> RouteProbe.Fields {

@@ -127,6 +127,8 @@ struct SurfaceTests {
     let dispense = try await walk.made(
       "dispense", "prescription dispense \(walk.made("items", prescribing)) --pharmacy FQ111")
     try await walk.run("prescription void \(dispense) --reason mistake")
+    try await walk.run("prescription supply --encounter \(call) --pharmacy FQ111 --display Salbutamol")
+    try await walk.run("encounter correct \(call) --clinician doctor --reason misheard")
     try await walk.run("prescription cancel \(walk.made("items", prescribing)) --reason dose")
     try await walk.run("prescription cancel-item \(walk.made("items", prescribing)) --reason dose")
   }

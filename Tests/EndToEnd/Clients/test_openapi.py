@@ -91,6 +91,8 @@ class OpenAPI(ClusterTest):
 
         dispensed = run("recordDispense", run("issuePrescription", call)["MedicationRequest"])
         run("voidDispense", dispensed["MedicationDispense"])
+        run("recordSupply", "", call)
+        run("correctEncounter", call)
         for name, number in (("cancelItem", "12345678901"), ("cancelPrescription", "12345678902")):
             run(name, run("issuePrescription", call, form="paper", number=number)["MedicationRequest"])
         message = run("closeEncounter", call)["Communication"]

@@ -126,6 +126,7 @@ private final class TableWalk {
     try await run("\(call)/$linkPatient", ["patient": .string(patient)])
     try await run("\(call)/$finishLink", [:])
     try await run("\(call)/$amendEncounter", ["complaint": "a fall", "note": "rang again"])
+    try await run("\(call)/$correctEncounter", ["clinician": "the duty doctor", "reason": "misheard"])
     try await run("Encounter/$takeCall", ["service": "england/X27", "encounter": R4.Encounter(.virtual).json])
     let answers = R4.QuestionnaireResponse([("Is the person awake?", "yes")]).json
     let response = try await run("\(call)/$recordTriage", ["response": answers]).references("made")
@@ -237,6 +238,10 @@ private final class TableWalk {
       "resource", to: "MedicationDispense")
     try await expect("MedicationDispense?context=\(call)", finds: dispensed)
     try await run("\(dispensed[0])/$voidDispense", ["reason": "not handed over"])
+    let supply = R4.MedicationDispense(of: nil, text: "Salbutamol").json
+    let supplying: JSONValue = ["supply": supply, "pharmacy": "FH542", "encounter": .string(call)]
+    let supplied = try await run("MedicationDispense/$recordSupply", supplying).reference("resource")
+    try await run("\(supplied)/$voidDispense", ["reason": "not handed over"])
     let other = try await run("\(call)/$issuePrescription", Sample.prescription(2)).reference(
       "resource", to: "MedicationRequest")
     try await run("\(other)/$cancelPrescription", ["reason": "wrong dose"])
@@ -316,7 +321,7 @@ struct ServeTables {
       }
       let record = try await caller.find("\(patient)/$everything?_count=200")
       #expect(Set(try await caller.find("\(call)/$everything?_count=200")).isSubset(of: record))
-      // The only dispense was voided, and a search hides what was entered in error.
+      // Every dispense was voided, and a search hides what was entered in error.
       for name in record {
         let expected = name.hasPrefix("MedicationDispense/") ? [] : [name]
         #expect(try await caller.find(name.replacing("/", with: "?_id=")) == expected, "\(name)")

@@ -4,7 +4,7 @@ import QuartetBase
 /// has removed the steps before it.
 struct ContractMove: CustomStringConvertible {
   enum Area: CaseIterable {
-    case calls, dispatch, callbacks, prescribing, other, duplicates, bookings, corrections
+    case calls, dispatch, callbacks, prescribing, other, duplicates, bookings, corrections, lateFacts
 
     /// A kind that stands twice is drawn twice as often.
     var kinds: [Kind] {
@@ -17,7 +17,7 @@ struct ContractMove: CustomStringConvertible {
       case .dispatch:
         [
           .request, .request, .request, .request, .request, .claim, .release, .sendUnit, .unitStatus, .unitStatus,
-          .upgrade, .downgrade, .downgrade, .reject, .standDown, .standDown, .mutualAid,
+          .upgrade, .downgrade, .downgrade, .reject, .standDown, .standDown, .mutualAid, .missedStatus,
         ]
       case .callbacks:
         [
@@ -28,7 +28,7 @@ struct ContractMove: CustomStringConvertible {
       case .prescribing:
         [
           .prescribe, .prescribe, .dispense, .dispense, .dispense, .dispense, .dispense, .void, .void,
-          .cancelPrescription, .cancelItem, .recordAllergy, .endAllergy, .storeFact, .storeFact, .link,
+          .cancelPrescription, .cancelItem, .recordAllergy, .endAllergy, .storeFact, .storeFact, .link, .supply, .supply, .voidSupply,
         ]
       case .duplicates:
         [
@@ -39,6 +39,11 @@ struct ContractMove: CustomStringConvertible {
         [
           .openCall, .triage, .triage, .request, .standDown, .standDown, .requestCallback, .requestCallback,
           .completeCallback, .putBackCallback, .close, .close, .reopen, .reopen, .join,
+        ]
+      case .lateFacts:
+        [
+          .openCall, .close, .close, .correct, .correct, .correct, .acknowledgeMessage, .putBackMessage, .giveUpMessage,
+          .link, .request, .sendUnit, .sendUnit, .unitStatus, .missedStatus, .missedStatus, .reject, .standDown,
         ]
       case .bookings: [.triageForPrimaryCare, .book, .cancelBooking, .missBooking, .close, .openCall]
       case .other:
@@ -59,6 +64,7 @@ struct ContractMove: CustomStringConvertible {
     case amendPatient, correctNumber, mergePatient, link, finishLink
     case triageForPrimaryCare, withdrawSlot, book, rebook, cancelBooking, missBooking, attend
     case acknowledgeMessage, putBackMessage, giveUpMessage
+    case correct, supply, voidSupply, missedStatus
     case repeatRequest
   }
 

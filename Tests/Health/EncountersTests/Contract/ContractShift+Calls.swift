@@ -49,8 +49,9 @@ extension ContractShift {
     case .transfer: try await transfer(pickCall(record.openCalls), to: pick(Self.services))
     case .close:
       let call = try pickIdleCall()
-      try await perform(
+      let closed = try await perform(
         CloseEncounter(call.id, outcome: Ward.triage, message: .send(to: ["A83008"])), as: .callHandling)
+      call.report = (closed.made["message"]!.id, call.person)
       try end(call)
       try checkBookings(of: call)
     case .cancel:
@@ -133,7 +134,7 @@ extension ContractShift {
     try await perform(joining, as: .callHandling)
     for job in record.jobs(of: duplicate) where job.isOpen { job.end(at: at, isServed: false) }
     for unserved in record.jobs(of: duplicate) where unserved.ending?.isServed == false {
-      for job in record.jobs(of: kept) where job.isOpen && job.kind == unserved.kind {
+      for job in record.jobs(of: kept) where job.isOpen && job.kind == unserved.kind && (job.kind == .dispatch || job.need == unserved.need) {
         job.start = min(job.start, unserved.start)
         job.due = [job.due, unserved.due].compactMap(\.self).min()
         job.rankAfterJoin = min(job.rankAfterJoin, unserved.kind == .dispatch ? unserved.rank : .max)

@@ -67,7 +67,8 @@ extension ContractShift {
       try require(.views, time == expected, "the line of \(item.id) hides when it was last supplied")
       if statuses[item.id] != .active { shown.remove("MedicationRequest/\(item.id)") }
     }
-    let supplies = items.flatMap(\.valid).map { "MedicationDispense/\($0.id)" }
+    let supplies =
+      items.flatMap(\.valid).map { "MedicationDispense/\($0.id)" } + record.supplies(to: call.person).map(\.reference)
     let open = items.filter { statuses[$0.id] == .active }.map { "MedicationRequest/\($0.id)" }
     let hasGap = summary.gaps.contains { $0.part == .medicines }
     try check(shown, is: person.medicines + supplies + open, hasGap: hasGap, "the summary's medicines", as: role)

@@ -17,6 +17,7 @@ extension ContractShift {
       let vehicle = unit("A\(nextSerial())", of: job.service)
       try await perform(AllocateUnit(vehicle, to: job.id, lease: lease(of: job)), as: .dispatch)
       (job.unit, job.lease) = (vehicle, nil)
+      job.sent.append((vehicle, job.id, at))
     case .unitStatus: try await report(pick([.onScene, .clear]), on: pickJob(ambulances.filter { !$0.isWaiting }))
     case .upgrade:
       let job = try pickJob(ambulances)
@@ -31,7 +32,7 @@ extension ContractShift {
       let job = try pickJob(ambulances)
       if job.isWaiting { _ = try await lease(of: job) }
       try await perform(RejectTask(job.id, reason: "diverted"), as: .dispatch)
-      (job.unit, job.lease, job.isOnScene) = (nil, nil, false)
+      (job.unit, job.lease, job.isOnScene, job.isUnitOnScene) = (nil, nil, false, false)
     case .standDown:
       let job = try pickJob(ambulances)
       try await perform(StandDown(job.id, reason: "111 to ring back"), as: .dispatch)
@@ -92,10 +93,17 @@ extension ContractShift {
 
   private func requestCallback(for call: Call) async throws {
     let provider = try pick(Self.services.filter { $0.nation == call.nation })
-    let arranged = try await perform(RequestCallback(for: call.id, by: provider, callbackPriority()), as: .callHandling)
-    if !arranged.wasMerged {
-      try add(Job(arranged.task!, .callback, of: call, at: provider, since: at), for: "callback")
-    }
+    var asking = try RequestCallback(for: call.id, by: provider, callbackPriority())
+    asking.label = try pick([nil, nil, nil, nil, " ", "home visit", " Home  Visit", "referral"])
+    let label = asking.label?.split(separator: " ").joined(separator: " ").unlessBlank
+    let need = label?.lowercased() ?? "callback"
+    let same = record.jobs(of: call).first { $0.isOpen && $0.need == need }
+    let arranged = try await perform(asking, as: .callHandling)
+    try require(.place, (arranged.wasMerged ? arranged.task : nil) == same?.id, "'\(need)' was merged wrongly")
+    guard same == nil else { return }
+    let job = Job(arranged.task!, .callback, of: call, at: provider, since: at)
+    job.label = label
+    try add(job, for: need)
   }
 
   private func claim(_ job: Job) async throws {
@@ -114,9 +122,11 @@ extension ContractShift {
   }
 
   private func report(_ status: UnitStatus, on job: Job) async throws {
+    let isRepeated = status == .onScene && job.isUnitOnScene
     try await perform(UpdateUnitStatus(job.unit!, on: job.id, status), as: .dispatch)
+    guard !isRepeated else { return }
     if status == .clear { job.end(at: at, isServed: true) }
-    if status == .onScene { job.isOnScene = true }
+    if status == .onScene { (job.isOnScene, job.isUnitOnScene) = (true, true) }
     if status == .onScene, job.service.nation == job.call.nation { job.call.isAttendedSinceTriage = true }
   }
 
@@ -126,7 +136,10 @@ extension ContractShift {
     job.id = try await perform("mutualAid", as: .dispatch) { desk, request throws(EncounterError) in
       try await desk.mutualAid(aid, as: request)
     }.id
-    if service.nation != job.service.nation { job.openAt.append(at) }
+    if service.nation != job.service.nation {
+      job.openAt.append(at)
+      job.isOnScene = false
+    }
     (job.service, job.lease) = (service, nil)
     try checkServiceIsKnown(of: job)
   }

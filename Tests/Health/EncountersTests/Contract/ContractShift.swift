@@ -13,6 +13,7 @@ final class ContractShift {
     case inSight = "no open call is out of sight"
     case place = "nobody loses their place or their help in silence"
     case supply = "a supply that happened can be recorded"
+    case lateFacts = "a fact can be recorded late or corrected, and the history keeps both versions"
     case views = "every view shows what is recorded, or names what it left out"
     case failedReads = "after a failed read, the answer is the same, an error, or names what is missing"
     case invariants = "the checker finds no fault"
@@ -95,6 +96,7 @@ final class ContractShift {
       try await playCall(kind)
       try await playTask(kind)
       try await playOrder(kind)
+      try await playLateFact(kind)
       return
     }
     try await pick(repeats)()
@@ -123,6 +125,9 @@ final class ContractShift {
   }
 
   // MARK: Support for moves and properties
+
+  /// Makes the present move a paper form with this time.
+  func backdate(to time: Instant) { at = time }
 
   func pick<Element>(_ candidates: [Element]) throws -> Element {
     guard !candidates.isEmpty else { throw NoCandidate() }

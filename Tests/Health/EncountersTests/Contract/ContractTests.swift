@@ -55,7 +55,7 @@ struct ContractTests {
     #expect(trials > 0)
   }
 
-  @Test("The four properties hold, and the shifts carry out every public operation")
+  @Test("The properties hold, and the shifts carry out every public operation")
   func properties() async throws {
     var performed: Set<String> = []
     for seed in Self.chosenSeeds ?? 1...20 {

@@ -24,7 +24,9 @@ struct ShiftRecord {
     var isInError = false
     var triage: (priority: Priority, at: Instant)?
     var isAttendedSinceTriage = false
-    let start: Instant
+    var start: Instant
+    /// The latest message to the practice, and the person for whom it was queued.
+    var report: (id: ResourceID, person: Int)?
     /// When each note was written, by its text.
     var notes: [String: Instant] = [:]
     /// The bookings that stand. Nil if the call has never had one.
@@ -56,7 +58,12 @@ struct ShiftRecord {
     var claims: [Instant] = []
     var unit: QuartetEncounters.Unit?
     var need = ""
+    var label: String?
+    /// Every unit that was sent, with the task's id at the time, and when it was sent.
+    var sent: [(unit: QuartetEncounters.Unit, task: ResourceID, at: Instant)] = []
+    /// Whether any unit has reached the patient, and whether the present one has.
     var isOnScene = false
+    var isUnitOnScene = false
     var isDowngraded = false
     /// The rank and the due time that readers were last shown.
     var rank: Int = .max
@@ -98,6 +105,15 @@ struct ShiftRecord {
     var isVoided = false
   }
 
+  /// A supply without a prescription. It belongs to its call's patient, or to `person` if it has no call.
+  struct EmergencySupply {
+    let id: ResourceID
+    let call: Call?
+    let person: Int
+
+    var reference: String { "MedicationDispense/\(id)" }
+  }
+
   final class Item {
     static let prescribed = 7
     static let firstPharmacy = "FA001"
@@ -121,6 +137,7 @@ struct ShiftRecord {
   var calls: [Call] = []
   var jobs: [Job] = []
   var items: [Item] = []
+  var supplies: [EmergencySupply] = []
   var bookings: [(id: ResourceID, call: Call)] = []
   /// The services that had kept an earlier job when they were given another.
   var provenServices: Set<Service> = []
@@ -129,6 +146,7 @@ struct ShiftRecord {
 
   var openCalls: [Call] { calls.filter(\.isOpen) }
 
+  func supplies(to person: Int) -> [EmergencySupply] { supplies.filter { ($0.call?.person ?? $0.person) == person } }
   func jobs(of call: Call) -> [Job] { jobs.filter { $0.call === call } }
   func open(_ kind: R4.Task.Kind) -> [Job] { jobs.filter { $0.isOpen && $0.kind == kind } }
 }

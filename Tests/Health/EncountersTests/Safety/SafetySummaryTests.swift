@@ -119,7 +119,7 @@ struct SafetySummaryTests {
     try await ward.perform(MarkEnteredInError(mistaken, reason: "wrong patient"), role: "call-handling")
     let found = try await summary()
     #expect(found.allergyStatus == .unread && found.possibleRecords.isEmpty)
-    #expect(found.medicines.map { $0.text.hasSuffix("[active, its call was entered in error]") } == [true])
+    #expect(found.medicines.map { $0.text.contains("[active, its call was entered in error, prescription ") } == [true])
   }
 
   @Test("It has recent calls with their dangers, and a forbidden or failed part costs no other")

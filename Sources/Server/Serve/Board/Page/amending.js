@@ -110,7 +110,7 @@ export function askForBackup(task, { call: { id, needs = [] } }, cause = "") {
 function helpRequester(task, details, kind) {
   let reopened;
   return async (values, { what, done }) => {
-    const { call = details.call } = await readDetails(task);
+    const { call = details.call, task: shown = details.task } = await readDetails(task);
     if (!call.is_open && !reopened?.results) {
       reopened = await perform(`Encounter/${call.id}/$reopenEncounter`, {}, reopened?.id);
       if (!reopened.results) return report(reopened, what);
@@ -124,7 +124,7 @@ function helpRequester(task, details, kind) {
         keepWarnings(made, outcome.warnings);
         // Switch the panel to the new task unless it shows an open one. Otherwise it would still say that nothing is
         // waiting, and pressing its button again could reopen the call twice.
-        if (reopened || !details.task.status || ENDS[details.task.status]) openCall(made, kind);
+        if (reopened || !shown.status || ENDS[shown.status]) openCall(made, kind);
         return done(made, encounter);
       },
     });

@@ -21,7 +21,6 @@ const rowsOf = (section) => /** @type {HTMLTableSectionElement} */ (section.quer
  * @param {HTMLElement} section
  */
 function measure(section) {
-  section.classList.toggle("empty", rowsOf(section).length === 0);
   const box = boxOf(section);
   const edges = [...box.children].map((child) => child.getBoundingClientRect());
   const content = edges[edges.length - 1].bottom - edges[0].top;
@@ -55,9 +54,16 @@ function heldHeight(upper, lower, wanted) {
  * @returns {boolean} Whether the pointer keeps the upper list from growing.
  */
 function share(upper, lower, { spareRows = 0, lowerRows = Infinity }) {
-  const [above, below] = [measure(upper), measure(lower)];
+  const isStacked = upper.offsetLeft === lower.offsetLeft;
+  const isIdle = isStacked && rowsOf(upper).length + rowsOf(lower).length === 0;
+  for (const section of [upper, lower]) {
+    section.classList.toggle("empty", rowsOf(section).length === 0);
+    section.classList.toggle("idle", isIdle);
+  }
+  lower.style.marginTop = isIdle ? `calc(${upper.offsetHeight}px + .4rem)` : "";
   const total = lower.getBoundingClientRect().bottom - upper.getBoundingClientRect().top;
-  if (upper.offsetLeft !== lower.offsetLeft || total <= 0) return false;
+  if (!isStacked || isIdle || total <= 0) return false;
+  const [above, below] = [measure(upper), measure(lower)];
   const room = upper.getBoundingClientRect().height + lower.getBoundingClientRect().height;
   const rowHeight = (rowsOf(upper)[0] ?? rowsOf(lower)[0])?.getBoundingClientRect().height ?? 0;
   const least = Math.min(below.whole, room * LOWER_SHARE, rowHeight ? below.frame + lowerRows * rowHeight : Infinity);
