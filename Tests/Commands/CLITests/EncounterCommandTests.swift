@@ -64,7 +64,7 @@ import Testing
     let page = try await shift.text("encounter", "show", encounter)
     #expect(page.contains("MedicationRequest"))
     #expect(!page.contains("9434765919"))
-    #expect(!page.contains("bandstand"))
+    #expect(page.contains("bandstand") && page.contains("unit A1") && page.contains("pharmacy FH123"))
     try await shift.json("encounter", "close", encounter, "--outcome", "19712007", "--tell", "W97003")
     #expect(try await shift.text("encounter", "show", "Encounter/\(encounter)").contains("finished"))
     let again = try await shift.failure("encounter", "close", encounter, "--outcome", "1", "--tell", "W97003")

@@ -15,7 +15,8 @@ import Testing
   /// Options that the parser does not validate. They take free text, a file, a record id or a name, or their command
   /// validates them (see ``judged``).
   private static let free: Set<String> = [
-    "--person", "--complaint", "--telephone", "--note", "--danger", "--quantity", "--prescriber",
+    "--person", "--complaint", "--telephone", "--note", "--danger", "--quantity", "--prescriber", "--clinician",
+    "--label",
     "--at", "--backup", "--into", "--key", "--restored", "--scratch", "--time", "--writer", "--administrator",
     "--distrust", "--purpose", "--after", "--as", "--oidc", "--id-table",
     "--since", "--until", "--operations", "--accept",

@@ -7,9 +7,9 @@ from playwright.sync_api import expect
 
 
 class Layout(DeskTest):
-    def callback(self, **more):
+    def callback(self):
         path = f"{self.encounter()['encounter']}/$requestCallback"
-        return self.post(path, provider=self.service, priority="callback-1h", **more)["task"]
+        return self.post(path, provider=self.service, priority="callback-1h")["task"]
 
     def expect_one_line(self, page, *sections):
         for section in sections:
@@ -44,7 +44,8 @@ class Layout(DeskTest):
         expect(page.locator("#covered")).to_be_empty()
 
     def test_a_visit_is_queued_after_a_callback_and_keeps_its_label(self):
-        task = self.callback()
+        encounter = self.get(self.callback())["encounter"]["reference"]
+        self.quartet("encounter", "move", encounter, "attend")
         page = self.open()
         page.locator("#callbacks").get_by_role("button", name="Claim").click()
         self.answer(page, "Complete", outcome="needs a visit")
@@ -56,7 +57,7 @@ class Layout(DeskTest):
         page.locator("#call").get_by_role("button", name="Claim").click()
         self.answer(page, "Complete", outcome="seen", ends=True)
         expect(page.locator("#notice")).to_contain_text("Completed")
-        self.assertIn("task-completed", json.dumps(self.get(self.get(task)["encounter"]["reference"])))
+        self.assertIn("task-completed", json.dumps(self.get(encounter)))
 
     def test_a_late_list_does_not_make_a_finished_claim_look_lost(self):
         task = self.call("Mill Lane", "C2").split("/")[1]

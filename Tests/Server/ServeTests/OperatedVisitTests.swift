@@ -79,7 +79,25 @@ struct OperatedVisitTests {
     #expect(try await ward.get("Encounter/v1")["status"] == "triaged")
   }
 
-  @Test("A new call under the id of a closed one is refused, also if the start was corrected", arguments: [false, true])
+  @Test(
+    "The outcome of a closed visit stays, so that a later correction still reaches the practice",
+    arguments: [false, true])
+  func outcome(sendsOwn: Bool) async throws {
+    _ = try await ward.put(visit("v1", 0))
+    try await ward.does("Encounter/v1/$closeEncounter", ["outcome": Sample.outcome, "sendTo": "A83008"])
+    let url = "https://fhir.hl7.org.uk/StructureDefinition/Extension-UKCore-OutcomeOfAttendance"
+    let own: JSONValue = [["url": .string(url), "valueCodeableConcept": ["text": "the sender's"]]]
+    for serial in 1...2 {
+      let sent = visit("v1", serial).with("status", "finished")
+      #expect(try await ward.put(sendsOwn ? sent.with("extension", own) : sent) == (sendsOwn ? "200 replaced" : "200"))
+      #expect(try await R4.Encounter(json: ward.get("Encounter/v1"))?.outcome?["coding"]?[0] == Sample.outcome)
+    }
+    let corrected = try await ward.does("Encounter/v1/$correctEncounter", ["clinician": "another", "reason": "why"])
+    #expect(corrected.references("made").count == 1)
+  }
+
+  @Test(
+    "A new call under the id of a closed one is refused, also if the start was corrected", arguments: [false, true])
   func reusedID(isCorrected: Bool) async throws {
     _ = try await ward.put(visit("v1", 0))
     try await ward.does("Encounter/v1/$closeEncounter", ["outcome": Sample.outcome, "sendTo": "A83008", "at": ago(60)])

@@ -60,7 +60,6 @@ struct CommandSearch {
     "dispatch request": ["encounter dispatch"],
     "dispatch send": ["encounter allocate", "encounter dispatch"],
     "dispatch unclaim": ["dispatch release"],
-    "encounter correct": ["encounter amend", "patient link"],
     "encounter send": ["encounter allocate", "encounter dispatch"],
     "encounter unallocate": ["dispatch reject"],
     "encounter unbook": ["appointment cancel"],

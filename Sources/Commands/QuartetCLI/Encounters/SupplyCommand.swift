@@ -30,7 +30,8 @@ extension EncounterDesk {
     }
     let pharmacy: String = try need("--pharmacy", "the ODS code of the pharmacy or service that supplied it")
     let code: Coding? = try invocation.text("--medicine").map(medicine)
-    let name: String? = code == nil ? try need("--display", "the medicine's name, or its dm+d code with --medicine") : nil
+    let name: String? =
+      code == nil ? try need("--display", "the medicine's name, or its dm+d code with --medicine") : nil
     let supply: R4.MedicationDispense = R4.MedicationDispense(
       of: code, text: name, quantity: try quantity().map { RecordDispense.Quantity($0.number, unit: $0.unit) },
       dosage: invocation.text("--dosage"))

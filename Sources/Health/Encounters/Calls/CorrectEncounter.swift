@@ -73,7 +73,8 @@ extension AmendEncounter {
         switch call.resource.status {
         case .finished: nil
         case .enteredInError: "the call was entered in error, so it cannot be corrected"
-        case .cancelled: outcome == nil ? nil : "a cancelled call has no outcome: reopen it, and close the reopened call"
+        case .cancelled:
+          outcome == nil ? nil : "a cancelled call has no outcome: reopen it, and close the reopened call"
         default: outcome == nil && end == nil ? nil : "the call is still open, so it has no outcome or end: close it"
         }
       if let obstacle { throw .refused(EncounterError(.invalidTransition, obstacle, about: [call.reference])) }
@@ -83,7 +84,8 @@ extension AmendEncounter {
     private func correctedValues(in call: R4.Encounter) -> [JSONValue?] {
       [
         outcome.flatMap { _ in call.outcome }, start.flatMap { _ in call.start.map(JSONValue.instant) },
-        end.flatMap { _ in call.end.map(JSONValue.instant) }, clinician?.unlessBlank.flatMap { _ in .text(call.clinician) },
+        end.flatMap { _ in call.end.map(JSONValue.instant) },
+        clinician?.unlessBlank.flatMap { _ in .text(call.clinician) },
       ]
     }
 
@@ -113,7 +115,9 @@ extension R4.Encounter {
   /// The reason for the call's latest correction.
   package var correctionReason: String? { json.extension(Self.correctionURL)?["valueString"]?.string }
   /// The name of the clinician who dealt with the call.
-  public var clinician: String? { clinicianIndex.flatMap { json["participant"]?[$0]?["individual"]?["display"]?.string } }
+  public var clinician: String? {
+    clinicianIndex.flatMap { json["participant"]?[$0]?["individual"]?["display"]?.string }
+  }
 
   /// The clinician is the primary performer or the attender. Many systems give their one participant no type.
   private var clinicianIndex: Int? {
@@ -130,7 +134,9 @@ extension R4.Encounter {
   /// Replaces the clinician's whole entry, because a reference in it would still name the wrong person.
   fileprivate mutating func setClinician(_ name: String) {
     var participants: [JSONValue] = json.elements("participant")
-    let entry: JSONValue = ["type": [.concept(Self.participationTypes, "PPRF")], "individual": ["display": .string(name)]]
+    let entry: JSONValue = [
+      "type": [.concept(Self.participationTypes, "PPRF")], "individual": ["display": .string(name)],
+    ]
     if let index = clinicianIndex { participants[index] = entry } else { participants.append(entry) }
     json.setMember("participant", to: .array(participants))
   }

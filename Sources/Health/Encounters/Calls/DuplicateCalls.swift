@@ -67,7 +67,8 @@ struct MergeDuplicateCall: EncounterOperation {
     var hasAmbulance: Bool = open.contains(.dispatch)
     if !hasAmbulance { hasAmbulance = try !view.workElsewhere(kept).isEmpty }
     let unserved: [R4.Task] = ended + tasks.filter { $0.status != .completed }
-    let callbacks: [Loaded<R4.Task>] = try unserved.contains { $0.kind == .callback } ? view.openCallbacks(of: kept) : []
+    let callbacks: [Loaded<R4.Task>] =
+      try unserved.contains { $0.kind == .callback } ? view.openCallbacks(of: kept) : []
     func isReplaced(_ task: R4.Task) -> Bool { callbacks.contains { $0.resource.isSameWork(as: task) } }
     guard ended.allSatisfy({ hasAmbulance || isReplaced($0) }) else {
       let text =
@@ -118,7 +119,8 @@ struct MergeDuplicateCall: EncounterOperation {
       doubts.append("the duplicate had a callback, but the kept call has no open callback: request one if it is needed")
     }
     if lost.contains(where: { $0.label != nil }) {
-      doubts.append("the duplicate had a labelled task, such as a visit, that the kept call lacks: request it if needed")
+      doubts.append(
+        "the duplicate had a labelled task, such as a visit, that the kept call lacks: request it if needed")
     }
     view.warnings += doubts.map { EncounterWarning(.belowTriage, $0, about: about) }
   }

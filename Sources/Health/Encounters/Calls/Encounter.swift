@@ -71,6 +71,7 @@ extension R4 {
       // A stated start may be a little ahead of the cluster's time, and no period may end before it begins.
       var at = time
       if let start, start > time, start.seconds(since: time) <= DecisionView.clockSlackSeconds { at = start }
+      let hasEnded: Bool = self.status?.isTerminal == true
       if let old = self.status {
         guard old != status else { return }
         // An encounter that begins or is called off before its planned time has never had the planned period.
@@ -83,7 +84,7 @@ extension R4 {
         json.setMember("statusHistory", to: .array(history))
       }
       json.setMember("status", to: .string(status.rawValue))
-      if status.isTerminal {
+      if status.isTerminal, !hasEnded {
         var period = json["period"] ?? ["start": .instant(at)]
         period.setMember("end", to: .instant(at))
         json.setMember("period", to: period)

@@ -165,7 +165,8 @@ extension TaskChains {
       let service: Service? = id.home.flatMap { home in task.service.flatMap { Service(home, $0) } }
       found.append(
         OpenCallList.Work(
-          task: id, kind: kind, label: task.label?.shortened(to: TextLimit.code), service: service, status: status, changed: task.changed,
+          task: id, kind: kind, label: task.label?.shortened(to: TextLimit.code), service: service, status: status,
+          changed: task.changed,
           requested: task.json["authoredOn"]?.instant ?? SharedRow.epoch, hasEndedInVain: task.hasEndedInVain))
     }
     return found

@@ -31,7 +31,8 @@ extension R4.Task {
     }
     let parts: JSONValue = [
       ["url": "callsign", "valueString": .string(missed.callsign)],
-      ["url": "status", "valueCode": .string(missed.status.rawValue)], ["url": "at", "valueInstant": .instant(missed.at)],
+      ["url": "status", "valueCode": .string(missed.status.rawValue)],
+      ["url": "at", "valueInstant": .instant(missed.at)],
     ]
     json.setMember("extension", to: .array(others + [["url": .string(Self.missedURL), "extension": parts]]))
   }
@@ -49,8 +50,8 @@ extension UpdateUnitStatus {
   ///
   /// - Returns: nil if the status is the unit's next step, or if the unit was never on the task.
   func recordIfMissed(on loaded: Loaded<R4.Task>, _ view: inout DecisionView) throws(DecisionStop) -> VersionedID? {
-    guard view.request.isFromPaper, let (member, next) = try passedMember(of: loaded, &view) else { return nil }
-    if let next, view.at.seconds(since: next) > DecisionView.clockSlackSeconds {
+    guard view.request.isFromPaper, let passed = try passedStatus(of: loaded, &view) else { return nil }
+    if let next = passed.next, view.at.seconds(since: next) > DecisionView.clockSlackSeconds {
       let text: String =
         "the unit cannot have been '\(status.rawValue)' at that time, because it had moved on by \(next): check the time"
       throw .refused(EncounterError(.invalidTransition, text, about: [loaded.reference]))
@@ -62,33 +63,54 @@ extension UpdateUnitStatus {
     }
     // `lastModified` stays, because for an ended task it says when the task ended.
     var changed: R4.Task = loaded.resource
-    changed.add(R4.Task.MissedStatus(callsign: member.callsign, status: status, at: view.at))
+    changed.add(R4.Task.MissedStatus(callsign: passed.callsign, status: status, at: view.at))
     if status.hasReachedPatient { changed.setReached(true) }
-    if loaded.resource.member(unit)?.status == status { changed.noteStatusTime(of: unit, view.at) }
+    if passed.isPresentStatus { changed.noteStatusTime(of: unit, view.at) }
     return try view.update(loaded, changed)
   }
 
-  /// Returns the unit as it last stood on the task, and the time of whatever came after the missed status, if that is
-  /// known.
-  private func passedMember(of loaded: Loaded<R4.Task>, _ view: inout DecisionView) throws(DecisionStop)
-    -> (member: R4.Task.Supporter, next: Instant?)?
+  private struct PassedStatus {
+    /// As the task spells it.
+    var callsign: String
+    /// The time of whatever came after the status, if that is known.
+    var next: Instant?
+    var isPresentStatus: Bool = false
+  }
+
+  private func passedStatus(of loaded: Loaded<R4.Task>, _ view: inout DecisionView) throws(DecisionStop)
+    -> PassedStatus?
   {
     let task: R4.Task = loaded.resource
-    if let member = task.member(unit) {
-      let order: Int = member.status?.order ?? -1
-      if status.order < order { return (member, task.statusTime(of: member.callsign)) }
-      if status.order == order { return (member, nil) }
-      return task.status?.isOpen == true ? nil : (member, status == .clear ? nil : task.changed)
+    if let left = try earlierAttendance(on: loaded, &view) { return left }
+    guard let member = task.member(unit) else { return nil }
+    let order: Int = member.status?.order ?? -1
+    if status.order < order {
+      return PassedStatus(callsign: member.callsign, next: task.statusTime(of: member.callsign))
     }
+    if status.order == order { return PassedStatus(callsign: member.callsign, isPresentStatus: true) }
+    guard task.status?.isOpen != true else { return nil }
+    return PassedStatus(callsign: member.callsign, next: status == .clear ? nil : task.changed)
+  }
+
+  /// Finds the unit's last attendance that has ended. If the unit was sent again, only a status from before that belongs
+  /// to the earlier attendance.
+  private func earlierAttendance(on loaded: Loaded<R4.Task>, _ view: inout DecisionView) throws(DecisionStop)
+    -> PassedStatus?
+  {
     let keys: [Key] = (1..<loaded.version).reversed().prefix(Self.versionsMax).map {
       Keys.oldBody(R4.Task.type, loaded.id, $0)
     }
     try view.need(keys)
-    var later: R4.Task = task
+    var later: R4.Task = loaded.resource
     for key in keys {
       guard let earlier = try view.row(key).flatMap({ try? JSONValue(parsing: $0) }).flatMap({ R4.Task(json: $0) })
       else { break }
-      if let member = earlier.member(unit) { return (member, status == .clear ? nil : later.changed) }
+      switch (earlier.member(unit), later.member(unit)) {
+      case (nil, .some): if view.at >= later.changed.orEarliest { return nil }
+      case (let member?, nil):
+        return PassedStatus(callsign: member.callsign, next: status == .clear ? nil : later.changed)
+      default: break
+      }
       later = earlier
     }
     return nil

@@ -48,7 +48,8 @@ extension RecordDispense.Supply: StagedOperation {
   func advice<Store>(_ reader: CheckReader<Store>) async -> (any Advice)? {
     guard let home else { return nil }
     let named: MedicineCheck.MedicineItem = MedicineCheck.MedicineItem(name: "the supply", json: supply.json)
-    let subject: SafetySummarySubject = encounter.map { .call($0) } ?? SafetySummarySubject(home: home, patient: patient)
+    let subject: SafetySummarySubject =
+      encounter.map { .call($0) } ?? SafetySummarySubject(home: home, patient: patient)
     return await reader.advice(on: [named], about: subject, near: home)
   }
 
@@ -87,7 +88,8 @@ extension CheckReader {
   {
     let found = await safetySummary(about: subject, adding: MedicineCheck.sources, for: .allergies)
     let check = await medicineCheck(of: items, found, near: home)
-    var warnings: [EncounterWarning] = check.warnings(of: found.activeAllergies) + check.duplicateWarnings + found.warnings
+    var warnings: [EncounterWarning] =
+      check.warnings(of: found.activeAllergies) + check.duplicateWarnings + found.warnings
     if !found.unreadableItems.isEmpty {
       let text: String = "not all of the patient's medicines were compared, because \(SafetySummary.lackOfRole)"
       warnings.append(EncounterWarning(.unchecked, text))

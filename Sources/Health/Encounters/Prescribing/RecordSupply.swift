@@ -18,7 +18,9 @@ extension RecordDispense {
     /// Required if there is no call. The patient's nation then stores the supply.
     public var patient: ResourceID?
 
-    public init(_ supply: R4.MedicationDispense, by pharmacy: String, encounter: ResourceID? = nil, patient: ResourceID? = nil) {
+    public init(
+      _ supply: R4.MedicationDispense, by pharmacy: String, encounter: ResourceID? = nil, patient: ResourceID? = nil
+    ) {
       self.supply = supply
       self.pharmacy = codeText(pharmacy)
       self.encounter = encounter
@@ -37,7 +39,8 @@ extension RecordDispense {
       stored.json.setMember("status", to: "completed")
       stored.json.fillMember("whenHandedOver", with: .instant(view.at))
       if stored.pharmacy != pharmacy {
-        stored.json.setMember("performer", to: .array([["actor": .organisation(pharmacy)]] + stored.json.elements("performer")))
+        stored.json.setMember(
+          "performer", to: .array([["actor": .organisation(pharmacy)]] + stored.json.elements("performer")))
       }
       stored.json.setExtension(R4.MedicationDispense.withoutPrescriptionURL, "valueBoolean", true)
       let made: VersionedID = try view.createInMinute(stored, role: "supply")
@@ -93,7 +96,8 @@ extension RecordDispense {
       }
       guard let subject else { throw .refused(.invalid("patient", "give the call or the patient")) }
       stored.json.setMember(
-        "subject", to: try view.patient(stated: supply.json["subject"], in: supply.json, is: subject, at: "supply.subject"))
+        "subject",
+        to: try view.patient(stated: supply.json["subject"], in: supply.json, is: subject, at: "supply.subject"))
       return stored
     }
   }
@@ -107,7 +111,9 @@ extension R4.MedicationDispense {
   /// - Parameters:
   ///   - medication: usually a dm+d code.
   ///   - text: the medicine's name, if it has no code.
-  public init(of medication: Coding?, text: String? = nil, quantity: RecordDispense.Quantity? = nil, dosage: String? = nil) {
+  public init(
+    of medication: Coding?, text: String? = nil, quantity: RecordDispense.Quantity? = nil, dosage: String? = nil
+  ) {
     json = .resource(Self.type)
     var concept: JSONValue = medication?.concept ?? [:]
     concept.setMember("text", to: .text(text?.unlessBlank))
@@ -117,5 +123,7 @@ extension R4.MedicationDispense {
   }
 
   /// Whether ``RecordDispense/Supply`` recorded it, and it has not been voided.
-  package var isSupplyWithoutPrescription: Bool { json.extension(Self.withoutPrescriptionURL) != nil && !json.isEnteredInError }
+  package var isSupplyWithoutPrescription: Bool {
+    json.extension(Self.withoutPrescriptionURL) != nil && !json.isEnteredInError
+  }
 }

@@ -3,7 +3,7 @@ import QuartetJSON
 
 /// A field of a sender's visit that an operation can set. Once one has, the sender's later versions leave it as it is.
 enum OperationField: String, CaseIterable {
-  case status, priority, serviceProvider, reasonCode, participant
+  case status, priority, serviceProvider, reasonCode, participant, outcome
   case start = "period.start"
   case end = "period.end"
 
@@ -15,6 +15,7 @@ enum OperationField: String, CaseIterable {
     switch self {
     case .start: visit.json["period"]?["start"]
     case .end: visit.json["period"]?["end"]
+    case .outcome: visit.outcome
     default: visit.json[rawValue]
     }
   }
@@ -32,6 +33,7 @@ enum OperationField: String, CaseIterable {
     switch self {
     case .start: visit.setPeriod("start", to: value(in: stored))
     case .end: visit.setPeriod("end", to: value(in: stored))
+    case .outcome: visit.json.setExtension(Vocabulary.outcome, "valueCodeableConcept", stored.outcome)
     default: visit.json.setMember(rawValue, to: value(in: stored))
     }
     guard self == .status else { return }
@@ -67,10 +69,14 @@ extension DecisionView {
   /// - Parameters:
   ///   - last: the sender's last version, if it is known.
   ///   - isAlone: whether the request has no other entry.
-  mutating func visit(_ entry: ReceiveResources.Entry, after before: StoredResource, lastSent last: JSONValue?, isAlone: Bool)
+  mutating func visit(
+    _ entry: ReceiveResources.Entry, after before: StoredResource, lastSent last: JSONValue?, isAlone: Bool
+  )
     throws(DecisionStop) -> JSONValue
   {
-    guard let sent = R4.Encounter(json: entry.json), let stored = R4.Encounter(json: before.body) else { return entry.json }
+    guard let sent = R4.Encounter(json: entry.json), let stored = R4.Encounter(json: before.body) else {
+      return entry.json
+    }
     let previous: R4.Encounter? = last.flatMap { R4.Encounter(json: $0) }
     let fields: [OperationField] = OperationField.allCases.filter {
       before.body.operationFields.contains($0) || $0.hasChanged(in: stored, since: previous)
@@ -88,7 +94,7 @@ extension DecisionView {
     if fields.contains(.status), visit.json["period"] != stored.json["period"] { visit.fitStatusHistoryToPeriod() }
     let marks: [JSONValue] = fields.map { ["url": .string(OperationField.url), "valueCode": .string($0.rawValue)] }
     let extensions: [JSONValue] =
-      sent.json.elements("extension").filter { !$0.isQuartetExtension }
+      visit.json.elements("extension").filter { !$0.isQuartetExtension }
       + before.body.withoutOperationFields.elements("extension").filter(\.isQuartetExtension) + marks
     visit.json.setExtensions(extensions)
     if visit.repeatCaller == .yes { visit.raiseToCallback() }

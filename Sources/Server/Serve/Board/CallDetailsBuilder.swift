@@ -376,7 +376,8 @@ struct CallDetailsBuilder: Sendable {
       "unit_status": .text(task.unitStatus?.rawValue), "support": .array(task.support.map { .string($0) }),
       "moved_to": .text(task.movedTo?.text), "is_unsafe": .bool(task.danger != nil),
       "successor": .text(task.successor?.text), "label": .text(task.label),
-      "missed": .text(task.missedStatuses.last?.words), "missed_at": task.missedStatuses.last.map { .integer($0.at.milliseconds) },
+      "missed": .text(task.missedStatuses.last?.words),
+      "missed_at": task.missedStatuses.last.map { .integer($0.at.milliseconds) },
       "reason": .text(task.json["statusReason"]?["text"]?.string),
       "outcome": .text(task.json["output"]?[0]?["valueString"]?.string),
     ])

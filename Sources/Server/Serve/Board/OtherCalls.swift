@@ -72,7 +72,8 @@ struct OtherCalls: Sendable {
     let tasks: [JSONValue] = row.work.map { work in
       .object(present: [
         "task": .string(work.task.text), "kind": .string(work.kind.rawValue), "status": .string(work.status.rawValue),
-        "label": .text(work.label), "service": .text(work.service?.description), "at": work.changed.map { .integer($0.milliseconds) },
+        "label": .text(work.label), "service": .text(work.service?.description),
+        "at": work.changed.map { .integer($0.milliseconds) },
       ])
     }
     return .object(present: [

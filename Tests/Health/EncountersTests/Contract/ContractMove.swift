@@ -28,7 +28,8 @@ struct ContractMove: CustomStringConvertible {
       case .prescribing:
         [
           .prescribe, .prescribe, .dispense, .dispense, .dispense, .dispense, .dispense, .void, .void,
-          .cancelPrescription, .cancelItem, .recordAllergy, .endAllergy, .storeFact, .storeFact, .link, .supply, .supply, .voidSupply,
+          .cancelPrescription, .cancelItem, .recordAllergy, .endAllergy, .storeFact, .storeFact, .link, .supply,
+          .supply, .voidSupply,
         ]
       case .duplicates:
         [

@@ -21,10 +21,12 @@ extension ContractShift {
       try require(.inSight, tasks == Set(jobs.map(\.id)), "\(service) shows the tasks \(tasks), not \(jobs.map(\.id))")
       for item in callbacks {
         let label = jobs.first { $0.id == item.task }?.label
-        try require(.inSight, item.label == label, "\(item.task) is listed as '\(item.label ?? "")', not '\(label ?? "")'")
+        try require(
+          .inSight, item.label == label, "\(item.task) is listed as '\(item.label ?? "")', not '\(label ?? "")'")
       }
       for work in list.rows.flatMap(\.work) {
-        try require(.inSight, work.label == record.jobs.first { $0.id == work.task }?.label, "\(work.task) lacks its label")
+        try require(
+          .inSight, work.label == record.jobs.first { $0.id == work.task }?.label, "\(work.task) lacks its label")
       }
       let others = record.openCalls.filter { call in
         call.service == service && !jobs.contains { $0.call === call && $0.kind == .dispatch }
@@ -121,7 +123,8 @@ extension ContractShift {
       let hasAmbulance = jobs.contains { $0.kind == .dispatch && ($0.isOpen || $0.openAt.contains { $0 >= time }) }
       let hasCallback = jobs.contains { job in
         let isUnclaimed = job.isOpen && job.lease.map { at < $0.until } != true
-        return job.kind == .callback && job.label == nil && job.rank <= urgency.rank && (isUnclaimed || job.claims.contains { $0 >= time })
+        return job.kind == .callback && job.label == nil && job.rank <= urgency.rank
+          && (isUnclaimed || job.claims.contains { $0 >= time })
       }
       let hasItem = record.items.contains { item in calls.contains { $0 === item.call } && item.issued >= time }
       let needsCallback = urgency.code.hasPrefix("callback")

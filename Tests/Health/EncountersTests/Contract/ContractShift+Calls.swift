@@ -134,7 +134,8 @@ extension ContractShift {
     try await perform(joining, as: .callHandling)
     for job in record.jobs(of: duplicate) where job.isOpen { job.end(at: at, isServed: false) }
     for unserved in record.jobs(of: duplicate) where unserved.ending?.isServed == false {
-      for job in record.jobs(of: kept) where job.isOpen && job.kind == unserved.kind && (job.kind == .dispatch || job.need == unserved.need) {
+      for job in record.jobs(of: kept)
+      where job.isOpen && job.kind == unserved.kind && (job.kind == .dispatch || job.need == unserved.need) {
         job.start = min(job.start, unserved.start)
         job.due = [job.due, unserved.due].compactMap(\.self).min()
         job.rankAfterJoin = min(job.rankAfterJoin, unserved.kind == .dispatch ? unserved.rank : .max)

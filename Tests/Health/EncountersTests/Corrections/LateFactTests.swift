@@ -97,7 +97,8 @@ struct LateFactTests {
       let supply = R4.MedicationDispense(of: nil).with([
         "medicationCodeableConcept": concept, "whenHandedOver": .instant(Ward.now.hours(-24 * days)),
       ])
-      supplies.append(try await ward.run(RecordDispense.Supply(supply, by: "FA001", patient: patient), at: Ward.now).reference)
+      supplies.append(
+        try await ward.run(RecordDispense.Supply(supply, by: "FA001", patient: patient), at: Ward.now).reference)
     }
     let recorded = try await ward.perform(RecordAllergy(R4.AllergyIntolerance(to: nil, text: "nuts"), of: patient))
     #expect(recorded.warnings.map(\.about) == [[supplies[0]]])
@@ -123,6 +124,29 @@ struct LateFactTests {
     #expect(try await ward.store.busyUnits(of: Ward.ambulance).map(\.since) == [Ward.morning.minutes(30)])
   }
 
+  @Test("A status of a unit's first attendance does not change its second", arguments: UnitStatus.allCases)
+  func secondAttendance(status: UnitStatus) async throws {
+    let task = try await ward.openIncident().task
+    try await ward.dispatch(unit("A1"), to: task)
+    try await ward.run(RejectTask(task, reason: "diverted"), at: Ward.morning.minutes(10))
+    try await ward.dispatch(unit("A1"), to: task, at: Ward.morning.minutes(30))
+    try await ward.run(UpdateUnitStatus(unit("A1"), on: task, .mobile), at: Ward.morning.minutes(31))
+    let before = try await ward.store.busyUnits(of: Ward.ambulance)
+    _ = try await fromPaper(UpdateUnitStatus(unit("A1"), on: task, status), at: Ward.morning.minutes(5))
+    #expect(try await ward.store.busyUnits(of: Ward.ambulance) == before)
+    #expect(try await ward.task(task).missedStatuses.map(\.status) == [status])
+    _ = try await fromPaper(UpdateUnitStatus(unit("A1"), on: task, .onScene), at: Ward.morning.minutes(35))
+    #expect(try await ward.task(task).unitStatus == .onScene)
+  }
+
+  @Test("Withdrawing an ended call keeps the time of its end")
+  func withdrawal() async throws {
+    let call = try await ward.openCall().encounter.id
+    try await ward.run(CancelEncounter(call, reason: "hung up"), at: Ward.morning.minutes(10))
+    try await ward.run(MarkEnteredInError(call, reason: "a test call"), at: Ward.morning.hours(5))
+    #expect(try await ward.encounter(call).end == Ward.morning.minutes(10))
+  }
+
   @Test("A completed visit does not show that a repeat caller has reached a clinician", arguments: [nil, "home visit"])
   func labelIsNoEvidence(label: String?) async throws {
     let patient = try await ward.register()
@@ -131,8 +155,10 @@ struct LateFactTests {
     var asking = RequestCallback(for: call, by: Ward.service111, Priority(.callbackWithin1Hour))
     asking.label = label
     let task = try #require(try await ward.run(asking).task)
-    try await ward.run(CompleteCallback(task, lease: ward.run(ClaimCallback(task, holder: "gp")).lease, outcome: "seen"))
-    #expect(try await ward.perform(CancelEncounter(call, reason: "done")).codes.contains(.noClinician) == (label != nil))
+    try await ward.run(
+      CompleteCallback(task, lease: ward.run(ClaimCallback(task, holder: "gp")).lease, outcome: "seen"))
+    #expect(
+      try await ward.perform(CancelEncounter(call, reason: "done")).codes.contains(.noClinician) == (label != nil))
     asking.label = String(repeating: "x", count: 65)
     asking.encounter = try await ward.call(of: patient)
     #expect(try await ward.refusal(of: asking).path == "label")

@@ -109,7 +109,8 @@ import Testing
       EndAllergy(one, as: .refuted, reason: "why"),
       MarkResourceInError(type: "Condition", id: one),
       SyncTask(one), RetractMessage(message: one), RecordDispense.Voiding(one, reason: "why"), joining, measured,
-      AmendEncounter.Correction(one, reason: "why", outcome: coding, start: Ward.morning, end: Ward.now, clinician: "a"),
+      AmendEncounter.Correction(
+        one, reason: "why", outcome: coding, start: Ward.morning, end: Ward.now, clinician: "a"),
       RecordDispense.Supply(resource(), by: "FA001", encounter: one, patient: other),
     ]
   }()

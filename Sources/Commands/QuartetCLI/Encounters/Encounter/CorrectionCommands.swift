@@ -59,7 +59,8 @@ extension EncounterCommands {
     "correct", "Correct a call's outcome, start, end or clinician, also after it has ended",
     discussion: """
       If the call's message to the practice is still unsent, it is replaced. If it was claimed or sent, a correction \
-      follows it. 'quartet encounter show --history' lists the earlier versions.
+      follows it. 'quartet encounter show --history' lists the earlier versions. To correct the complaint or the address, \
+      use 'quartet encounter amend', and for the patient 'quartet patient link'.
       """,
     arguments: [DeskWords.encounter],
     options: [

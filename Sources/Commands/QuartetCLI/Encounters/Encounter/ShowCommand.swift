@@ -124,6 +124,8 @@ extension EncounterDesk {
   private func printPage(_ found: Found<R4.Encounter>, _ parts: [StoredJSON], _ alerts: [PatientAlert]) {
     let encounter = found.resource
     let place = encounter.latestPlace(among: parts.map(\.json))
+    let address = parts.filter { $0.id == place }.compactMap { R4.Location(json: $0.json)?.text }.first
+    let hidesAddress = alerts.contains(.restricted) && !invocation.has("--details")
     var rows: [(String, String?)] = [
       (
         "encounter",
@@ -133,8 +135,9 @@ extension EncounterDesk {
       ("status", encounter.status?.rawValue), ("service", encounter.service),
       ("start", encounter.start?.shown ?? encounter.json["period"]?["start"]?.string),
       ("end", encounter.end?.shown ?? encounter.json["period"]?["end"]?.string),
-      ("address", parts.filter { $0.id == place }.compactMap { R4.Location(json: $0.json)?.text }.first),
-      ("disposition", encounter.disposition), ("priority", encounter.priorityCode), ("rank", encounter.rank.map { "\($0)" }),
+      ("address", hidesAddress ? address.map { _ in "restricted: see --details" } : address),
+      ("disposition", encounter.disposition), ("priority", encounter.priorityCode),
+      ("rank", encounter.rank.map { "\($0)" }),
       ("outcome", encounter.outcome?["coding"]?[0]?["code"]?.string), ("clinician", encounter.clinician),
       ("repeat caller", encounter.repeatCaller?.text), ("patient", encounter.patient?.text),
       ("alerts", alerts.text), ("part of", encounter.partOf?.text), ("archive file", encounter.archiveFile),
@@ -142,7 +145,8 @@ extension EncounterDesk {
     if invocation.has("--details") {
       rows += [
         ("complaint", encounter.json.complaint.unlessBlank),
-        ("telephone", encounter.telephone), ("scene", encounter.scene?.words), ("corrected", encounter.correctionReason),
+        ("telephone", encounter.telephone), ("scene", encounter.scene?.words),
+        ("corrected", encounter.correctionReason),
       ]
       rows += encounter.notes.map { ("note", "\($0.at?.shown ?? "") \($0.author ?? ""): \($0.text)") }
     } else if encounter.scene?.isSafe == false {

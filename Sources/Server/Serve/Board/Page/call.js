@@ -50,7 +50,7 @@ const ACTIONS = {
     [["Amend", canAmend, askToAmend]],
     [["Patient", canAmend, askForPatient]],
     [["Mutual aid", isOurs, dialogs.askForMutualAid], ["Callback", isOpenUnlisted, askForCallback]],
-    [["Duplicate", isOurs, askToJoin]],
+    [["Duplicate", isOurs, askToJoin], ["Visit or other", isOpenUnlisted, askForLabelledTask]],
     [["Category", canChangeCategory, askForCategory]],
     [["Stand down", Boolean, askToStandDown], END],
   ],

@@ -67,8 +67,9 @@ function share(upper, lower, { spareRows = 0, lowerRows = Infinity }) {
   const room = upper.getBoundingClientRect().height + lower.getBoundingClientRect().height;
   const rowHeight = (rowsOf(upper)[0] ?? rowsOf(lower)[0])?.getBoundingClientRect().height ?? 0;
   const least = Math.min(below.whole, room * LOWER_SHARE, rowHeight ? below.frame + lowerRows * rowHeight : Infinity);
-  // Space that neither list needs goes to the lower one, unless that is empty.
-  const wanted = rowsOf(lower).length === 0 ? room - least : Math.min(above.whole + spareRows * rowHeight, room - least);
+  // Space that neither list needs goes to the spare rows, and then to the lower list, unless that is empty.
+  const spare = Math.min(Math.max(room - above.whole - below.whole, 0), rowsOf(lower).length === 0 ? Infinity : spareRows * rowHeight);
+  const wanted = Math.min(above.whole + spare, room - least);
   const height = heldHeight(upper, lower, wanted);
   for (const section of [upper, lower]) section.style.setProperty("--upper", `${(100 * height) / total}%`);
   return height < Math.min(wanted, above.whole) - rowHeight / 2;
