@@ -300,7 +300,7 @@ class Board(DeskTest):
         expect(page.locator("#alert-text")).to_contain_text("New address for your call")
         page.get_by_role("button", name="Seen").click()
         page.locator("#tasks").get_by_role("button", name="Release").click()
-        expect(page.locator("#notice")).to_contain_text("✓ Any dispatcher")
+        expect(page.locator("#notice")).to_contain_text("✓ Anybody may now claim")
         self.open_call(page, "Canal Walk")
         page.get_by_role("button", name="Stand down").click()
         self.send("A1", task)

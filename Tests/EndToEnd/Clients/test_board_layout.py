@@ -69,7 +69,8 @@ class Layout(DeskTest):
               const [{ state, takeView }, { act, keepClaims }, { shownAlert }] =
                 await Promise.all(["state", "claims", "alerts"].map((name) => import(`/board/${name}.js`)));
               const before = structuredClone(state.view);
-              await act(task, "allocateUnit", { unit: { valueString: unit } }, { what: "send", done: "sent", needsClaim: true });
+              const options = { what: "send", done: "sent", needsClaim: true };
+              await act(task, "allocateUnit", { unit: { valueString: unit } }, options);
               const claim = { holder: state.holder, lease: 1, until: before.now + 120000 };
               for (const tasks of [before.tasks, [{ ...before.tasks[0], claim }], []]) {
                 takeView({ ...before, tasks });

@@ -88,7 +88,7 @@ struct OperatedVisitTests {
     let url = "https://fhir.hl7.org.uk/StructureDefinition/Extension-UKCore-OutcomeOfAttendance"
     let own: JSONValue = [["url": .string(url), "valueCodeableConcept": ["text": "the sender's"]]]
     for serial in 1...2 {
-      let sent = visit("v1", serial).with("status", "finished")
+      let sent = visit("v1", serial).with("status", "finished").with("period", ["start": ago(100)])
       #expect(try await ward.put(sendsOwn ? sent.with("extension", own) : sent) == (sendsOwn ? "200 replaced" : "200"))
       #expect(try await R4.Encounter(json: ward.get("Encounter/v1"))?.outcome?["coding"]?[0] == Sample.outcome)
     }

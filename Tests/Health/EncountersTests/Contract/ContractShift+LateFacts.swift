@@ -40,9 +40,10 @@ extension ContractShift {
     call.start = correction.start ?? call.start
 
     let after = try await store.read(R4.Encounter.self, call.id, timeout: Self.patience).resource
+    let end = correction.end ?? before.resource.end
     let isStored =
       after.clinician == correction.clinician && after.start == call.start
-      && after.end == correction.end ?? before.resource.end && after.status == before.resource.status
+      && after.end == end && after.status == before.resource.status
       && after.outcome?["coding"]?[0]?["code"]?.string == correction.outcome?.code
     try require(.lateFacts, isStored, "the call is \(after.json.text())")
     let old = try await store.read(R4.Encounter.self, call.id, version: before.version, timeout: Self.patience)

@@ -111,6 +111,7 @@ struct ShiftRecord {
     let call: Call?
     let person: Int
 
+    var recipient: Int { call?.person ?? person }
     var reference: String { "MedicationDispense/\(id)" }
   }
 
@@ -146,7 +147,7 @@ struct ShiftRecord {
 
   var openCalls: [Call] { calls.filter(\.isOpen) }
 
-  func supplies(to person: Int) -> [EmergencySupply] { supplies.filter { ($0.call?.person ?? $0.person) == person } }
+  func supplies(to person: Int) -> [EmergencySupply] { supplies.filter { $0.recipient == person } }
   func jobs(of call: Call) -> [Job] { jobs.filter { $0.call === call } }
   func open(_ kind: R4.Task.Kind) -> [Job] { jobs.filter { $0.isOpen && $0.kind == kind } }
 }
