@@ -33,6 +33,7 @@ extension ClusterScenarios {
         try await revokedByName(lab, pki)
         try await drill(lab)
         try await isolation(lab, booking.keyspace("wales"), token)
+        try await refusalByClients(lab, pki)
         try await renewalPlan(lab, pki)
         try await readmission(lab, pki, token)
       }
@@ -282,8 +283,35 @@ extension ClusterScenarios {
       try await lab.untilWriting()
       try await lab.refuses("cluster", "drill", "supplier", "B", saying: "would stop writes")
       try await lab.refuses("cluster", "isolate", "supplier", "B", "--reason", "x", saying: "2 of 5 voters")
+      #expect(try Self.refused(lab).isEmpty)
       try lab.start("northern-ireland-1")
       try await lab.untilCaughtUp()
+    }
+
+    private static func refused(_ lab: LabCluster) throws -> QuartetClient.RefusedSuppliers {
+      try .init(inClusterFile: try JSONValue(parsing: Array(LabFiles.text(of: lab.clusterFile).utf8)))
+    }
+
+    /// B's nodes still run, and answer a client that lacks the list.
+    private func refusalByClients(_ lab: LabCluster, _ pki: LabCertificates) async throws {
+      let listed = try Self.refused(lab)
+      let authority = try Certificate.all(in: pki.files("b").certificate)[0].keyHash
+      #expect(listed.names == ["b"] && listed.keys.contains(authority))
+      let address = lab.node("wales-1").client
+      func problem(_ refused: QuartetClient.RefusedSuppliers?) async throws -> String? {
+        var options = QuartetClient.Options(tls: pki.person)
+        options.refused = refused ?? .init()
+        let client =
+          try refused == nil
+          ? QuartetClient(clusterFile: lab.clusterFile) : QuartetClient(nodes: [address], options: options)
+        defer { client.close() }
+        do { _ = try await client.identity(at: address) } catch { return error.message }
+        return nil
+      }
+      #expect(try await problem(.init()) == nil)
+      for refused in [nil, QuartetClient.RefusedSuppliers(names: ["B"]), .init(keys: [authority])] {
+        #expect(try await problem(refused)?.contains("list of refused suppliers") == true)
+      }
     }
 
     private func isolation(_ lab: LabCluster, _ stolen: Keyspace, _ token: String) async throws {
@@ -332,7 +360,10 @@ extension ClusterScenarios {
         try await lab.does(
           "cluster", "readmit", "supplier", "B", "--authority", authority, "--nodes", lab.node(node).client)
       }
+      let before = try Self.refused(lab)
+      #expect(before.names == ["b"])
       #expect(try await readmit("wales-1").contains("its nodes vote, except scotland-1"))
+      #expect(try Self.refused(lab) == .init(keys: before.keys))
       #expect(try await readmit("scotland-1").contains("its nodes vote."))
       #expect(
         try await lab.quartet(

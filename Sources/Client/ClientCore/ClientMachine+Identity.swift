@@ -6,7 +6,10 @@ import QuartetWire
 extension ClientMachine {
   /// Records whose certificate a connection has shown. Call it before sending ``ClientEvent/connected(_:)``.
   public mutating func noteCertificate(of holder: Principal, on link: LinkID) {
-    if let node = links[link] { nodes[node].certificate = holder }
+    guard let node = links[link] else { return }
+    nodes[node].certificate = holder
+    nodes[node].source = source(ofSupplier: holder.supplier)
+    nodes[node].noteSupplier(listedAs: nodes[node].supplier)
   }
 
   /// Compares the name that a node gives with its certificate, and both with the node that the caller expects. Returns

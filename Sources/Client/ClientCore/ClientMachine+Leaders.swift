@@ -13,10 +13,11 @@ extension ClientMachine {
   /// - Parameter isMap: In one term there is one leader, and maps name that one; a hint may name the node to which
   ///   leadership is only being handed over.
   mutating func believe(
-    _ slot: Int, _ leader: String, _ term: UInt64, isMap: Bool, at now: Moment, into effects: inout [ClientEffect]
+    _ slot: Int, _ leader: String, _ term: UInt64, from teller: Int, isMap: Bool, at now: Moment,
+    into effects: inout [ClientEffect]
   ) {
     // Until the client knows its cluster, the term may be that of a disk from before a restore.
-    if !cluster.isZero { routes[slot].learnEra(of: term, at: now) }
+    if !cluster.isZero { routes[slot].learnEra(of: term, from: nodes[teller].source, at: now) }
     guard !leader.isEmpty, !routes[slot].isFenced(term) else { return }
     guard term >= routes[slot].term || outlivesBelief(slot, at: now) else { return }
     routes[slot].lowerTermSince = nil
@@ -56,7 +57,7 @@ extension ClientMachine {
   ) {
     let name = nodes[node].name
     guard routes[slot].leader == name, asked >= routes[slot].believedSince else {
-      return believe(slot, hint, term, isMap: false, at: now, into: &effects)
+      return believe(slot, hint, term, from: node, isMap: false, at: now, into: &effects)
     }
     let known = max(term, routes[slot].term)
     // What is refuted is the belief: a candidate of a later term denies that it leads, and may win that term.

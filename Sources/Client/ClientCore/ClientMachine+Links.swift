@@ -70,6 +70,7 @@ extension ClientMachine {
     nodes[node].state = .down
     nodes[node].problem = reason
     nodes[node].wasRefused = false
+    nodes[node].isOfRefusedSupplier = false
     nodes[node].wasUnreachable = nodes[node].unreachableLink == link
     nodes[node].leaderless = []
     nodes[node].namesLeader = false
@@ -218,6 +219,7 @@ extension ClientMachine {
     nodes[node].version = version
     nodes[node].failures = 0
     nodes[node].hasFailedHandshake = false
+    nodes[node].isOfRefusedSupplier = false
     dials.searchEnds = .zero
     dials.slowestConnection = max(dials.slowestConnection, now - nodes[node].dialled)
     postponeBackgroundDial(at: now)
@@ -260,6 +262,7 @@ extension ClientMachine {
     let isDialled = entry < nodes.count && nodes[entry].wantsConnection
     if entry == nodes.count { nodes.append(KnownNode(address: address)) }
     nodes[entry].isAskedByAddress = true
+    addressSources[address, default: []].insert(.local)
     if !isDialled { connect(entry, at: now, into: &effects) }
     return entry
   }
@@ -286,6 +289,7 @@ extension ClientMachine {
     guard !nodes[teller].isForeign else { return failCallsIfReplaced(at: now, into: &effects) }
     nodes[teller].listedWhileLeaderless = knowsLeader ? nil : map.nodes.first { $0.name == nodes[teller].name }?.client
     for listed in map.nodes where !listed.client.isEmpty {
+      addressSources[listed.client, default: []].insert(nodes[teller].source)
       if let known = node(named: listed.name) {
         // A machine that was replaced may go on answering under its name, cut off from the cluster.
         if knowsLeader, let own = nodes[known].listedWhileLeaderless, own != listed.client,
@@ -305,14 +309,14 @@ extension ClientMachine {
         postponeBackgroundDial(at: now)
       }
       guard let known = node(named: listed.name) else { continue }
-      nodes[known].supplier = listed.supplier
+      nodes[known].noteSupplier(listedAs: listed.supplier)
       nodes[known].busyUntil = busy.contains(listed.name) ? now + Self.busyFor : .zero
     }
     nodes[teller].leaderless = []
     for keyspace in map.keyspaces {
       let slot = route(keyspace.name)
       if keyspace.leader.isEmpty { nodes[teller].leaderless.append(slot) }
-      believe(slot, keyspace.leader, keyspace.term, isMap: true, at: now, into: &effects)
+      believe(slot, keyspace.leader, keyspace.term, from: teller, isMap: true, at: now, into: &effects)
       routes[slot].leaderlessAt = keyspace.leader.isEmpty ? nodes[teller].name : nil
       releaseStalled(slot, at: now, into: &effects)
       relayIfNeeded(slot, to: keyspace.leader, through: teller, map, at: now, into: &effects)

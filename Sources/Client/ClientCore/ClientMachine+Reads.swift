@@ -63,7 +63,12 @@ extension ClientMachine {
         let known = nodes.filter { !$0.isRetired && !$0.isForeign }.map(\.name).joined(separator: ", ")
         return end(id, .invalidArgument, "no node '\(name)'; there are \(known)", at: now, into: &effects)
       }
-    case .address(let address, _): node = self.node(at: address, at: now, into: &effects)
+    case .address(let address, _):
+      let entry = self.node(at: address, at: now, into: &effects)
+      guard !nodes[entry].isOfRefusedSupplier else {
+        return end(id, .invalidArgument, nodes[entry].problem, at: now, into: &effects)
+      }
+      node = entry
     case .any:
       let call = calls[id]!
       node =
@@ -110,7 +115,7 @@ extension ClientMachine {
   /// Turns a success of an earlier era into a refusal, so that the call goes to another node.
   private mutating func fencing(_ reply: ClientReply, to call: PendingCall, _ request: Outstanding, at now: Moment) -> ClientReply {
     guard let slot = call.slot, reply.header.cluster == cluster else { return reply }
-    routes[slot].learnEra(of: reply.header.term, at: now)
+    routes[slot].learnEra(of: reply.header.term, from: nodes[request.node].source, at: now)
     guard routes[slot].isFenced(reply.header.term) else { return reply }
     switch reply.body {
     case .read(let result) where result.staleness == nil: break

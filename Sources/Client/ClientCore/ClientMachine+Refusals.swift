@@ -8,12 +8,17 @@ extension ClientMachine {
   /// Retrying does not fix a rejected certificate. So pending calls fail as `unauthorised` once connections to all
   /// nodes have failed, most of them for this reason. The client keeps reconnecting, because its certificate files may
   /// be renewed.
-  public mutating func refused(_ link: LinkID, reason: String, at now: Moment, into effects: inout [ClientEffect]) {
+  /// - Parameter isListed: the client's list of refused suppliers is the cause. Calls for that address then fail at once.
+  public mutating func refused(
+    _ link: LinkID, reason: String, isListed: Bool = false, at now: Moment, into effects: inout [ClientEffect]
+  ) {
     guard !isClosed, let node = links[link] else { return }
     closed(link, reason, at: now, into: &effects)
     reviewDials(at: now, into: &effects)
     guard nodes[node].relay == nil else { return }
     nodes[node].wasRefused = true
+    nodes[node].isOfRefusedSupplier = isListed
+    if isListed { releaseParked(at: now, into: &effects) }
     let known = nodes.filter { !$0.isRetired }
     guard known.allSatisfy({ $0.failures > 0 }), known.count(where: \.wasRefused) * 2 > known.count else { return }
     for id in calls.keys.sorted() where id.rawValue < Self.ownCalls {

@@ -50,6 +50,9 @@ public struct ClientMachine: Sendable {
   /// Nodes by their present link.
   var links: [LinkID: Int] = [:]
   var dials = DialPlan()
+  /// The suppliers whose nodes have connected, by label.
+  var sources: [String: Source] = [:]
+  var addressSources: [String: Set<Source>] = [:]
   var routes: [Route] = []
   var slots: [String: Int] = [:]
   var calls: [CallID: PendingCall] = [:]
@@ -94,6 +97,7 @@ public struct ClientMachine: Sendable {
     preference = generator.below(1 << 20)
     for address in configuration.addresses where !nodes.contains(where: { $0.address == address }) {
       nodes.append(KnownNode(address: address))
+      addressSources[address] = [.local]
     }
   }
 

@@ -32,8 +32,10 @@ struct KnownNode: Sendable {
   var nation: String
   /// The holder of the certificate that the present connection has shown. Nil without TLS.
   var certificate: Principal?
-  /// Empty until a map has named it.
-  var supplier = ""
+  /// The supplier of the last certificate that it has shown.
+  var source = Source.local
+  /// Empty until a map or a certificate has named it.
+  private(set) var supplier = ""
   var state = State.down
   /// When the present attempt began, and whether its TCP connection stands.
   var dialled = Moment.zero
@@ -73,6 +75,8 @@ struct KnownNode: Sendable {
   var problem = "not connected yet"
   /// The last attempt failed because of a certificate.
   var wasRefused = false
+  /// The last attempt showed the certificate of a supplier that this client refuses.
+  var isOfRefusedSupplier = false
   /// The newest attempt in which its machine was not reached, and whether that was the last one to end.
   var unreachableLink: LinkID?
   var wasUnreachable = false
@@ -106,6 +110,23 @@ struct KnownNode: Sendable {
     guard state == .down, listed != address, listed != otherAddress else { return }
     address = listed
     otherAddress = firstAddress
+  }
+
+  /// Takes a map's word for the supplier only if the certificate agrees, or if there is none.
+  mutating func noteSupplier(listedAs listed: String) {
+    let certified = certificate?.supplier
+    supplier = certified.flatMap { $0 == Principal.label(ofSupplier: listed) ? nil : $0 } ?? listed
+  }
+
+  /// Gives up these addresses. An entry that is left without one is retired, and a later map may list the node anew.
+  mutating func forget(addresses: Set<String>) {
+    let kept = [address, otherAddress].compactMap(\.self).filter { !addresses.contains($0) }
+    guard let next = kept.first else {
+      (isRetired, isAskedByAddress) = (true, false)
+      return
+    }
+    if !kept.contains(firstAddress) { firstAddress = next }
+    (address, otherAddress) = (next, kept.dropFirst().first)
   }
 
   mutating func turnToOtherAddress() {

@@ -8,6 +8,8 @@ struct Route: Sendable {
   var term: UInt64 = 0
   /// The latest era that any node has shown, and since when. Leaders of earlier ones are deposed, or old disk copies.
   private(set) var era: (number: UInt32, since: Moment) = (0, .zero)
+  /// The latest era that each source has shown, by its index.
+  private var shownEras: [UInt32] = []
   /// The node whose map, the last that came, names no leader; nil when that map names one.
   var leaderlessAt: String?
   /// Since when the only leaders that nodes name are of lower terms.
@@ -48,8 +50,21 @@ struct Route: Sendable {
 
   init(keyspace: String) { self.keyspace = keyspace }
 
-  mutating func learnEra(of term: UInt64, at now: Moment) {
-    if Term(term).era > era.number { era = (Term(term).era, now) }
+  mutating func learnEra(of term: UInt64, from source: Source, at now: Moment) {
+    let shown = Term(term).era
+    guard shown > 0 else { return }
+    while shownEras.count <= source.index { shownEras.append(0) }
+    shownEras[source.index] = max(shownEras[source.index], shown)
+    if shown > era.number { era = (shown, now) }
+  }
+
+  /// Returns to the latest era that another source has shown. The leader is forgotten too, because the source may have
+  /// named it or its term.
+  mutating func forget(_ source: Source) {
+    if shownEras.indices.contains(source.index) { shownEras[source.index] = 0 }
+    let latest = shownEras.max() ?? 0
+    if latest < era.number { era = (latest, .zero) }
+    (leader, term, leaderlessAt, lowerTermSince, refuted) = (nil, 0, nil, nil, [])
   }
 
   func isFenced(_ term: UInt64) -> Bool { Term(term).era < era.number }

@@ -38,6 +38,9 @@ package struct ClusterFile: Hashable, Sendable {
   package var nodes: [Node]
   /// What commands show unless they are told otherwise. Relative paths count from the file's directory.
   package var tls: TLSFiles?
+  package var refused = QuartetClient.RefusedSuppliers()
+
+  package static let sizeMax = 4 << 20
 
   package init(nodes: [Node], tls: TLSFiles? = nil) {
     self.nodes = nodes
@@ -97,13 +100,13 @@ package struct ClusterFile: Hashable, Sendable {
       nodes[position].serve = node["serve"]?.string
       nodes[position].servePID = node["serve_pid"]?.int64.flatMap { Int32(exactly: $0) }
     }
-    let tls: TLSFiles?
+    self.init(nodes: nodes)
     do {
       tls = try TLSFiles(inClusterFile: value)
+      refused = try QuartetClient.RefusedSuppliers(inClusterFile: value)
     } catch {
       throw .badData("\(error)")
     }
-    self.init(nodes: nodes, tls: tls)
   }
 
   package var json: JSONValue {
@@ -118,6 +121,7 @@ package struct ClusterFile: Hashable, Sendable {
         })
     ]
     if let tls { document.setMember("tls", to: tls.json) }
+    if !refused.isEmpty { document.setMember("refused", to: refused.json) }
     return document
   }
 
@@ -126,8 +130,17 @@ package struct ClusterFile: Hashable, Sendable {
 
   package func node(_ name: String) -> Node? { nodes.first { $0.name == name } }
 
-  /// Writes the file in one step.
-  package func write(to path: String) throws(FileProblem) { try LocalFiles.replace(path, with: bytes) }
+  /// Writes the file in one step. Suppliers that an earlier file at `path` refuses stay refused.
+  /// - Returns: all that the file now refuses.
+  @discardableResult
+  package func write(to path: String) throws(FileProblem) -> QuartetClient.RefusedSuppliers {
+    var file = self
+    if let earlier = try? ClusterFile(parsing: try LocalFiles.contents(of: path, limit: Self.sizeMax)) {
+      file.refused = refused.union(earlier.refused)
+    }
+    try LocalFiles.replace(path, with: file.bytes)
+    return file.refused
+  }
 }
 
 extension ClusterFile.Node {

@@ -10,6 +10,7 @@ enum LoopMessage: Sendable {
   case call(CallID, Call, Waiter)
   case cancel(CallID)
   case view(CheckedContinuation<ClientView, Never>)
+  case refuse(QuartetClient.RefusedSuppliers)
   case close
   case shutDown(timeout: Interval)
 }
@@ -23,13 +24,16 @@ final class ClientLoop: ReactorHandler {
   private let reloads: Bool
   private var renewals: RenewalNotices?
   private var machine: ClientMachine
+  private var refusesSuppliers: Bool
+  /// The key hashes of the authorities that each supplier's nodes have shown.
+  private var authorities: [String: Set<Digest>] = [:]
   private var waiters: [CallID: Waiter] = [:]
   private var links: [ConnectionID: LinkID] = [:]
   private var connections: [LinkID: ConnectionID] = [:]
 
   private var messages: [LoopMessage] = []
   private var events: [ClientEvent] = []
-  private var refusals: [(link: LinkID, reason: String)] = []
+  private var refusals: [(link: LinkID, reason: String, isListed: Bool)] = []
   private var effects: [ClientEffect] = []
   private var scratch = ByteWriter()
   private var hasStarted = false
@@ -40,8 +44,9 @@ final class ClientLoop: ReactorHandler {
 
   init(
     _ reactor: Reactor, _ mailbox: Mailbox<LoopMessage>, _ machine: ClientMachine, _ credentials: TLSCredentials?,
-    reloads: Bool, reporter: EventReporter?
+    reloads: Bool, refusesSuppliers: Bool, reporter: EventReporter?
   ) {
+    self.refusesSuppliers = refusesSuppliers
     views = ViewPublisher(reporter: reporter)
     self.credentials = credentials
     self.reloads = reloads
@@ -58,7 +63,10 @@ final class ClientLoop: ReactorHandler {
   func connected(_ connection: ConnectionID) {
     guard let link = links[connection] else { return }
     reactor.send(connection, ConnectionPreamble(role: .client).encoded)
-    if let holder = reactor.identity(of: connection)?.name.principal { machine.noteCertificate(of: holder, on: link) }
+    if let identity = reactor.identity(of: connection) {
+      machine.noteCertificate(of: identity.name.principal, on: link)
+      authorities[identity.name.supplier, default: []].formUnion(identity.authorityHashes)
+    }
     events.append(.connected(link))
   }
 
@@ -86,7 +94,9 @@ final class ClientLoop: ReactorHandler {
   }
 
   func failed(_ connection: ConnectionID, with peer: Address, on listener: ListenerID?, error: TLSError) {
-    forget(connection, "\(error)", isRefusal: error.isRefusal)
+    let isListed = refusesSuppliers && error.revokedPart != nil
+    let cause = isListed ? " by this client's list of refused suppliers, which 'quartet cluster readmit' updates" : ""
+    forget(connection, "\(error)\(cause)", isRefusal: error.isRefusal, isListed: isListed)
   }
 
   func cannotDial(_ connection: ConnectionID, problem: AddressProblem) {
@@ -95,11 +105,11 @@ final class ClientLoop: ReactorHandler {
     forget(connection, "\(problem)", isRefusal: isRefusal)
   }
 
-  private func forget(_ connection: ConnectionID, _ reason: String, isRefusal: Bool = false) {
+  private func forget(_ connection: ConnectionID, _ reason: String, isRefusal: Bool = false, isListed: Bool = false) {
     renewals?.closed(connection)
     guard let link = links.removeValue(forKey: connection) else { return }
     connections[link] = nil
-    if isRefusal { refusals.append((link, reason)) } else { events.append(.closed(link, reason: reason)) }
+    if isRefusal { refusals.append((link, reason, isListed)) } else { events.append(.closed(link, reason: reason)) }
   }
 
   func turn(at now: Moment) -> Moment {
@@ -114,7 +124,9 @@ final class ClientLoop: ReactorHandler {
     if machine.deadline <= now || !refusals.isEmpty { views.noteChange() } else { views.note(events) }
     for event in events { machine.handle(event, at: now, into: &effects) }
     events.clear()
-    for (link, reason) in refusals { machine.refused(link, reason: reason, at: now, into: &effects) }
+    for (link, reason, isListed) in refusals {
+      machine.refused(link, reason: reason, isListed: isListed, at: now, into: &effects)
+    }
     refusals.clear()
     // After the sockets: an answer that has come is not overtaken by a deadline or a cancellation.
     if machine.deadline <= now { machine.handle(.tick, at: now, into: &effects) }
@@ -129,6 +141,7 @@ final class ClientLoop: ReactorHandler {
         // A later reader shares the refresh, or frequent readers would keep one going for ever.
         if views.deadline == .never { machine.refreshView(at: now, into: &effects) }
         views.add(waiter, at: now)
+      case .refuse(let refused): refuse(refused, at: now)
       case .close: close(at: now)
       case .shutDown(let timeout):
         machine.closeSessions(within: timeout, at: now, into: &effects)
@@ -141,6 +154,16 @@ final class ClientLoop: ReactorHandler {
     if views.hasWork { views.publish(from: machine, at: now) }
     renewals?.check(reactor, at: now)
     return min(machine.deadline, renewals?.nextCheck ?? .never, views.deadline)
+  }
+
+  private func refuse(_ refused: QuartetClient.RefusedSuppliers, at now: Moment) {
+    credentials?.revocations = refused.revocations
+    refusesSuppliers = !refused.isEmpty
+    for (supplier, keys) in authorities where refused.labels.contains(supplier) || !refused.keys.isDisjoint(with: keys) {
+      authorities[supplier] = nil
+      machine.forget(supplier: supplier, at: now, into: &effects)
+      views.noteChange()
+    }
   }
 
   private func close(at now: Moment) {

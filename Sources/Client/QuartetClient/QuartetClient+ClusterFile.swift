@@ -3,7 +3,8 @@ package import QuartetJSON
 package import QuartetNetwork
 
 extension QuartetClient {
-  /// Connects to the nodes of a `cluster.json`. Its TLS files are used unless `options` has some.
+  /// Connects to the nodes of a `cluster.json`. Its TLS files are used unless `options` has some. The suppliers that it
+  /// refuses are added to ``Options/refused``. The file is read only once.
   /// - Throws: `invalidArgument` if the file cannot be used.
   public convenience init(clusterFile path: String, options: Options = Options()) throws(QuartetError) {
     var options = options
@@ -12,6 +13,7 @@ extension QuartetClient {
       let document = try JSONValue(clusterFile: try SmallFileContents(path).bytes)
       nodes = (document["nodes"]?.array ?? []).compactMap { $0["client"]?.string }
       if options.tls == nil { options.tls = try TLSFiles(inClusterFile: document)?.relative(toFile: path) }
+      options.refused = options.refused.union(try RefusedSuppliers(inClusterFile: document))
     } catch {
       throw QuartetError(
         code: .invalidArgument, outcome: .notApplied, message: "the cluster file '\(path)' cannot be used: \(error)")
@@ -20,7 +22,7 @@ extension QuartetClient {
   }
 }
 
-/// A `cluster.json` is not valid JSON.
+/// A `cluster.json` is malformed.
 package struct ClusterFileError: Error, CustomStringConvertible {
   package let description: String
 }

@@ -32,6 +32,8 @@ public final class QuartetClient: Sendable {
     /// The client's certificate; by default what the environment names. The files are read again for each new connection,
     /// and each second once they are due, so they can be renewed. nil: plaintext, to loopback addresses alone.
     public var tls: TLSFiles?
+    /// The suppliers whose nodes the client refuses. A cluster file adds those that it lists.
+    public var refused = RefusedSuppliers()
     var hook: EventHook?
 
     public init(
@@ -91,6 +93,13 @@ public final class QuartetClient: Sendable {
         code: .invalidArgument, outcome: .notApplied,
         message: "sessionTimeToLive must be greater than 0 and at most \(Limits.keepForMax.milliseconds / 1_000) s")
     }
+    if !options.refused.isEmpty {
+      if let problem = credentials == nil ? "it needs TLS, so set a certificate" : options.refused.problem {
+        let message = "the list of refused suppliers cannot be used: \(problem)"
+        throw QuartetError(code: .invalidArgument, outcome: .notApplied, message: message)
+      }
+      credentials?.revocations = options.refused.revocations
+    }
     var configuration = ClientConfiguration(
       addresses: nodes, name: options.name, nation: options.nation?.description ?? "",
       preferredNode: options.preferredNode ?? "", timeout: options.timeout,
@@ -107,7 +116,9 @@ public final class QuartetClient: Sendable {
       let reactor = try Reactor()
       mailbox = Mailbox(waking: reactor.waker)
       reporter = try options.hook.map(EventReporter.init)
-      let loop = ClientLoop(reactor, mailbox, machine, credentials, reloads: reloads, reporter: reporter)
+      let loop = ClientLoop(
+        reactor, mailbox, machine, credentials, reloads: reloads, refusesSuppliers: !options.refused.isEmpty,
+        reporter: reporter)
       thread = try WorkerThread(name: "quartet-client") { [hasStopped] in
         reactor.run(loop)
         hasStopped.open()
@@ -145,6 +156,11 @@ public final class QuartetClient: Sendable {
     stop(with: .shutDown(timeout: .seconds(2)))
     await hasStopped.wait()
     await reporter?.unreported.wait(atMost: .seconds(1))
+  }
+
+  /// Replaces ``Options/refused`` in a running client, which forgets what only the newly refused suppliers told it.
+  package func refuse(_ refused: RefusedSuppliers) {
+    isClosed.withLock { if !$0 { mailbox.put(.refuse(refused)) } }
   }
 
   private func stop(with message: LoopMessage) {

@@ -31,8 +31,11 @@ extension Invocation {
   func credentials() throws -> TLSCredentials? { try tlsFiles(for: try findCluster()).map { try TLSCredentials($0) } }
 
   /// Creates a client that authenticates with the certificate in `tls`, or uses plaintext if that is nil.
-  func client(nodes: [String], tls: TLSFiles?, timeout: Interval) throws -> QuartetClient {
-    let options = QuartetClient.Options(name: "quartet \(command.path.first ?? "")", timeout: timeout)
+  func client(
+    nodes: [String], tls: TLSFiles?, timeout: Interval, refusing refused: QuartetClient.RefusedSuppliers = .init()
+  ) throws -> QuartetClient {
+    var options = QuartetClient.Options(name: "quartet \(command.path.first ?? "")", timeout: timeout)
+    options.refused = refused
     let warned = Mutex<Set<String>>([])
     return try QuartetClient(
       nodes: nodes, options: options, credentials: try tls.map { try TLSCredentials($0) }, reloads: true
@@ -42,6 +45,6 @@ extension Invocation {
   }
 
   func client(of found: ClusterDiscovery.Found, timeout: Interval) throws -> QuartetClient {
-    try client(nodes: found.addresses, tls: try tlsFiles(for: found), timeout: timeout)
+    try client(nodes: found.addresses, tls: try tlsFiles(for: found), timeout: timeout, refusing: found.cluster.refused)
   }
 }

@@ -102,10 +102,14 @@ public struct Invocation: Sendable {
 
   /// Runs `body` with a client of the cluster and closes it. A failure for want of an answer becomes
   /// ``ExitCode/unreachable`` when no node of the cluster can be connected to at all.
+  /// - Parameter accepting: a supplier that the client accepts although the cluster file refuses its name.
   func withClient<Result>(
-    _ body: (QuartetClient, ClusterFile) async throws -> Result
+    accepting supplier: String? = nil, _ body: (QuartetClient, ClusterFile) async throws -> Result
   ) async throws -> Result {
-    let found = try findCluster()
+    var found = try findCluster()
+    if let supplier {
+      found.cluster.refused.names = found.cluster.refused.labels.subtracting([Principal.label(ofSupplier: supplier)])
+    }
     let client = try client(of: found, timeout: try timeout())
     defer { client.closeBeforeExit() }
     do {

@@ -32,6 +32,14 @@ public struct Digest: Hashable, Sendable, CustomStringConvertible {
     self = hasher.finish()
   }
 
+  /// Parses 64 lower-case hexadecimal digits, the format that `description` produces.
+  public init?(hexadecimal text: String) {
+    let words = (0..<4).compactMap { UInt64(text.dropFirst($0 * 16).prefix(16), radix: 16) }
+    guard words.count == 4 else { return nil }
+    self.init(words[0], words[1], words[2], words[3])
+    guard description == text else { return nil }
+  }
+
   /// The 32 bytes, first byte first.
   public var bytes: [UInt8] {
     var writer = ByteWriter(reserving: 32)

@@ -111,13 +111,3 @@ public enum ControlKey: Hashable, Sendable {
     }
   }
 }
-
-extension Digest {
-  /// Parses 64 lower-case hexadecimal digits, the format that `description` produces.
-  public init?(hexadecimal text: String) {
-    let words = (0..<4).compactMap { UInt64(text.dropFirst($0 * 16).prefix(16), radix: 16) }
-    guard words.count == 4 else { return nil }
-    self.init(words[0], words[1], words[2], words[3])
-    guard description == text else { return nil }
-  }
-}

@@ -100,6 +100,7 @@ final class FakeCluster {
   var version: UInt16 = 1
   /// The servers of all connections that were accepted, and of all reads that arrived.
   var accepted: [Int] = []
+  var dialled: [String] = []
   var reads: [(server: Int, at: Moment)] = []
   private(set) var mapRequests = 0
   private var deadLinks: Set<LinkID> = []
@@ -192,6 +193,7 @@ final class FakeCluster {
       case .connect(let link, let address):
         let server = servers.firstIndex { address == $0.address }
         links[link] = server
+        dialled.append(address)
         after(delay(), .connecting(link))
       case .connectThrough(let link, let relay, let node):
         links[link] = servers.firstIndex { node == $0.name }

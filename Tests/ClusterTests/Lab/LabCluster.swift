@@ -296,6 +296,9 @@ final class LabCluster: Sendable {
     }
     var document: JSONValue = ["nodes": .array(list)]
     if certificates != nil { document.setMember("tls", to: ["certificate": "tls/operator.pem"]) }
+    if let refused = (try? JSONValue(parsing: Array(LabFiles.text(of: clusterFile).utf8)))?["refused"] {
+      document.setMember("refused", to: refused)
+    }
     try LabFiles.write(document.serialized(.pretty), to: clusterFile)
   }
 

@@ -1,5 +1,6 @@
 import QuartetBase
 import Glibc
+import QuartetClient
 import QuartetJSON
 import QuartetSystem
 import Synchronization
@@ -25,6 +26,30 @@ import Testing
         == #"{"nodes":[{"name":"england-1","nation":"england","supplier":"A","pid":11,"client":"127.0.0.1:1","#
         + #""peer":"127.0.0.1:2","http":"127.0.0.1:3"}]}"#)
     #expect(try ClusterFile(parsing: sample().bytes) == sample())
+  }
+
+  @Test("A command that writes the file anew keeps the refused suppliers")
+  func keepsRefused() throws {
+    let directory = try TemporaryDirectory()
+    let path = directory.path + "/cluster.json"
+    var first = sample()
+    first.refused = .init(names: ["b"], keys: [Digest(of: [1])])
+    try first.write(to: path)
+    try sample(pid: 12).write(to: path)
+    let file = try ClusterFile(parsing: try LocalFiles.contents(of: path))
+    #expect(file.refused == first.refused && file.nodes == sample(pid: 12).nodes)
+  }
+
+  @Test(
+    "A mistake among the refused suppliers is an error",
+    arguments: [
+      #"["B"]"#, #"{"supplier": ["B"]}"#, #"{"supplier": "B"}"#, #"{"suppliers": "B"}"#, #"{"suppliers": ["B, C"]}"#,
+      #"{"suppliers": [""]}"#, #"{"suppliers": [2]}"#, #"{"keys": ["12ab"]}"#,
+    ])
+  func mistypedRefusal(field: String) {
+    let text = sample().json.text().dropLast() + #", "refused": \#(field)}"#
+    let failure = #expect(throws: OperatingError.self) { try ClusterFile(parsing: Array(text.utf8)) }
+    #expect(failure?.message.contains(#""refused""#) == true)
   }
 
   @Test("It is read with a byte order mark, and in UTF-16")

@@ -22,6 +22,7 @@ struct JoiningNode {
     do {
       status = try await client.status(at: text)
     } catch {
+      guard error.code != .invalidArgument else { throw OperatingError.refused(error.message) }
       let advice = error.code == .unauthorised ? nil : await Self.adviceOnPort(address, client)
       let start = "no node answers at \(text): start the new node with an empty data directory, then try again"
       throw OperatingError(.unavailable, "unavailable", "\(advice ?? start) (\(error.message))")

@@ -69,7 +69,8 @@ package struct SupplierIsolation {
     if let loss = Self.lostMajority(in: view) {
       throw OperatingError(
         .notApplied, "noMajority",
-        "nothing was changed: without supplier \(supplier), \(loss). First bring back the nodes that are down")
+        "nothing was changed: without supplier \(supplier), \(loss). First bring back the nodes that are down. "
+          + "Clients can refuse the supplier meanwhile: see 'Refuse its nodes' in RECOVERY.md")
     }
   }
 
@@ -178,10 +179,15 @@ package struct SupplierIsolation {
 
   /// Disconnects the supplier, records the isolation, and waits until its nodes no longer vote.
   /// - Parameter trusting: a client that still accepts the supplier's nodes, as services do.
-  package func run(reason: String, trusting: QuartetClient, say: (String) -> Void) async throws -> Outcome {
+  /// - Parameter noteKeys: gets the supplier's keys that the other nodes have seen, before anything needs a quorum. They
+  ///   do not come from the cluster metadata, where a false leader could have listed the other suppliers' keys.
+  package func run(
+    reason: String, trusting: QuartetClient, noteKeys: (Set<Digest>) -> Void, say: (String) -> Void
+  ) async throws -> Outcome {
     try await WritePauseMeter.during(trusting, view.keyspaces.map(\.name).filter { !cutOff.contains($0) }) { meter in
       await askForLeadership(trusting)
       let keys = try await cut()
+      noteKeys(keys)
       say("the other nodes have cut supplier \(supplier) off")
       let (change, revision) = try await record(reason, keys)
       say("the isolation is recorded; the nodes finish it even if this command ends")

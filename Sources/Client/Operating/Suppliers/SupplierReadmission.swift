@@ -44,12 +44,17 @@ package struct SupplierReadmission {
       var revocations = record.rows.revocations
       revocations.names[label] = row.accepted
       for address in wanted {
+        // The certificate comes first, because the client does not talk to a node with an old key.
+        let isChecked = try await Self.checkCertificate(at: address, revocations, caller)
         let new = try await JoiningNode(at: address, client)
         guard new.node.supplier.label == label else {
           throw OperatingError.refused(
             "\(new.node.id) at \(address) is run by \(new.node.supplier), not by \(row.name)")
         }
-        try await Self.checkCertificate(at: address, revocations, caller)
+        guard isChecked else {
+          throw OperatingError(
+            .unavailable, "unavailable", "the node at \(address) did not present its certificate: try again")
+        }
         let old = change.roster.nodes[new.node.id]
         if old?.state == .member, old?.store == new.store { continue }
         try change.admit(new, as: new.described(labels: old?.node.labels ?? []), isReturning: true)
@@ -83,18 +88,15 @@ package struct SupplierReadmission {
     }
   }
 
+  /// Throws if the node has an old key. Returns false if it has presented no certificate.
   private static func checkCertificate(at text: String, _ revocations: Revocations, _ caller: TLSCredentials?)
-    async throws
+    async throws -> Bool
   {
-    guard let caller else { return }
-    guard
-      case .node(let node)? = try await TLSProbe.ask([try Address(parsing: text)], as: caller, within: .seconds(5))
-        .first
-    else {
-      throw OperatingError(
-        .unavailable, "unavailable", "the node at \(text) did not present its certificate: try again")
-    }
-    guard node.revocation(among: revocations) != nil else { return }
+    guard let caller else { return true }
+    guard let address = try? Address(parsing: text),
+      case .node(let node)? = try await TLSProbe.ask([address], as: caller, within: .seconds(5)).first
+    else { return false }
+    guard node.revocation(among: revocations) != nil else { return true }
     throw OperatingError(
       .notApplied, "oldKey",
       "\(node.name) has a key or an authority from before the isolation: give it a certificate of the new authority, "

@@ -128,7 +128,15 @@ enum ClusterCommands {
     founder.restoration = try await FoundingCheck.restoration(of: cluster.nodes, client)
     try await checkRestored(invocation.has("--restored"), founder, client)
     let genesis = try await founder.found()
-    if let path = invocation.text("--write") { try cluster.write(to: path) }
+    if let path = invocation.text("--write") {
+      let members = cluster.nodes.map { Principal.label(ofSupplier: $0.supplier) }
+      let refused = try cluster.write(to: path).labels.intersection(members).sorted()
+      if !refused.isEmpty {
+        invocation.console.warn(
+          "'\(path)' still refuses supplier \(WriteProblem.list(refused)), which runs nodes of this cluster. "
+            + "If the list belongs to an earlier cluster, remove \"refused\" from the file")
+      }
+    }
     if let path = invocation.text("--topology"), let file = try? TopologyFile(reading: path) {
       let apply = "after 'quartet cluster apply \(path)'."
       if file.goals?.isEmpty == false { invocation.console.say("The file's goals take effect \(apply)") }

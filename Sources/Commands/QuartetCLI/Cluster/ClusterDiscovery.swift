@@ -52,7 +52,7 @@ struct ClusterDiscovery {
   private func read(_ path: String, _ source: String) throws(CommandFailure) -> Found {
     let bytes: [UInt8]
     do {
-      bytes = try LocalFiles.contents(of: path, limit: 4 << 20)
+      bytes = try LocalFiles.contents(of: path, limit: ClusterFile.sizeMax)
     } catch {
       if path.contains("://") {
         throw CommandFailure(.unreachable, "noCluster", "\(source) takes no URL: give a node's client address, such as 127.0.0.1:7400, or a file")

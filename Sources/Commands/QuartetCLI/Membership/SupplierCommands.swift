@@ -25,7 +25,8 @@ enum SupplierCommands {
       Shows the plan and, on a terminal, asks for confirmation. Then the other nodes close all connections of the \
       supplier, take over leadership, refuse its certificates permanently, and drop its votes in one membership \
       change. The supplier's nodes need not answer. The isolation goes ahead even if the cluster then misses its \
-      survival goals.
+      survival goals. With TLS, it also lists the supplier as refused in the cluster file. Clients that have this file \
+      do not talk to the supplier's nodes.
 
       It refuses if the other reachable nodes are not a quorum. It exits with 75 if a nation with a local quorum is \
       partitioned and cannot apply it yet. It is safe to repeat. Only 'quartet cluster readmit' reverses it, with new \
@@ -45,7 +46,7 @@ enum SupplierCommands {
     discussion: """
       First issue the supplier a new authority and new keys, and start its nodes with empty data directories. They \
       copy all data as learners, are compared with the other nodes, and only then vote. The supplier's old credentials \
-      and disks stay refused.
+      and disks stay refused. The command removes the supplier's name from the cluster file, and keeps its old keys there.
 
       If the command is interrupted, the nodes stay learners: repeat it. After a readmission, the cluster accepts the \
       supplier's certificates only from authorities that were given with --authority. So run the command again \
@@ -99,10 +100,12 @@ enum SupplierCommands {
     let reason = invocation.has("--plan") ? "" : try invocation.reason("why the supplier is isolated")
     return try await invocation.withClient { trusting, file in
       let credentials = try invocation.credentials()
-      credentials?.revocations.names[Principal.label(ofSupplier: name)] = []
-      let client = try QuartetClient(
-        nodes: file.nodes.map(\.client), options: .init(name: "quartet cluster", timeout: try invocation.timeout()),
-        credentials: credentials)
+      var list = try RefusalList(invocation, supplier: name)
+      var options = QuartetClient.Options(name: "quartet cluster", timeout: try invocation.timeout())
+      // A name that no certificate can have is left out, so that the plan's error lists the known suppliers.
+      let isRefusable = list != nil && Principal.isPart(Principal.label(ofSupplier: name))
+      options.refused = file.refused.union(.init(names: isRefusable ? [name] : []))
+      let client = try QuartetClient(nodes: file.nodes.map(\.client), options: options, credentials: credentials)
       defer { client.close() }
       let isolation = try await SupplierIsolation(name, client, file, caller: credentials?.name.principal)
       let goals = isolation.brokenGoals.map { "The survival goal '\($0.word)' will no longer be met." }
@@ -136,7 +139,9 @@ enum SupplierCommands {
             console)
       }
       let begun = Clock.now()
-      let outcome = try await isolation.run(reason: reason, trusting: trusting) { console.say($0) }
+      list?.refuse(keys: [])
+      let outcome = try await isolation.run(
+        reason: reason, trusting: trusting, noteKeys: { list?.refuse(keys: $0) }, say: { console.say($0) })
       let took = Clock.now() - begun
       json.setMember("took_ms", to: .integer(took.milliseconds))
       json.setMember("pause_ms", to: .integer(outcome.pause.milliseconds))
@@ -153,7 +158,7 @@ enum SupplierCommands {
       }
       json.setMember("changes_waiting", to: .array(outcome.waiting.map { .string($0) }))
       for line in outcome.waiting { console.warn("a membership change has not finished: \(line)") }
-      let next = stepsAfterIsolating(name)
+      let next = stepsAfterIsolating(name, list)
       json.setMember("next_steps", to: .array(next.map { .string($0) }))
       defer {
         if !invocation.isJSON {
@@ -178,10 +183,14 @@ enum SupplierCommands {
     }
   }
 
-  private static func stepsAfterIsolating(_ supplier: String) -> [String] {
+  private static func stepsAfterIsolating(_ supplier: String, _ list: RefusalList?) -> [String] {
     let by = "--by \(Principal.label(ofSupplier: supplier)) --since 7d"
+    let copy = list.map {
+      $0.isSaved ? "Copy '\($0.path)', which now refuses the supplier," : "Copy the list 'refused'"
+    }
     return [
-      "Remove the supplier's addresses from the services' settings, and block them in firewalls.",
+      copy.map { "\($0) to FHIR servers, services and the archive job. Block the supplier's addresses in firewalls." }
+        ?? "Remove the supplier's addresses from the services' settings, and block them in firewalls.",
       "Replace every token that the supplier held, or that passed through its nodes or servers: quartet token list",
       "End the OpenID Connect sessions, if any passed through its servers or proxies: quartet oidc revoke --help",
       "List the patients whose records the supplier read: quartet patient accesses \(by) --group patient",
@@ -198,14 +207,20 @@ enum SupplierCommands {
       try invocation.text("--authority").map { try Certificate.all(in: $0)[0] }
     }
     let addresses = invocation.text("--nodes")?.split(separator: ",").map { String($0).trimmed }
-    return try await invocation.withClient { client, file in
+    let name = invocation.required(1).trimmed
+    var list = try RefusalList(invocation, supplier: name)
+    return try await invocation.withClient(accepting: name) { client, file in
       let readmission = try await SupplierReadmission(
-        invocation.required(1).trimmed, authority: authority, addresses: addresses, client, file,
-        caller: try invocation.credentials())
+        name, authority: authority, addresses: addresses, client, file, caller: try invocation.credentials())
       var notes = readmission.leftOut.map { "\($0) is not readmitted; to include it, give its address in --nodes." }
       if readmission.nodes.isEmpty {
         notes.append(
           "The cluster has no node of this supplier on record. To add nodes, give their client addresses in --nodes.")
+      }
+      if list != nil {
+        notes.append(
+          "A server or service whose cluster.json still refuses this supplier cannot write where its nodes lead: "
+            + "see 'Readmit the supplier' in RECOVERY.md.")
       }
       var json = show(readmission.steps, readmission.verdict.lines + notes, invocation)
       json.setMember("nodes", to: .array(readmission.nodes.map { .string($0) }))
@@ -213,6 +228,8 @@ enum SupplierCommands {
       json.setMember("margin", to: .string(readmission.verdict.margin))
       let losses = try readmission.verdict.accepted(invocation.text("--accept-loss-of") ?? "")
       guard !invocation.has("--plan") else { return finish(json, nil, invocation) }
+      // The file changes first, because the nodes may lead as soon as they vote.
+      list?.readmit()
       try await readmission.run(accepting: losses, timeout: try invocation.timeout()) { invocation.console.say($0) }
       let exception = readmission.leftOut.isEmpty ? "" : ", except \(WriteProblem.list(readmission.leftOut))"
       let votes =

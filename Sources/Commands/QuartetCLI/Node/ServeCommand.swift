@@ -17,8 +17,8 @@ enum ServeCommand {
     discussion: """
       FHIR is at /fhir/R4, and /fhir/R4/metadata says what is served. The board is at /board, and a live picture of \
       the cluster at /cluster. The process stores nothing on disk, and you can run several. Access log records wait \
-      in its memory until written. Monitor it at /livez, /readyz and /metrics. It reloads its certificates and its \
-      key file every second. SIGTERM or Ctrl-C stops it.
+      in its memory until written. Monitor it at /livez, /readyz and /metrics. Every second, it reloads its \
+      certificates, its key file and the cluster file's refused suppliers. SIGTERM or Ctrl-C stops it.
 
       If the cluster has TLS, this process needs a service's certificate with the role 'serve'. Callers then present a \
       certificate or a token, and their own roles apply. To listen on an address other than loopback, it also needs \
@@ -95,8 +95,9 @@ enum ServeCommand {
     let https: ServerHTTPS? = try ServerHTTPS(invocation, settings)
     settings.https = https?.credentials
     if invocation.has("--check") { return try check(settings, https, found.cluster, invocation) }
-    let options = QuartetClient.Options(
+    var options = QuartetClient.Options(
       name: "quartet serve", preferredNode: invocation.text("--prefer-node"), timeout: .seconds(1))
+    options.refused = found.cluster.refused
     let client = try QuartetClient(
       nodes: found.cluster.nodes.map(\.client), options: options, credentials: own, reloads: true)
     defer { client.close() }
@@ -110,7 +111,8 @@ enum ServeCommand {
       throw CommandFailure(
         .notApplied, "portBusy", "cannot listen at \(settings.address): \(error). Choose another --listen address")
     }
-    try ServerFileReloader(server, settings, invocation, https: https, openID: openID, log: log).keepReloading()
+    try ServerFileReloader(server, settings, invocation, found, client, https: https, openID: openID, log: log)
+      .keepReloading()
     let url = settings.url ?? "\(settings.https == nil ? "http" : "https")://\(address)"
     _ = invocation.report(
       ["fhir": .string("\(url)/fhir/R4"), "board": .string("\(url)/board"), "cluster": .string("\(url)/cluster")],

@@ -1,12 +1,14 @@
 import Glibc
 import QuartetBase
+import QuartetClient
 import QuartetEncounters
 import QuartetLogging
 import QuartetNetwork
+import QuartetOperating
 import QuartetServe
 import QuartetSystem
 
-/// Reloads the certificates, key file and OpenID Connect files of `quartet serve`, and logs any problems with them.
+/// Reloads the files of `quartet serve`, and logs any problems with them.
 struct ServerFileReloader: Sendable {
   private let server: FHIRServer
   private let settings: FHIRServer.Settings
@@ -17,11 +19,18 @@ struct ServerFileReloader: Sendable {
   private var keysInUse: Digest?
   private var https: ServerHTTPS?
   private var openID: OpenIDFiles?
+  private let client: QuartetClient
+  /// The cluster file to reload. Nil without TLS, and for a pipe.
+  private let clusterPath: String?
+  private var refused: QuartetClient.RefusedSuppliers
 
   init(
-    _ server: FHIRServer, _ settings: FHIRServer.Settings, _ invocation: Invocation, https: ServerHTTPS?,
-    openID: OpenIDFiles?, log: LogWriter
+    _ server: FHIRServer, _ settings: FHIRServer.Settings, _ invocation: Invocation, _ found: ClusterDiscovery.Found,
+    _ client: QuartetClient, https: ServerHTTPS?, openID: OpenIDFiles?, log: LogWriter
   ) {
+    self.client = client
+    clusterPath = settings.credentials != nil && Self.isRegularFile(found.path) ? found.path : nil
+    refused = found.cluster.refused
     self.https = https
     self.openID = openID
     self.log = log
@@ -37,13 +46,36 @@ struct ServerFileReloader: Sendable {
       var told: [String] = []
       // Wrong dates are left out here, because the expiry warnings below report them.
       for problem in https?.problems ?? [] where problem.kind != .dates { log.write(LogLine(.warning, "\(problem)")) }
+      if !refused.isEmpty { logRefused() }
       while true {
-        let warnings = files.reloadCertificates() + files.reloadKeys() + files.reloadOpenID() + server.expiryWarnings
+        var warnings: [String] = files.reloadRefused() + files.reloadCertificates() + files.reloadKeys()
+        warnings += files.reloadOpenID() + server.expiryWarnings
         for warning in warnings where !told.contains(warning) { log.write(LogLine(.warning, warning)) }
         told = warnings
         sleep(1)
       }
     }
+  }
+
+  /// Reloads the cluster file's refused suppliers. On failure, the previous list stays in use and a warning is returned.
+  private mutating func reloadRefused() -> [String] {
+    guard let clusterPath else { return [] }
+    do {
+      let file = try ClusterFile(parsing: try LocalFiles.contents(of: clusterPath, limit: ClusterFile.sizeMax))
+      guard file.refused != refused else { return [] }
+      refused = file.refused
+      client.refuse(refused)
+      logRefused()
+      return []
+    } catch {
+      let problem: String = CommandFailure(error).message
+      return ["cannot reload '\(clusterPath)', so the list of refused suppliers stays as it was: \(problem)"]
+    }
+  }
+
+  private func logRefused() {
+    let names: String = refused.names.isEmpty ? "none" : refused.labels.sorted().joined(separator: ", ")
+    log.write(LogLine(.info, "refused suppliers: \(names); refused keys: \(refused.keys.count)"))
   }
 
   /// Reloads the certificates. If one fails to load, the previous one stays in use and a warning is returned.
