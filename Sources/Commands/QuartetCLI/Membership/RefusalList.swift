@@ -12,7 +12,7 @@ struct RefusalList {
   private let found: ClusterDiscovery.Found
   private let label: String
   private let console: Console
-  /// Whether the file has every change so far.
+  /// False if ``refuse(keys:)`` could not write the file.
   private(set) var isSaved: Bool = true
 
   /// Returns nil without TLS, where a client cannot tell a node's supplier.
@@ -25,21 +25,21 @@ struct RefusalList {
 
   var path: String { found.path }
 
+  /// Lists the name before the keys are known. It stays silent, because ``refuse(keys:)`` follows and reports a failure.
+  func refuseName() { _ = save { [label] in $0.union(.init(names: [label])) } }
+
   mutating func refuse(keys: Set<Digest>) {
     let added = QuartetClient.RefusedSuppliers(names: [label], keys: keys)
     guard let problem = save({ $0.union(added) }) else { return }
-    if isSaved || !keys.isEmpty {
-      let field: JSONValue = found.cluster.refused.union(added).json
-      console.warn("\(problem). Add this to each cluster.json yourself: \"refused\": \(field.text())")
-    }
+    let field: JSONValue = found.cluster.refused.union(added).json
+    console.warn("\(problem). Add this to each cluster.json yourself: \"refused\": \(field.text())")
     isSaved = false
   }
 
   /// Removes the supplier's name, and keeps its former keys.
-  mutating func readmit() {
+  func readmit() {
     guard let problem = save({ [label] in .init(names: $0.labels.subtracting([label]), keys: $0.keys) }) else { return }
     console.warn("\(problem). Remove \"\(label)\" from \"refused\" in each cluster.json yourself")
-    isSaved = false
   }
 
   /// Changes only the list, and keeps the file's other fields and its mode. Returns the reason if it cannot.

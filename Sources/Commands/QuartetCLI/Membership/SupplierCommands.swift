@@ -139,7 +139,7 @@ enum SupplierCommands {
             console)
       }
       let begun = Clock.now()
-      list?.refuse(keys: [])
+      list?.refuseName()
       let outcome = try await isolation.run(
         reason: reason, trusting: trusting, noteKeys: { list?.refuse(keys: $0) }, say: { console.say($0) })
       let took = Clock.now() - begun
@@ -208,7 +208,7 @@ enum SupplierCommands {
     }
     let addresses = invocation.text("--nodes")?.split(separator: ",").map { String($0).trimmed }
     let name = invocation.required(1).trimmed
-    var list = try RefusalList(invocation, supplier: name)
+    let list = try RefusalList(invocation, supplier: name)
     return try await invocation.withClient(accepting: name) { client, file in
       let readmission = try await SupplierReadmission(
         name, authority: authority, addresses: addresses, client, file, caller: try invocation.credentials())
