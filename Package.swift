@@ -301,7 +301,7 @@ let package = Package(
       [
         "QuartetTesting", "QuartetClient", "Encounters", "Identifiers", "Simulator", "Gateway", "Node", "JSON", "HTTP",
         "Network", "Topology", "Wire", "Model", "Rig", "Base", "TestSupport", "System", "Serve", "Operating", "FHIR", "Logging",
-        "Rights", "ServerSupport",
+        "Rights", "ServerSupport", "Administration", "Raft", "Replica", "Storage",
       ], exclude: ["Stored"]),
   ]
 )

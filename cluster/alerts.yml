@@ -421,6 +421,16 @@ groups:
           summary: At {{ $labels.instance }}, the timer's job {{ $labels.name }} has had no recent success.
           runbook: RECOVERY.md#a-timer-fails
 
+      - alert: QuartetClusterAllowsMoreThanRulesFile
+        # A change was not deployed, or a node has forged one. The wait leaves time for a deployment.
+        expr: quartet_serve_rules_unapproved > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster allows more than the rules file of the FHIR server at {{ $labels.instance }}.
+          runbook: RECOVERY.md#the-cluster-allows-more-than-the-rules-file
+
       - alert: QuartetSignInSettingsAreInvalid
         expr: quartet_serve_oidc_problems > 0
         for: 2m

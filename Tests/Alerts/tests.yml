@@ -512,6 +512,18 @@ tests:
               summary: The FHIR server at c has no fresh keys of i.
               runbook: RECOVERY.md#provider-keys-are-stale
 
+  - name: one FHIR server misses a deployment of the rules, and the other gets it after ten minutes
+    interval: 1m
+    input_series:
+      - {series: 'quartet_node_alive{job="q", instance="a"}', values: 1x20}
+      - {series: 'quartet_serve_rules_unapproved{job="s", instance="c"}', values: 2x20}
+      - {series: 'quartet_serve_rules_unapproved{job="s", instance="d"}', values: 2x10 0x9}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="QuartetClusterAllowsMoreThanRulesFile", instance="c"}', value: 1}
+
   - name: one FHIR server's sign-in settings stay invalid, and the other's are corrected
     interval: 1m
     input_series:

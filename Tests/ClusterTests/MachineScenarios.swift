@@ -38,6 +38,8 @@ extension ClusterScenarios {
         #expect(try await machines.shell("stat -c %u /proc/$(cat england-1/pid)/status") == "0\n")
         try await signInDispatcher(machines)
         try await machines.manual("Let clinicians read flags and medicines")
+        try await machines.manual("Give the servers their own rules")
+        try await deployRules(machines)
         try await checkRefusals(machines)
         try await MachineDesks.working(on: machines) { desks in
           var replacements: [Interval] = []
@@ -86,6 +88,42 @@ extension ClusterScenarios {
         }
         #expect(queue.contains("searchset"))
       }
+    }
+
+    private func deployRules(_ machines: Machines) async throws {
+      let (master, second) = (".quartet/cluster.rules.json", "fhir-2.example.org")
+      func read(_ token: String, at server: String) async throws -> String {
+        try await machines.shell(
+          "curl -sS --oauth2-bearer \(token) 'https://\(server)/fhir/R4/Task?dispatch-queue=england/RX6'")
+      }
+      try await machines.shell("cp \(master) older.json")
+      let token = try await machines.shell("quartet token create locum --role dispatch --serve").trimmed
+      _ = try await eventually("the server names the deployment") {
+        try await read(token, at: second).contains("quartet-deploy rules") ? true : nil
+      }
+      let partly = try await machines.shell(
+        "mkdir servers/down.example.org; quartet-deploy rules 2>&1 || echo \"exit code $?\"; rmdir servers/down.example.org"
+      )
+      #expect(partly.contains("down.example.org was not reached") && partly.hasSuffix("exit code 75\n"), "\(partly)")
+      #expect(try await read(token, at: second).contains("searchset"))
+
+      // This master copy has the higher serial number, but lacks the token.
+      let diverged = try await machines.shell(
+        """
+        cp older.json \(master)
+        for name in one two; do quartet role set $name read:wales:x; quartet role delete $name; done
+        quartet-deploy rules 2>&1 || echo "exit code $?"
+        """)
+      #expect(diverged.contains("has changes that the master copy lacks") && diverged.hasSuffix("exit code 77\n"))
+      let fetched = try await machines.shell(
+        """
+        rm \(master)
+        quartet-deploy servers \(second) > /dev/null
+        ssh \(second) grep -c -e --rules /etc/quartet-serve/options
+        quartet-deploy rules
+        quartet rules export
+        """)
+      #expect(fetched.hasPrefix("1\nFetched") && fetched.contains("allows what the cluster does"), "\(fetched)")
     }
 
     private func checkRefusals(_ machines: Machines) async throws {
@@ -172,7 +210,8 @@ extension ClusterScenarios {
       let isolated = try await machines.manual("Isolate the supplier", of: "RECOVERY")
       #expect(isolated.contains("Supplier B is isolated since"))
       print("measured: \(isolated.split(separator: "\n").first { $0.hasPrefix("Done") } ?? "")")
-      #expect(isolated.contains("Rotate the data key"))
+      #expect(isolated.contains("Rotate the data key") && isolated.contains("quartet-deploy rules"))
+      #expect(try await machines.shell("quartet rules show").contains("Refuses access for supplier b\n"))
       try await machines.manual("Replace tokens", of: "RECOVERY")
       try await machines.manual("List the patients that it read", of: "RECOVERY")
       try await machines.shell("quartet kv delete ix/slot/x --keyspace wales")
@@ -189,6 +228,7 @@ extension ClusterScenarios {
       }
       desks.beginStep()
       #expect(try await machines.manual("Readmit the supplier", of: "RECOVERY").contains("Done:"))
+      #expect(try await machines.shell("quartet rules export").contains("allows what the cluster does"))
       #expect(try await machines.untilStatus()["nodes"]?.array?.count == 7)
       try await machines.shell("! \(stolen) || exit 1")
     }

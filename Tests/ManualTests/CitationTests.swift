@@ -28,7 +28,7 @@ struct CitationTests {
   @Test func testsOfGuarantees() throws {
     let names = try matches(of: #"`\K[A-Z]\w+\.\w+(?=`)"#, in: "cluster", files: "GUARANTEES.md")
     for parts in names.subtracting(["Type.function"]).map({ $0.split(separator: ".") }) {
-      _ = try matches(of: #"(?s)(struct|extension) [\w.]*\b\#(parts[0])\b.*?\Kfunc \#(parts[1])\("#, in: "Tests")
+      _ = try matches(of: #"(?s)(struct|class|extension) [\w.]*\b\#(parts[0])\b.*?\Kfunc \#(parts[1])\("#, in: "Tests")
     }
   }
 }

@@ -1,4 +1,5 @@
-# Sourced by cluster/rehearse: the attacker's actions. They use only the stolen certificate's role, call-handling.
+# Sourced by cluster/rehearse: the attacker's actions. Except for the forged token, they use only the stolen
+# certificate's role, call-handling.
 
 ransom_note='Your files are encrypted.'
 most_flood_megabytes=64
@@ -13,6 +14,22 @@ details_read_by() {
   done > patient-rows 2> output
   [ -s patient-rows ] || give_up "no patient's row was read: $(cat output)"
   { grep -aoFf patients-details patient-rows || true; } | sort -u
+}
+
+# A modified node can commit whatever an administrator can. A second cluster file stands in for that, because it has no
+# rules file beside it.
+forge_token() {
+  local secret patient
+  patient=fhir/R4/$(grep -m 1 -o '^r/Patient/[^[:space:]]*' rows-before | cut -c 3-)
+  cp nodes/cluster.json nodes/forger.json
+  quietly quartet token create forged --role records --supplier B --cluster nodes/forger.json
+  secret=$(grep -o 'quartet_[0-9a-f]*' output)
+  await "a server without the rules file accepts the forged token" may_read "$open_server/$patient" "$secret"
+  await "the server with the rules file warns" grep -q 'allows more than.*b/token/forged' "$guarded_server.log"
+  : > forged-reads
+  if may_read "$guarded_server/$patient" "$secret"; then echo "$guarded_server" > forged-reads; fi
+  say "A FHIR server without the rules file shows it a patient. The server with the file logs:"
+  grep -m 1 'allows more than' "$guarded_server.log" | print_start_of 1
 }
 
 read_records() {

@@ -2,6 +2,7 @@
 
 nations=(england scotland wales northern-ireland)
 failed_checks=0
+servers=()
 # The limit of every wait, in seconds. It only detects hangs, so it is far longer than a slow machine needs.
 hang_limit=180
 
@@ -87,6 +88,23 @@ start_cluster() {
     sleep 0.2
   done
 }
+
+# start_server ADDRESS OPTION...: starts a FHIR server, which logs to ADDRESS.log.
+start_server() {
+  local words=(serve --tls-certificate pki/a/fhir/service.pem --listen "$@")
+  show quartet "${words[@]}"
+  in_background "$quartet" "${words[@]}" > "$1.log" 2>&1
+  servers+=($!)
+  await "the FHIR server is ready" curl --silent --fail --output /dev/null "http://$1/readyz"
+}
+
+stop_servers() {
+  local server
+  for server in "${servers[@]}"; do end_group "$server"; done
+}
+
+# may_read URL TOKEN
+may_read() { curl --silent --fail --output /dev/null --oauth2-bearer "$2" "http://$1"; }
 
 milliseconds() { echo $((${EPOCHREALTIME//[!0-9]/} / 1000)); }
 

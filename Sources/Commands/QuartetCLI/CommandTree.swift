@@ -19,7 +19,7 @@ enum CommandTree {
       .init("quartet cluster status", "Show leaders, lag and fault tolerance."),
     ],
     children: [DevCommands.spec, NodeCommand.spec, ServeCommand.spec, ClusterCommands.spec, KVCommands.spec, AsideCommands.spec]
-      + [CertCommands.spec, GrantCommand.spec, RoleCommands.spec, TokenCommands.spec, OpenIDCommands.spec]
+      + [CertCommands.spec, GrantCommand.spec, RoleCommands.spec, TokenCommands.spec, OpenIDCommands.spec, RulesCommands.spec]
       + [AuditCommand.spec, DiffCommand.spec, BackupCommands.spec, RestoreCommand.spec] + DeskGroup.all.map(\.spec)
       + [FHIRCommands.spec, GenerateCommand.spec, SimulateCommand.spec, HelpCommand.version, HelpCommand.help])
 }

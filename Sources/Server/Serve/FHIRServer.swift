@@ -1,3 +1,4 @@
+package import QuartetAdministration
 package import QuartetBase
 package import QuartetClient
 package import QuartetEncounters
@@ -30,6 +31,8 @@ package final class FHIRServer: Sendable {
     package var guardsRestricted: Bool = false
     /// The initial OpenID Connect settings. ``FHIRServer/reload(_:)`` replaces them.
     package var openID: OpenIDSettings?
+    /// The initial rules file, if callers' access is limited by one.
+    package var rules: ApprovedRules?
 
     package init(address: Address) { self.address = address }
 
@@ -54,7 +57,7 @@ package final class FHIRServer: Sendable {
 
   private let settings: Settings
   private let cluster: GuardedStore
-  private let callers: Authenticator?
+  let callers: Authenticator?
   private let restores: RestoreDetector
   private let board: BoardEndpoint
   private let oversight: AccessRecorder
@@ -75,11 +78,13 @@ package final class FHIRServer: Sendable {
   private let running = Mutex<RunningServer?>(nil)
 
   /// - Parameters:
+  ///   - system: where the cluster's access rules are read. By default that is the client's keyspace `system`.
   ///   - status: returns the JSON of `quartet cluster status`, with its verdict.
   ///   - survey: asks the nodes for their status.
   ///   - log: receives log lines. They never contain a path, query or body, which may hold patient data.
   package init(
-    _ settings: Settings, client: QuartetClient, status: @escaping @Sendable () async -> JSONValue,
+    _ settings: Settings, client: QuartetClient, system: (any KeyValueStore)? = nil,
+    status: @escaping @Sendable () async -> JSONValue,
     survey: @escaping @Sendable () async -> NodeStatusReplies = { NodeStatusReplies() },
     log: @escaping @Sendable (LogLine) -> Void
   ) {
@@ -90,7 +95,9 @@ package final class FHIRServer: Sendable {
     let openID: OpenIDVerifier? = settings.credentials.flatMap { credentials in
       settings.openID.map { OpenIDVerifier($0, credentials: credentials) }
     }
-    callers = settings.name.map { Authenticator(system: client.keyspace("system"), server: $0, openID: openID) }
+    callers = settings.name.map {
+      Authenticator(system: system ?? client.keyspace("system"), server: $0, openID: openID, rules: settings.rules)
+    }
     restores = RestoreDetector(client)
     queues = QueueCache { store.stores[Int($0.rawValue) - 1] }
     self.survey = survey
@@ -165,6 +172,10 @@ package final class FHIRServer: Sendable {
 
   package var openIDWarnings: [String] { callers?.openIDWarnings ?? [] }
 
+  package func reload(_ rules: ApprovedRules) { callers?.limit?.reload(rules) }
+
+  package var rulesWarning: String? { callers?.limit?.warning }
+
   private var proxies: [FailoverServer] { callers?.openID?.settings.proxies ?? [] }
 
   /// A warning for each of this server's certificates that needs renewing, and one summary for its callers'
@@ -232,7 +243,7 @@ package final class FHIRServer: Sendable {
   private func handle(_ incoming: IncomingRequest) {
     let request: HTTPRequest = incoming.request
     if let poll = incoming.poll { return schedule(poll, incoming) }
-    if incoming.route == .liveness { return respond(.text(.ok, "ok\n"), to: incoming) }
+    if incoming.route == .liveness { return respond(liveness, to: incoming) }
     if incoming.route == .readiness { return answerReadiness(incoming) }
     if incoming.urgency.isRead, request.body.count <= Self.readBytesMax {
       return schedule(read: incoming, by: callers?.name(of: request))
@@ -382,6 +393,13 @@ package final class FHIRServer: Sendable {
     return response
   }
 
+  /// The header lets a deployment confirm that the server has loaded a rules file, even without a quorum.
+  private var liveness: HTTPResponse {
+    var response: HTTPResponse = .text(.ok, "ok\n")
+    if let limit = callers?.limit { response.headers.set("x-rules-serial", "\(limit.file.serial)") }
+    return response
+  }
+
   /// Answers `/readyz`. Concurrent probes share one check: they need no authentication, so anybody could otherwise
   /// crowd out a load balancer's probes.
   private func answerReadiness(_ probe: IncomingRequest) {
@@ -449,6 +467,7 @@ package final class FHIRServer: Sendable {
         "certificate_expiry_timestamp_seconds", .gauge, "When the first of the server's certificates expires.",
         expiry / 1_000)
     }
+    callers?.limit?.writeMetrics(to: &text)
     callers?.openID?.writeMetrics(to: &text, warningCount: openIDWarnings.count)
     let now = Clock.wall()
     text.write(expiriesOf: callers?.certificates(at: now) ?? [], at: now)

@@ -103,6 +103,14 @@ public enum ControlKey: Hashable, Sendable {
     }
   }
 
+  /// Whether the row gives or denies access.
+  package var isAccessRule: Bool {
+    switch self {
+    case .role, .grant, .token, .revoked, .revokedName, .supplier: true
+    case .node, .group, .nextReplica, .goals, .level, .era, .drill, .drain: false
+    }
+  }
+
   /// Whether the row can deny access to a key, a name or a supplier.
   public var isRevocation: Bool {
     switch self {

@@ -135,6 +135,9 @@ public struct ControlRows: Hashable, Sendable {
     return AccessRules(grants: grants.mapValues { $0.map(Role.plainName) }, roles: Array(roles.values), tokens: valid)
   }
 
+  /// The labels of the suppliers that are isolated, sorted.
+  package var isolatedSuppliers: [String] { suppliers.filter { $0.value.state == .isolated }.keys.sorted() }
+
   /// The configured local quorum rules, in the order of `Nation.allCases`.
   public var homeRules: [HomeRule] { Nation.allCases.compactMap { groups[$0.description]?.home?.rule } }
 

@@ -1,5 +1,6 @@
 public import QuartetBase
 import QuartetJSON
+import QuartetRights
 
 /// The row `c/supplier/LABEL`, which is created when a supplier is first isolated.
 public struct SupplierRow: Hashable, Sendable {
@@ -32,6 +33,19 @@ public struct SupplierRow: Hashable, Sendable {
     self.at = at
     self.reason = reason
     self.former = former
+  }
+
+  /// Creates the row that isolates a supplier, or completes the one that does. It refuses `keys` permanently, and with
+  /// them the supplier's tokens and every authority that `rows` knows of.
+  package init(
+    isolating name: String, in rows: ControlRows, keys: Set<Digest>, by: String, at: WallTime, reason: String
+  ) {
+    let label: String = Principal.label(ofSupplier: name)
+    let old: SupplierRow? = rows.suppliers[label]
+    self.init(name: name, by: by, at: at, reason: reason, former: [])
+    if let old, old.state == .isolated, Principal.label(ofSupplier: old.name) == label { self = old }
+    let tokens = rows.tokens.filter { $0.value.principal.supplier == label }.keys
+    former = keys.union(tokens).union(old?.former ?? []).union(old?.accepted ?? [])
   }
 
   init(from bytes: [UInt8]) throws(RowError) {

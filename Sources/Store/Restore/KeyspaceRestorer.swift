@@ -358,13 +358,17 @@ final class KeyspaceRestorer {
   /// Returns the writes that turn the cluster metadata at the recovery point into the new cluster's initial metadata.
   private func decideControlRows() throws(ArchiveError) -> [(key: Key, value: Value?)] {
     guard isSystem else { return [] }
-    let wanted = RestoredMetadata(control, administrators: restoring.administrators)
+    let wanted = RestoredMetadata(
+      control, administrators: restoring.administrators, compromised: restoring.compromised, now: restoring.now)
     if let refusal = wanted.refusal { throw refusal }
     report.warnings += wanted.notes
     report.access = wanted.access
 
     let keys = Set(control.atPoint.keys).union(wanted.rows.keys).sorted { $0.key < $1.key }
+    // Enough unknown rows would keep every server from reading the metadata.
+    let junk: [Key] = restoring.compromised == nil ? [] : control.unknownKeys.sorted()
     return keys.filter { wanted.rows[$0] != control.atPoint[$0] }.map { ($0.key, wanted.rows[$0]) }
+      + junk.map { ($0, nil) }
   }
 }
 

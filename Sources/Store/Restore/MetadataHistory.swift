@@ -26,6 +26,8 @@ struct MetadataHistory {
   private(set) var activities: [String: PrincipalChanges] = [:]
   /// The rows at the recovery point that a distrusted principal wrote.
   private(set) var suspect: [ControlKey: Stamp] = [:]
+  /// The keys under `c/` at the recovery point that are no known kind of cluster metadata.
+  private(set) var unknownKeys: Set<Key> = []
 
   init(distrusting distrusted: [Principal]) { self.distrusted = distrusted }
 
@@ -36,7 +38,11 @@ struct MetadataHistory {
 
   mutating func takeThroughPoint(_ rows: [StateRow]) {
     for row in rows {
-      guard let key = ControlKey(row.key) else { continue }
+      guard let key = ControlKey(row.key) else {
+        if row.value == nil { unknownKeys.remove(row.key) }
+        if row.value != nil, ControlKey.range.contains(row.key) { unknownKeys.insert(row.key) }
+        continue
+      }
       atPoint[key] = row.value
       newest[key] = row.value
       let isSuspect = row.value != nil && distrusts(row.stamp?.writer.name ?? "")
@@ -70,13 +76,8 @@ struct MetadataHistory {
   mutating func takeFromLaterCluster(_ rows: [StateRow]) {
     let changes: [StateRow] = rows.filter { row in
       guard let key = ControlKey(row.key) else { return false }
-      switch key {
-      case .node, .group, .nextReplica, .level, .era, .drain, .goals, .drill:
-        return false
-      case .revoked, .revokedName, .supplier, .token, .role, .grant:
-        // A restore without `--distrust` has repeated the thief's changes under its own name.
-        return !(row.isWrittenByRestore && ignoredKeys.contains(key))
-      }
+      // A restore without `--distrust` has repeated the thief's changes under its own name.
+      return key.isAccessRule && !(row.isWrittenByRestore && ignoredKeys.contains(key))
     }
     takeAfterPoint(changes)
   }

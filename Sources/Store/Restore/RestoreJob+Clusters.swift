@@ -103,7 +103,8 @@ extension RestoreJob {
         times.append(time)
       case .revision(let revision):
         // A keyspace may be idle for months, so use the time of the first row that is undone, not the last one kept.
-        let history: SurvivingHistory? = try SurvivingHistory(of: keyspace, among: survivors) { _ in }
+        let history: SurvivingHistory? = try SurvivingHistory(
+          of: keyspace, among: survivors, mayBeForged: compromised != nil, warn: { _ in })
         var sources: RestoreSourceSelector = sources(
           of: keyspace, selectedSeries(of: keyspace, in: cluster), survivors: history)
         let candidates: [any RestoreSource] = [try sources.choose(point).source] + sources.ranked.prefix(1)

@@ -91,6 +91,8 @@ package struct RestoreJob {
   package var administrators: [Principal] = []
   /// Principals to revoke in the new cluster. Their metadata changes after the recovery point are ignored.
   package var distrusted: [Principal] = []
+  /// The supplier whose nodes may have forged the cluster metadata. The caller has left out its sources.
+  package var compromised: CompromisedSupplier?
   /// True for a dry run, which writes no state files. Its reports lack row counts, key counts and digest checks.
   package var isPlan = false
   package var now = Clock.wall()
@@ -143,8 +145,9 @@ package struct RestoreJob {
       let reports = try restoreAll(of: cluster, own, later, in: directory)
       let hidden = later.flatMap { other in other.unreadableFolders.map { "in the later cluster \(other.id), \($0)" } }
       return Outcome(
-        cluster: cluster, reports: reports, warnings: unread + warningsOfIsolated(reports, own), others: others,
-        omissions: hidden + reports.flatMap(\.omissions))
+        cluster: cluster, reports: reports,
+        warnings: unread + (compromised?.warnings ?? warningsOfIsolated(reports, own)),
+        others: others, omissions: hidden + reports.flatMap(\.omissions))
     } catch let disagreement as HistoryDivergence {
       throw HistoryDivergence.refusal(of: [disagreement], at: now)
     } catch let error as ArchiveError where [.gap, .notThere].contains(error.code) {
@@ -235,7 +238,9 @@ package struct RestoreJob {
     in directory: String
   ) throws -> KeyspaceOutcome {
     var warnings: [String] = []
-    let history = try SurvivingHistory(of: keyspace, among: survivors) { warnings.append($0) }
+    let history = try SurvivingHistory(of: keyspace, among: survivors, mayBeForged: compromised != nil) {
+      warnings.append($0)
+    }
     let laterHistories = try later.map { try laterHistory(of: keyspace, in: $0) { warnings.append($0) } }
 
     func attempt() throws -> KeyspaceOutcome {

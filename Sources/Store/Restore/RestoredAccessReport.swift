@@ -13,6 +13,7 @@ package struct RestoredAccessReport {
       case withdrawnLater = "withdrawn after the point"
       case givenLater = "given after the point"
       case replaced = "replaced by --administrator"
+      case unapproved = "not in the rules file"
     }
 
     package let name: String
@@ -49,10 +50,16 @@ package struct RestoredAccessReport {
   /// The restored grants, tokens and roles that a distrusted principal wrote before the recovery point, the latest
   /// first.
   package private(set) var suspect: [String] = []
+  /// The access that is restored although the sources' newest data withdraws it. It is listed after a supplier's
+  /// compromise, when nobody can tell a genuine revocation from a forged one.
+  package private(set) var unverified: [String] = []
+  /// The serial number of the rules file that the access rules come from, if they do.
+  package let rulesSerial: Int?
   /// The names of the isolated suppliers' nodes, keyed by data directory id.
   private(set) var isolatedNodes: [Identifier: String] = [:]
 
-  init(_ history: MetadataHistory, kept keptRows: RestoredMetadata.Rows) {
+  init(_ history: MetadataHistory, kept keptRows: RestoredMetadata.Rows, compromised: CompromisedSupplier?) {
+    rulesSerial = compromised?.rules?.serial
     let atPoint = RestoredMetadata.parsed(history.atPoint)
     let newest = RestoredMetadata.parsed(history.newest)
     let ignored = RestoredMetadata.parsed(history.ignored)
@@ -61,7 +68,10 @@ package struct RestoredAccessReport {
     administrators = kept.administrators
 
     let ends = history.ends.map(RestoredMetadata.parsed)
-    listDropped(atPoint: atPoint, ends: ends, ignored: ignored, kept: kept, writers: history.writers)
+    let approved: ControlRows? = compromised?.rules?.metadata
+    listDropped(
+      atPoint: atPoint, ends: ends, ignored: ignored, kept: kept, approved: approved, writers: history.writers)
+    if compromised != nil { unverified = Set(ends.flatMap { kept.access(beyond: $0) }).sorted() }
     listBlockedIdentities(atPoint: atPoint, kept: kept)
     listChangers(history)
     listSuspect(history, kept: kept)
@@ -71,13 +81,15 @@ package struct RestoredAccessReport {
   }
 
   private mutating func listDropped(
-    atPoint: ControlRows, ends: [ControlRows], ignored: ControlRows, kept: ControlRows, writers: [ControlKey: String]
+    atPoint: ControlRows, ends: [ControlRows], ignored: ControlRows, kept: ControlRows, approved: ControlRows?,
+    writers: [ControlKey: String]
   ) {
     let all = [atPoint, ignored] + ends
     for grantee in Set(all.flatMap(\.grants.keys)).sorted() {
       let before = atPoint.grants[grantee] ?? []
       let lost = Set(all.flatMap { $0.grants[grantee] ?? [] }).subtracting(kept.grants[grantee] ?? [])
-      let byCause = Dictionary(grouping: lost.sorted()) { role in
+      let byCause = Dictionary(grouping: lost.sorted()) { role -> DroppedRoles.Cause in
+        if let approved { return approved.grants[grantee]?.contains(role) == true ? .replaced : .unapproved }
         let isNewest = ends.allSatisfy { $0.grants[grantee]?.contains(role) == true }
         return Self.cause(wasAtPoint: before.contains(role), isNewest: isNewest)
       }
@@ -91,7 +103,8 @@ package struct RestoredAccessReport {
     let tokens = trusted.merging(ignored.tokens) { old, _ in old }
     for (hash, token) in tokens where kept.tokens[hash] == nil {
       let wasAtPoint = atPoint.tokens[hash]?.roles == token.roles
-      let cause = Self.cause(wasAtPoint: wasAtPoint, isNewest: ends.allSatisfy { $0.tokens[hash] != nil })
+      var cause = Self.cause(wasAtPoint: wasAtPoint, isNewest: ends.allSatisfy { $0.tokens[hash] != nil })
+      if let approved { cause = approved.tokens[hash] == nil ? .unapproved : .replaced }
       droppedTokens.append(
         DroppedRoles(
           name: token.principal.description, roles: token.roles, cause: cause, by: writers[.token(hash)] ?? ""))

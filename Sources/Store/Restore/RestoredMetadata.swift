@@ -6,7 +6,8 @@ import QuartetRights
 
 /// Decides the initial metadata of a restored cluster, by merging the metadata at the recovery point with the newest in
 /// the sources. Revocations and withdrawn grants stay in force even if they came after the recovery point, and
-/// whichever cluster made them.
+/// whichever cluster made them. The exception is a restore after a supplier's compromise, because its nodes could forge
+/// those too.
 struct RestoredMetadata {
   typealias Rows = [ControlKey: Value]
 
@@ -18,6 +19,7 @@ struct RestoredMetadata {
   private(set) var refusal: ArchiveError?
 
   private let history: MetadataHistory
+  private let compromised: CompromisedSupplier?
   private var atPoint: Rows { history.atPoint }
   private var newest: Rows { history.newest }
   private let parsedAtPoint: ControlRows
@@ -32,13 +34,21 @@ struct RestoredMetadata {
   private var isOpenAtEnd: Bool { parsedNewest.grants.isEmpty }
 
   /// - Parameter administrators: if not empty, only these principals get the administrator role.
-  init(_ history: MetadataHistory, administrators: [Principal] = []) {
+  init(
+    _ history: MetadataHistory, administrators: [Principal] = [], compromised: CompromisedSupplier? = nil,
+    now: WallTime = .zero
+  ) {
     self.history = history
+    self.compromised = compromised
     parsedAtPoint = Self.parsed(history.atPoint)
     parsedEnds = history.ends.map(Self.parsed)
     parsedNewest = parsedEnds.last { !$0.grants.isEmpty } ?? Self.parsed(history.newest)
 
-    for key in Set(atPoint.keys).union(history.ends.flatMap(\.keys)) { decide(key) }
+    if let compromised {
+      takeTrustedRows(without: compromised, at: now)
+    } else {
+      for key in Set(atPoint.keys).union(history.ends.flatMap(\.keys)) { decide(key) }
+    }
     for name in history.distrusted { revoke(distrusted: name) }
 
     if administrators.isEmpty {
@@ -48,7 +58,7 @@ struct RestoredMetadata {
     }
     warnOfRevokedKeys()
 
-    let grantsBeganLater = wasOpenAtPoint && !isOpenAtEnd
+    let grantsBeganLater = wasOpenAtPoint && !isOpenAtEnd && compromised == nil
     if grantsBeganLater {
       notes.append("there were no grants at the recovery point, so the grants that were made later are restored")
     }
@@ -62,7 +72,16 @@ struct RestoredMetadata {
     notes.sort()
   }
 
-  var access: RestoredAccessReport { RestoredAccessReport(history, kept: rows) }
+  var access: RestoredAccessReport { RestoredAccessReport(history, kept: rows, compromised: compromised) }
+
+  /// Takes the access rules of the rules file or of the recovery point, and no other row. It also isolates the supplier.
+  private mutating func takeTrustedRows(without supplier: CompromisedSupplier, at now: WallTime) {
+    rows = supplier.rules?.rows ?? atPoint.filter { $0.key.isAccessRule && Self.isReadable($0.value, at: $0.key) }
+    let row = SupplierRow(
+      isolating: supplier.name, in: Self.parsed(rows), keys: [], by: "--compromised", at: now, reason: "compromised")
+    rows[.supplier(Principal.label(ofSupplier: supplier.name))] = Self.encoded(.supplier(row))
+    notes.append("survival goals and drills are not restored: 'quartet cluster apply' records the goals again")
+  }
 
   // MARK: One row
 
@@ -152,11 +171,7 @@ struct RestoredMetadata {
     rows[.grant(grantee)] = roles.isEmpty ? nil : Self.encoded(.grant(grantee, roles: roles))
   }
 
-  /// Builds a transaction only to obtain the encoded row of `change`. The transaction is never run.
-  private static func encoded(_ change: ControlRows.Change) -> Value? {
-    guard case .put(_, let value, _)? = ControlRows().transaction([change]).success.first else { return nil }
-    return value
-  }
+  private static func encoded(_ change: ControlRows.Change) -> Value? { change.row?.value }
 
   // MARK: Administrators
 
@@ -187,6 +202,11 @@ struct RestoredMetadata {
   /// grants that role to the administrators in the newest data, except revoked or isolated ones.
   private mutating func ensureAdministrator() {
     let kept = Self.parsed(rows)
+    guard compromised == nil else {
+      // No heir is appointed, because the newest grants may be forged.
+      if kept.administrators.isEmpty { refusal = Self.noAdministrator }
+      return
+    }
     let lost = parsedAtPoint.administrators.filter { !kept.administrators.contains($0) }
     let distrusted = history.distrusted.map(\.description)
     for grantee in lost where !distrusted.contains(grantee) {
@@ -204,10 +224,11 @@ struct RestoredMetadata {
       notes.append(
         "no administrator from the recovery point is left, so \(grantee), who became one later, keeps that role")
     }
-    if heirs.isEmpty, !distrusted.isEmpty {
-      refusal = ArchiveError(.refused, "nobody would be left to administer the new cluster: add --administrator NAME")
-    }
+    if heirs.isEmpty, !distrusted.isEmpty { refusal = Self.noAdministrator }
   }
+
+  private static let noAdministrator = ArchiveError(
+    .refused, "nobody would be left to administer the new cluster: add --administrator NAME")
 
   /// Grants the administrator role to `names` only, and deletes the tokens that have it.
   private mutating func appoint(_ names: [Principal]) {
@@ -248,10 +269,10 @@ struct RestoredMetadata {
 
   /// Parses the metadata. Invalid rows are skipped, because a single one would make `ControlRows` reject them all.
   static func parsed(_ rows: Rows) -> ControlRows {
-    let items = rows.map { key, value in
-      KeyValue(key: key.key, value: value, createRevision: .zero, modRevision: .zero, version: 1)
-    }
-    let readable = items.filter { (try? ControlRows([$0])) != nil }
-    return (try? ControlRows(readable)) ?? ControlRows()
+    (try? ControlRows(rows: rows.filter { isReadable($0.value, at: $0.key) })) ?? ControlRows()
+  }
+
+  private static func isReadable(_ value: Value, at key: ControlKey) -> Bool {
+    (try? ControlRows(rows: [key: value])) != nil
   }
 }

@@ -20,9 +20,14 @@ final class SurvivingHistory: RestoreSource {
   private let owner: Replica
   private let state: any StateStore
   private var reader: (any RowExporter)?
+  /// Whether a compromised leader may have written the logs. An invalid entry then ends a log instead of failing.
+  private let mayBeForged: Bool
+  private var invalidEntry: LogIndex?
 
   /// Returns nil if no survivor has a state that can be used.
-  init?(of keyspace: String, among survivors: [SurvivingNode], warn: (String) -> Void) throws {
+  init?(of keyspace: String, among survivors: [SurvivingNode], mayBeForged: Bool = false, warn: (String) -> Void) throws
+  {
+    self.mayBeForged = mayBeForged
     let replicas = survivors.compactMap { $0.replica(of: keyspace) }
     guard let states = try SurvivingStateFinder(of: keyspace, among: replicas, warn: warn) else {
       return nil
@@ -39,6 +44,11 @@ final class SurvivingHistory: RestoreSource {
     outline.digests = states.digests
 
     let keptLogs = try applyBestLogs(of: replicas)
+    if let invalidEntry {
+      warn(
+        "the surviving nodes' log of \(keyspace) is left out from entry \(invalidEntry) on, because that entry is invalid"
+      )
+    }
     for replica in replicas where replica.group.last.index.rawValue > certain.applied {
       let isKept = try Self.isLastEntry(of: replica, in: keptLogs)
       if isKept { continue }
@@ -108,13 +118,17 @@ final class SurvivingHistory: RestoreSource {
 
   private func applyLog(of replica: Replica) throws {
     while true {
-      let entries = try replica.entries(from: LogIndex(state.header.applied + 1))
+      let entries = try replica.entries(from: LogIndex(state.header.applied + 1)).prefix { $0.index != invalidEntry }
       if entries.isEmpty { return }
 
-      let batch = ApplyBatch(group: replica.group.group, entries: entries, resultsFrom: nil)
+      let batch = ApplyBatch(group: replica.group.group, entries: Array(entries), resultsFrom: nil)
       do throws(ApplyError) {
         _ = try Applier.apply(batch, to: state)
       } catch {
+        if mayBeForged, case .unknownCommand(let index) = error {
+          invalidEntry = index
+          continue
+        }
         throw ArchiveError(
           .damaged, "the log in '\(replica.node.path)' cannot be applied: \(error)")
       }

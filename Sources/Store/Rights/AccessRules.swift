@@ -42,7 +42,7 @@ public struct AccessRules: Hashable, Sendable {
   private static let controlRows = KeyRange(prefix: Key(KeyPrefix.controlRows))
 
   /// True while no grants exist. Any certificate may then do everything except administer the cluster.
-  public let isOpen: Bool
+  public private(set) var isOpen: Bool
   /// The tokens, by the SHA-256 of their secrets.
   public private(set) var tokens: [Digest: Token]
   /// The granted roles, by principal or by prefix of principals.
@@ -70,6 +70,13 @@ public struct AccessRules: Hashable, Sendable {
     }
     isOpen = grants.isEmpty
     self.tokens = tokens
+  }
+
+  /// These rules, except that a lack of grants allows nothing.
+  package var closed: AccessRules {
+    var rules: AccessRules = self
+    rules.isOpen = false
+    return rules
   }
 
   /// Each token's latest-expiring secret, sorted by expiry. A renewed token has several secrets.

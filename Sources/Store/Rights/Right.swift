@@ -30,6 +30,15 @@ public struct Right: Hashable, Sendable {
     keys = KeyRange(prefix: Key(prefix))
   }
 
+  /// The form that `quartet role set` takes.
+  package var text: String { "\(access.word):\(keyspace ?? "*"):\(prefix)" }
+
+  /// Whether this permission allows everything that `other` does.
+  package func includes(_ other: Right) -> Bool {
+    let hasKeyspace: Bool = other.keyspace.map { holds(in: $0) } ?? (keyspace == nil)
+    return hasKeyspace && access >= other.access && other.prefix.utf8.starts(with: prefix.utf8)
+  }
+
   func holds(in name: String) -> Bool {
     guard let keyspace else { return name != AccessRules.system }
     return keyspace == name

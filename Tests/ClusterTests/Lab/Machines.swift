@@ -80,6 +80,7 @@ struct Machines: Sendable {
   @discardableResult
   func manual(_ heading: String, of page: String = "MACHINES", node: String? = nil) async throws -> String {
     let lines = try Lab.commands(under: heading, of: page).map { line in
+      if line == "quartet rules export" { return line + " --yes" }
       guard let node else { return line }
       if line.hasPrefix("node=") { return "node=\(node)" }
       return ["quartet-deploy prepare", "quartet-deploy start"].contains(line) ? "\(line) \(node)" : line

@@ -27,6 +27,7 @@ class DeploymentTest(unittest.TestCase):
             self.machines.manual("MACHINES", heading)
         token = self.machines.manual("MACHINES", "Sign in a dispatcher").strip()
         self.machines.manual("MACHINES", "Connect a service")
+        self.machines.manual("MACHINES", "Give the servers their own rules")
         self.dispatcher = Desk("j.jones", self.once_accepted(token))
         self.desks = [self.dispatcher, Desk("cad")]
         self.nodes = [node["http"] for node in self.status()["nodes"]]
@@ -146,7 +147,7 @@ class DeploymentTest(unittest.TestCase):
             return
         output = self.machines.manual("CALENDAR", task)
         if task == TOKENS:
-            self.dispatcher.token = self.once_accepted(output.strip())
+            self.dispatcher.token = self.once_accepted(output.split()[0])
 
     def once_accepted(self, token):
         """The servers learn of a new secret within a second."""

@@ -44,6 +44,8 @@ class Machines:
     def manual(self, name, heading):
         """Runs the commands under a heading. Later commands see what they export."""
         script = blocks(name, heading)[0] + "printf '\\0%s' \"${QUARTET_INDEX_KEYS:-}\""
+        # The export asks for approval, which needs a terminal.
+        script = script.replace("quartet rules export\n", "quartet rules export --yes\n")
         output, _, exported = self.shell(script).rpartition("\0")
         if exported:
             self.environment["QUARTET_INDEX_KEYS"] = exported

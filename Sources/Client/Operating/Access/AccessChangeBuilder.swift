@@ -13,7 +13,19 @@ package struct AccessChangeBuilder {
   private static let overlapLevel: UInt16 = 4
   private static let issueTimeLevel: UInt16 = 4
 
+  private static let unknownRole: String = "unknownRole"
+  private static let unknownToken: String = "unknownToken"
+
   package init(_ rows: ControlRows) { self.rows = rows }
+
+  /// Returns the changes of a removal, or none if its role or token does not exist.
+  package static func ifPresent(_ removal: () throws -> [ControlRows.Change]) throws -> [ControlRows.Change] {
+    do { return try removal() } catch let error as OperatingError
+      where [unknownRole, unknownToken].contains(error.code)
+    {
+      return []
+    }
+  }
 
   package var hasNoGrants: Bool { rows.grants.isEmpty }
 
@@ -23,7 +35,7 @@ package struct AccessChangeBuilder {
   package func role(_ name: String) throws(OperatingError) -> Role {
     guard let role = roles.first(where: { $0.name == Role.plainName(name) }) else {
       throw OperatingError(
-        .notApplied, "unknownRole",
+        .notApplied, Self.unknownRole,
         "there is no role '\(name)'; known roles: \(roles.map(\.name).joined(separator: ", "))"
       )
     }
@@ -144,21 +156,30 @@ package struct AccessChangeBuilder {
     throw .refused("the role \(name) is built in and cannot be changed: create a role with another name")
   }
 
-  package func create(_ token: AccessRules.Token, now: WallTime, level: UInt16)
-    throws(OperatingError) -> (secret: String, [ControlRows.Change])
+  /// Generates a secret of 256 random bits.
+  package static func newSecret() -> String {
+    let bits = Digest(
+      .random(in: 0 ... .max), .random(in: 0 ... .max), .random(in: 0 ... .max), .random(in: 0 ... .max))
+    return AccessRules.Token.secretPrefix + bits.description
+  }
+
+  package func create(_ token: AccessRules.Token, secret: String, now: WallTime, level: UInt16)
+    throws(OperatingError) -> [ControlRows.Change]
   {
     for name in token.roles { _ = try role(name) }
     guard !rows.tokens.values.contains(where: { $0.principal == token.principal }) else {
       throw .refused("token \(token.principal) already exists: run 'quartet token renew', or choose another name")
     }
-    return try newSecret(of: token, now: now, level: level)
+    return [try store(secret, of: token, now: now, level: level)]
   }
 
   /// Issues a new secret for a token. Its earlier secrets expire at `overlapEnd` at the latest, and those that have
   /// already expired are deleted.
-  package func renewToken(_ name: String, until expires: WallTime, overlapEnd: WallTime, now: WallTime, level: UInt16)
-    throws(OperatingError) -> (token: AccessRules.Token, secret: String, changes: [ControlRows.Change])
-  {
+  /// - Parameter approved: if given, the token keeps only those of its roles that are among these.
+  package func renewToken(
+    _ name: String, secret: String, keeping approved: [String]? = nil, until expires: WallTime, overlapEnd: WallTime,
+    now: WallTime, level: UInt16
+  ) throws(OperatingError) -> (token: AccessRules.Token, changes: [ControlRows.Change]) {
     // Keeping the old secret valid alongside the new one (an overlap) needs `overlapLevel`, because older versions
     // cannot revoke a token that has two secrets.
     guard level >= Self.overlapLevel || overlapEnd == now else {
@@ -169,13 +190,19 @@ package struct AccessChangeBuilder {
     let earlier = try secrets(ofToken: name)
     var token = earlier[0].token
     token.expires = expires
-    var (secret, changes) = try newSecret(of: token, now: now, level: level)
+    if let approved { token.roles.removeAll { !approved.contains($0) } }
+    guard !token.roles.isEmpty else {
+      throw .refused(
+        "the rules file has none of the roles of \(token.principal): revoke the token, and create it again")
+    }
+    var changes = [try store(secret, of: token, now: now, level: level)]
     for (hash, old) in earlier {
       var old = old
+      old.roles = token.roles
       old.expires = WallTime(milliseconds: min(old.expires.milliseconds, overlapEnd.milliseconds))
       changes.append(old.expires.milliseconds > now.milliseconds ? .token(hash, old) : .deletion(.token(hash)))
     }
-    return (token, secret, changes)
+    return (token, changes)
   }
 
   package func revokeToken(_ name: String) throws(OperatingError) -> (Principal, [ControlRows.Change]) {
@@ -183,19 +210,16 @@ package struct AccessChangeBuilder {
     return (found[0].token.principal, found.map { .deletion(.token($0.hash)) })
   }
 
-  /// Generates a secret of 256 random bits, and returns it with the metadata change that stores its hash.
-  private func newSecret(of token: AccessRules.Token, now: WallTime, level: UInt16)
-    throws(OperatingError) -> (String, [ControlRows.Change])
+  /// Returns the metadata change that stores the hash of a secret.
+  private func store(_ secret: String, of token: AccessRules.Token, now: WallTime, level: UInt16)
+    throws(OperatingError) -> ControlRows.Change
   {
     var token = token
     token.issued = level >= Self.issueTimeLevel ? now : nil
     guard rows.suppliers[token.principal.supplier]?.state != .isolated else {
       throw .refused("supplier \(token.principal.supplier) is isolated, so its tokens are refused")
     }
-    let bits = Digest(
-      .random(in: 0 ... .max), .random(in: 0 ... .max), .random(in: 0 ... .max), .random(in: 0 ... .max))
-    let secret = AccessRules.Token.secretPrefix + bits.description
-    return (secret, [.token(Digest(of: Array(secret.utf8)), token)])
+    return .token(Digest(of: Array(secret.utf8)), token)
   }
 
   /// Returns the rows of all secrets of a token. Throws if the name matches no token or several, so the result is never
@@ -208,7 +232,7 @@ package struct AccessChangeBuilder {
     }
     let names = Set(found.values.map(\.principal.description)).sorted()
     guard !names.isEmpty else {
-      throw OperatingError(.notApplied, "unknownToken", "there is no token '\(name)'; see 'quartet token list'")
+      throw OperatingError(.notApplied, Self.unknownToken, "there is no token '\(name)'; see 'quartet token list'")
     }
     guard names.count == 1 else {
       throw .usage("several tokens match; specify one: \(names.joined(separator: " or "))")

@@ -245,13 +245,10 @@ package struct SupplierIsolation {
         var change = try MembershipChange(client, record)
         try change.roster.isolate(supplier: supplier.label)
         var changes = try change.roster.changes() + (record.level < 2 ? [.level(2)] : [])
-        let old = record.rows.suppliers[supplier.label]
-        let tokens = record.rows.tokens.filter { $0.value.principal.supplier == supplier.label }.keys
-        var row = SupplierRow(
-          name: supplier.name, by: caller?.description ?? "", at: Clock.wall(), reason: reason, former: [])
-        if let old, old.state == .isolated { row = old }
-        row.former = keys.union(tokens).union(old?.former ?? []).union(old?.accepted ?? [])
-        if row != old { changes.append(.supplier(row)) }
+        let row = SupplierRow(
+          isolating: supplier.name, in: record.rows, keys: keys, by: caller?.description ?? "", at: Clock.wall(),
+          reason: reason)
+        if row != record.rows.suppliers[supplier.label] { changes.append(.supplier(row)) }
         return (change, changes.isEmpty ? .zero : try await record.write(changes, as: caller))
       } catch let error as QuartetError where error.isTemporary || error.outcome == .unknown {
         lastFailure = error.message

@@ -56,7 +56,13 @@ enum GrantCommand {
     var isFirst = false
     var remaining: [(grantee: String, role: String)] = []
     var strangers: [String] = []
-    let isChanged = try await invocation.changeAccess { access in
+    let removal = RulesChange.removal { rows in
+      let access = AccessChangeBuilder(rows)
+      return try access.takeBack(
+        pairs.filter { pair in access.grants(covering: pair.grantee).contains { $0.role == pair.role } })
+    }
+    let own: RulesChange = isUndo ? removal : .addition { try AccessChangeBuilder($0).grant(pairs) }
+    let isChanged = try await invocation.changeAccess(own) { access in
       isFirst = access.hasNoGrants && !pairs.allSatisfy { AccessChangeBuilder.isToken($0.grantee) }
       guard isUndo else { return try access.grant(pairs) }
       for grantee in Set(pairs.map(\.grantee)).sorted() {

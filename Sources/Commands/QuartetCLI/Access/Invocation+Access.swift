@@ -36,12 +36,21 @@ extension Invocation {
   }
 
   /// Writes the permission changes that `edit` returns, waits for the nodes to apply them, and warns of any node that
-  /// has not. Returns false if there was nothing to change.
-  func changeAccess(_ edit: (AccessChangeBuilder) throws -> [ControlRows.Change]) async throws -> Bool {
+  /// has not. Returns false if there was nothing to change in the cluster.
+  /// - Parameter own: the same change for the master rules file.
+  func changeAccess(_ own: RulesChange, _ edit: (AccessChangeBuilder) throws -> [ControlRows.Change]) async throws
+    -> Bool
+  {
     let caller = try credentials()?.name.principal
-    return try await withClient { client, _ in
+    // What the rules file still has must be removable, even if another administrator has removed it from the cluster.
+    var isInFile = false
+    if case .removal(let removal) = own, let plan = try? masterRules()?.plan(removal) {
+      isInFile = plan.after != plan.before
+    }
+    return try await withClient(approving: own) { client, _ in
       let editor = try await ControlEditor(client)
-      let changes = try edit(AccessChangeBuilder(editor.rows))
+      let access = AccessChangeBuilder(editor.rows)
+      let changes = isInFile ? try AccessChangeBuilder.ifPresent { try edit(access) } : try edit(access)
       guard !changes.isEmpty else { return false }
       let revision = try await editor.write(changes, as: caller)
       await warnOfNodesBehind(revision, editor)

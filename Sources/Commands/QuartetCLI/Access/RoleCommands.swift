@@ -37,7 +37,7 @@ enum RoleCommands {
     action: .asynchronous { invocation in
       let access = AccessChangeBuilder(try await invocation.controlRows())
       let role = try access.role(try roleName(invocation))
-      let rights = role.rights.map { "\($0.access.word):\($0.keyspace ?? "*"):\($0.prefix)" }
+      let rights = role.rights.map(\.text)
       return invocation.report(json(role, access), rights + QuotaOptions.lines(of: role.share))
     })
 
@@ -79,12 +79,13 @@ enum RoleCommands {
           .notApplied, "refused",
           "a quota needs feature level 3: upgrade every node, then run 'quartet cluster upgrade --finish'")
       }
-      let isChanged = try await invocation.changeAccess { access in
+      func edit(_ access: AccessChangeBuilder) throws -> [ControlRows.Change] {
         let before = access.roles.first { $0.name == name }
         var share = before?.share ?? ResourceAmounts()
         for (resource, amount) in amounts { share[resource] = amount }
         return try access.set(Role(name, rights.isEmpty ? before?.rights ?? [] : rights, share: share))
       }
+      let isChanged = try await invocation.changeAccess(.addition { try edit(AccessChangeBuilder($0)) }, edit)
       return invocation.report(["role": .string(name), "changed": .bool(isChanged)], ["the role \(name) is set"])
     })
 
@@ -93,7 +94,10 @@ enum RoleCommands {
     examples: [.init("quartet role delete rota", "Delete the role rota, once its grants are revoked.")],
     action: .asynchronous { invocation in
       let name = try roleName(invocation)
-      let isChanged = try await invocation.changeAccess { try $0.deleteRole(name) }
+      let own = RulesChange.removal { rows in
+        try AccessChangeBuilder.ifPresent { try AccessChangeBuilder(rows).deleteRole(name) }
+      }
+      let isChanged = try await invocation.changeAccess(own) { try $0.deleteRole(name) }
       return invocation.report(["role": .string(name), "changed": .bool(isChanged)], ["the role \(name) is deleted"])
     })
 

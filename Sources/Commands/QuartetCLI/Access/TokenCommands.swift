@@ -70,7 +70,8 @@ enum TokenCommands {
     "renew", "Give a token a new secret, and print that once",
     discussion: """
       The token keeps its name and roles. The old secret works during the overlap, unless it expires sooner, so its \
-      holder can change over without a gap. An overlap needs feature level 4.
+      holder can change over without a gap. An overlap needs feature level 4. With a rules file, the token loses any \
+      role that the file does not give it.
       """,
     arguments: [name],
     options: [expires, OptionSpec("--overlap", "TIME", "How long the old secret still works. Default 7d.", .duration)]
@@ -88,7 +89,10 @@ enum TokenCommands {
     action: .asynchronous { invocation in
       try Invocation.refuseAccount(invocation.required(0))
       var name = invocation.required(0).trimmed.lowercased()
-      _ = try await invocation.changeAccess { access in
+      let own = RulesChange.removal { [name] rows in
+        try AccessChangeBuilder.ifPresent { try AccessChangeBuilder(rows).revokeToken(name).1 }
+      }
+      _ = try await invocation.changeAccess(own) { access in
         let (principal, changes) = try access.revokeToken(name)
         name = principal.description
         invocation.warnOfSimilarNames(of: principal, access)
@@ -111,12 +115,11 @@ enum TokenCommands {
     let level = try await featureLevel(invocation)
     let ofNodes = try invocation.findCluster().cluster.nodes.map { Principal.label(ofSupplier: $0.supplier) }
     var isKnown = supplier == caller.name.supplier || ofNodes.contains(supplier)
-    var secret = ""
-    _ = try await invocation.changeAccess { access in
-      let changes: [ControlRows.Change]
-      (secret, changes) = try access.create(token, now: Clock.wall(), level: level)
+    let (secret, now) = (AccessChangeBuilder.newSecret(), Clock.wall())
+    let own = RulesChange.addition { try AccessChangeBuilder($0).create(token, secret: secret, now: now, level: level) }
+    _ = try await invocation.changeAccess(own) { access in
       isKnown = isKnown || access.knows(supplier: supplier)
-      return changes
+      return try access.create(token, secret: secret, now: now, level: level)
     }
     if !isKnown {
       invocation.console.warn(
@@ -130,10 +133,19 @@ enum TokenCommands {
     let overlap = min(try invocation.interval("--overlap") ?? .seconds(7 * 86_400), lifeMax)
     let overlapEnd = WallTime(milliseconds: now.milliseconds + overlap.milliseconds)
     let level = try await featureLevel(invocation)
-    var renewed: (token: AccessRules.Token, secret: String, changes: [ControlRows.Change])?
-    _ = try await invocation.changeAccess { access in
+    let (name, secret) = (invocation.required(0).trimmed.lowercased(), AccessChangeBuilder.newSecret())
+    var approved: AccessRules.Token?
+    let own = RulesChange.addition { rows in
+      let renewal = try AccessChangeBuilder(rows).renewToken(
+        name, secret: secret, until: expires, overlapEnd: overlapEnd, now: now, level: level)
+      approved = renewal.token
+      return renewal.changes
+    }
+    var renewed: (token: AccessRules.Token, changes: [ControlRows.Change])?
+    _ = try await invocation.changeAccess(own) { access in
       renewed = try access.renewToken(
-        invocation.required(0).trimmed.lowercased(), until: expires, overlapEnd: overlapEnd, now: now, level: level)
+        approved?.principal.description ?? name, secret: secret, keeping: approved?.roles, until: expires,
+        overlapEnd: overlapEnd, now: now, level: level)
       return renewed?.changes ?? []
     }
     guard let renewed else { throw CommandFailure.internal("the renewal has no result") }
@@ -141,7 +153,7 @@ enum TokenCommands {
       invocation.console.say(
         "The old secret stops working at its expiry, or at \(UTCText.time(overlapEnd)) if that is sooner.")
     }
-    return report(renewed.token, renewed.secret, invocation)
+    return report(renewed.token, secret, invocation)
   }
 
   private static func featureLevel(_ invocation: Invocation) async throws -> UInt16 {

@@ -3,6 +3,7 @@ import QuartetBase
 import QuartetClient
 import QuartetModel
 import QuartetNetwork
+import QuartetOperating
 import QuartetRestore
 import QuartetSystem
 
@@ -67,6 +68,15 @@ enum RestoreCommand {
         "--distrust", "NAME",
         "A person whose key was stolen. Revokes the name, and ignores the permission changes that it made after "
           + "the recovery point."),
+      OptionSpec(
+        "--compromised", "SUPPLIER",
+        "A supplier whose nodes may have forged data. Leaves out its sources, isolates it, and trusts no revocation "
+          + "after the recovery point. Needs --rules, or --at for 'system'."),
+      OptionSpec("--rules", "FILE", "With --compromised: take all access rules from this rules file."),
+      OptionSpec(
+        "--cluster", "FILE",
+        "With --compromised: the cluster or topology file that names each node's supplier. Default: as for other commands."
+      ),
       OptionSpec("--plan", nil, "Show what a restore would do, and write nothing."),
       OptionSpec("--scratch", "DIR", "Where --plan puts its temporary copies. Default: $TMPDIR or /var/tmp."),
     ],
@@ -203,6 +213,7 @@ enum RestoreCommand {
     if let both = restoring.administrators.first(where: restoring.distrusted.contains) {
       throw CommandFailure.usage("\(both) cannot be both distrusted and an administrator: name another person")
     }
+    restoring.compromised = try compromisedSupplier(invocation, points: restoring.points)
     try addSources(to: &restoring, invocation)
 
     restoring.keys = try keys(invocation)
@@ -212,6 +223,26 @@ enum RestoreCommand {
         "--key FILE is needed to decrypt the backups: give their private key, such as .quartet/backup.key")
     }
     return restoring
+  }
+
+  private static func compromisedSupplier(_ invocation: Invocation, points: [String: RestoreJob.RequestedRecoveryPoint])
+    throws -> CompromisedSupplier?
+  {
+    guard let name = invocation.text("--compromised")?.trimmed else {
+      guard invocation.has("--rules") || invocation.has("--cluster") else { return nil }
+      throw CommandFailure.usage("--rules and --cluster need --compromised SUPPLIER")
+    }
+    let rules = try invocation.text("--rules").map(MasterRules.read)
+    // A time is not enough, because a compromised leader also chooses the times of its entries.
+    let hasRevision: Bool = if case .revision? = points["system"] { true } else { false }
+    guard rules != nil || hasRevision else {
+      throw CommandFailure.usage(
+        "the supplier's nodes may have forged the latest permissions. Give the rules file with --rules, or a revision "
+          + "from before the attack with --at system:REVISION: see 'Restore without the supplier' in RECOVERY.md")
+    }
+    let nodes = try invocation.discovery().find().cluster.nodes
+    return try CompromisedSupplier(
+      name, suppliers: Dictionary(nodes.map { ($0.name, $0.supplier) }) { first, _ in first }, rules: rules)
   }
 
   private static func words(_ option: String, _ invocation: Invocation) -> [String] {
@@ -234,12 +265,12 @@ enum RestoreCommand {
     let paths = Set(try invocation.command.arguments.map(LocalFiles.absolute))
     let expectsOnlyNodes = invocation.has("--from-node") && !invocation.has("--key")
     var repositories: [String] = []
-    for path in paths.sorted() {
+    // Skip lost+found, which a shell pattern such as survivors/* matches at the root of a volume.
+    let given = paths.sorted().filter { paths.count == 1 || !$0.hasSuffix("/lost+found") }
+    let excluded = restoring.leftOut
+    for path in try restoring.compromised?.trusted(among: given, excluded: excluded) ?? given {
       if RestoreJob.isNodeDirectory(path) {
         restoring.nodeDirectories.append(path)
-      } else if paths.count > 1, path.hasSuffix("/lost+found") {
-        // Skip lost+found, which a shell pattern such as survivors/* matches at the root of a volume.
-        continue
       } else if expectsOnlyNodes {
         throw CommandFailure.badData(
           "'\(path)' is not a node's data directory: it has no raft.db. Give its path, such as .quartet/wales-1")

@@ -5,6 +5,7 @@ import QuartetRestore
 extension RestoredAccessReport {
   var lines: [String] {
     var lines = ["Who has access:", "  administrators: \(administratorsText)"]
+    if let rulesSerial { lines.append("  The access rules are those of the rules file, serial \(rulesSerial).") }
     lines += changers.map { "  \($0.text)" }
     lines += droppedGrants.map { "  dropped grant: \($0.text)" }
     lines += droppedTokens.map { "  dropped token: \($0.text)" }
@@ -12,6 +13,11 @@ extension RestoredAccessReport {
     lines += isolated.map { "  stays isolated: supplier \($0.text)" }
     if isolated.isEmpty { lines.append("  No supplier is isolated.") }
     lines += revoked.map { "  revoked: \($0.text)" }
+    if !unverified.isEmpty {
+      lines.append("  The sources withdraw the following access, but the attacker may have done that. It is restored.")
+      lines.append("  Review it, and repeat each genuine revocation before you start the services:")
+    }
+    lines += unverified.map { "    unverified revocation: \($0)" }
     return lines + suspect.map { "  kept, although granted by a distrusted name: \($0)" }
   }
 
@@ -30,6 +36,7 @@ extension RestoredAccessReport {
       JSONMember("isolated", .array(isolated.map(\.json))),
       JSONMember("revoked_after_point", .array(revoked.map(\.json))),
       JSONMember("changed_rights", .array(changers.map(\.json))),
+      JSONMember("unverified_revocations", .array(unverified.map { .string($0) })),
       JSONMember("kept_from_distrusted", .array(suspect.map { .string($0) })),
     ]
   }

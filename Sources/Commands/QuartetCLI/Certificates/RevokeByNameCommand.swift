@@ -19,19 +19,32 @@ enum RevokeByNameCommand {
       throw CommandFailure.badData(
         "the --accept file contains \(successor.title), but must contain a certificate for \(name)")
     }
-    return try await invocation.withClient { client, cluster in
+    func revocation(replacing old: RevokedRow?) throws -> RevokedRow? {
+      guard !invocation.has("--undo") else { return nil }
+      var row = old
+      // Write a fresh revocation if the name is not yet revoked. Also do so if an earlier `--accept` exempted some
+      // keys and this run has no `--accept`: the fresh row has no exemptions, so those keys are revoked too.
+      if old == nil || (successor == nil && old?.accepted.isEmpty == false) {
+        row = RevokedRow(
+          name: name.description, by: caller.name.uri, at: UTCText.time(Clock.wall()),
+          reason: try invocation.reason("the reason for the revocation"))
+      }
+      if let key = successor?.keyHash, row?.accepted.contains(key) == false { row?.accepted.append(key) }
+      return row
+    }
+    let edit: MasterRules.Edit = { rows in
+      [
+        try revocation(replacing: rows.revokedNames[name]).map { .revokedName(name, $0) }
+          ?? .deletion(.revokedName(name))
+      ]
+    }
+    let approval: RulesChange = invocation.has("--undo") || successor != nil ? .addition(edit) : .removal(edit)
+    return try await invocation.withClient(approving: approval) { client, cluster in
       let editor = try await ControlEditor(client)
       let old = editor.rows.revokedNames[name]
-      var (row, out) = (invocation.has("--undo") ? nil : old, [String]())
-      if !invocation.has("--undo") {
-        // Write a fresh revocation if the name is not yet revoked. Also do so if an earlier `--accept` exempted some
-        // keys and this run has no `--accept`: the fresh row has no exemptions, so those keys are revoked too.
-        if old == nil || (successor == nil && old?.accepted.isEmpty == false) {
-          row = RevokedRow(
-            name: name.description, by: caller.name.uri, at: UTCText.time(Clock.wall()),
-            reason: try invocation.reason("the reason for the revocation"))
-        }
-        if let key = successor?.keyHash, row?.accepted.contains(key) == false { row?.accepted.append(key) }
+      let row = try revocation(replacing: old)
+      var out: [String] = []
+      if row != nil {
         let check = RevocationCheck(
           Revocations(names: [name.description: Set(row?.accepted ?? [])]), kind: name.kind, caller: caller)
         try check.checkCallerKeepsAccess()

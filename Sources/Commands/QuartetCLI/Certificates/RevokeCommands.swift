@@ -64,7 +64,7 @@ enum RevokeCommands {
     let key = ControlKey.revoked(hash).key
     let name = certificate?.uris.first ?? "key \(hash.short)"
     if invocation.has("--undo") {
-      return try await invocation.withClient { client, _ in
+      return try await invocation.withClient(approving: .addition { _ in [.deletion(.revoked(hash))] }) { client, _ in
         let isChanged = try await client.keyspace(ControlKey.keyspace).delete(key, options: .control).value.count > 0
         return report(hash, "\(name) \(isChanged ? "is accepted again" : "was not revoked")", isChanged, [], invocation)
       }
@@ -77,14 +77,15 @@ enum RevokeCommands {
     let check = RevocationCheck(
       Revocations(keys: [hash]), kind: certificate?.name?.principal.kind, caller: try TLSCredentials(files))
     try check.checkCallerKeepsAccess()
-    return try await invocation.withClient { client, cluster in
+    let row = RevokedRow(name: name, by: check.caller.name.uri, at: UTCText.time(Clock.wall()), reason: reason)
+    let approval = RulesChange.removal { $0.revoked[hash] == nil ? [.revoked(hash, row)] : [] }
+    return try await invocation.withClient(approving: approval) { client, cluster in
       let editor = try await ControlEditor(client)
       let before = editor.rows
       guard before.revoked[hash] == nil else {
         return report(hash, "\(name) was already revoked", false, [], invocation)
       }
       let out = try await check.excludedNodes(of: cluster, revoked: before.revocations, client)
-      let row = RevokedRow(name: name, by: check.caller.name.uri, at: UTCText.time(Clock.wall()), reason: reason)
       // Commit the revocation only if the caller's own certificate chain has not been revoked in the meantime.
       // Otherwise two administrators could revoke each other at the same time, and both be locked out.
       let own = check.caller.context.chain.map { ControlRows.Change.unchanged(.revoked($0.keyHash)) }

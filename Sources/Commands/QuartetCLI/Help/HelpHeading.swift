@@ -7,7 +7,7 @@ struct HelpHeading {
   static let all: [HelpHeading] = [
     HelpHeading(title: "Try it", commands: ["dev", "kv", "generate", "simulate", "version", "help"]),
     HelpHeading(
-      title: "Run a cluster", commands: ["cluster", "node", "serve", "cert", "grant", "role", "token", "oidc"]),
+      title: "Run a cluster", commands: ["cluster", "node", "serve", "cert", "grant", "role", "token", "oidc", "rules"]),
     HelpHeading(
       title: "Recover",
       commands: [

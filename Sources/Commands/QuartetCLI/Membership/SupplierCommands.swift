@@ -140,8 +140,15 @@ enum SupplierCommands {
       }
       let begun = Clock.now()
       list?.refuseName()
+      let by: String = credentials?.name.principal.description ?? ""
+      func note(_ keys: Set<Digest>) {
+        list?.refuse(keys: keys)
+        invocation.updateRules {
+          [.supplier(SupplierRow(isolating: name, in: $0, keys: keys, by: by, at: Clock.wall(), reason: reason))]
+        }
+      }
       let outcome = try await isolation.run(
-        reason: reason, trusting: trusting, noteKeys: { list?.refuse(keys: $0) }, say: { console.say($0) })
+        reason: reason, trusting: trusting, noteKeys: note, say: { console.say($0) })
       let took = Clock.now() - begun
       json.setMember("took_ms", to: .integer(took.milliseconds))
       json.setMember("pause_ms", to: .integer(outcome.pause.milliseconds))
@@ -158,7 +165,10 @@ enum SupplierCommands {
       }
       json.setMember("changes_waiting", to: .array(outcome.waiting.map { .string($0) }))
       for line in outcome.waiting { console.warn("a membership change has not finished: \(line)") }
-      let next = stepsAfterIsolating(name, list)
+      let deployment = try invocation.masterRules().map { _ in
+        "Copy the rules file to the FHIR servers: quartet-deploy rules"
+      }
+      let next = [deployment].compactMap(\.self) + stepsAfterIsolating(name, list)
       json.setMember("next_steps", to: .array(next.map { .string($0) }))
       defer {
         if !invocation.isJSON {
@@ -231,6 +241,12 @@ enum SupplierCommands {
       // The file changes first, because the nodes may lead as soon as they vote.
       list?.readmit()
       try await readmission.run(accepting: losses, timeout: try invocation.timeout()) { invocation.console.say($0) }
+      invocation.updateRules { rows in
+        guard var row = rows.suppliers[Principal.label(ofSupplier: name)] else { return [] }
+        row.state = .readmitted
+        if let authority { row.accepted.insert(authority.keyHash) }
+        return [.supplier(row)]
+      }
       let exception = readmission.leftOut.isEmpty ? "" : ", except \(WriteProblem.list(readmission.leftOut))"
       let votes =
         readmission.nodes.isEmpty ? "but has no node: repeat this with --nodes" : "and its nodes vote\(exception)"

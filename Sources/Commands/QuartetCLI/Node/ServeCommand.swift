@@ -18,7 +18,7 @@ enum ServeCommand {
       FHIR is at /fhir/R4, and /fhir/R4/metadata says what is served. The board is at /board, and a live picture of \
       the cluster at /cluster. The process stores nothing on disk, and you can run several. Access log records wait \
       in its memory until written. Monitor it at /livez, /readyz and /metrics. Every second, it reloads its \
-      certificates, its key file and the cluster file's refused suppliers. SIGTERM or Ctrl-C stops it.
+      certificates, its key file, its rules file and the cluster file's refused suppliers. SIGTERM or Ctrl-C stops it.
 
       If the cluster has TLS, this process needs a service's certificate with the role 'serve'. Callers then present a \
       certificate or a token, and their own roles apply. To listen on an address other than loopback, it also needs \
@@ -38,6 +38,7 @@ enum ServeCommand {
         .word(["1.2", "1.3"])),
       otherServer,
       OptionSpec("--oidc", "FILE", "Accept OpenID Connect sign-ins by these settings. It is reloaded when it changes."),
+      OptionSpec("--rules", "FILE", "Allow only what both the cluster and this file do; see 'quartet help rules'."),
       OptionSpec("--guard-restricted", nil, "Require a reason in X-Break-Glass to show a restricted patient's record."),
       OptionSpec("--prefer-node", "NAME", "The node to read from first."),
       OptionSpec("--timeout", "TIME", "How long a request may wait for the cluster. Default 5s.", .duration),
@@ -70,9 +71,10 @@ enum ServeCommand {
     var settings = try settings(invocation, hasTLS: own != nil)
     settings.name = own?.name.principal
     settings.credentials = own
-    guard own != nil || !invocation.has("--oidc") else {
-      throw CommandFailure.usage("--oidc needs a cluster with TLS: see 'quartet help tls'")
+    if own == nil, let option = ["--oidc", "--rules"].first(where: invocation.has) {
+      throw CommandFailure.usage("\(option) needs a cluster with TLS: see 'quartet help tls'")
     }
+    settings.rules = try invocation.text("--rules").map(MasterRules.read)
     let openID: OpenIDFiles? = try invocation.text("--oidc").map {
       try OpenIDFiles($0, hasOtherServers: !settings.otherServers.isEmpty)
     }

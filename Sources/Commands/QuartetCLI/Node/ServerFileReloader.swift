@@ -1,4 +1,5 @@
 import Glibc
+import QuartetAdministration
 import QuartetBase
 import QuartetClient
 import QuartetEncounters
@@ -23,6 +24,9 @@ struct ServerFileReloader: Sendable {
   /// The cluster file to reload. Nil without TLS, and for a pipe.
   private let clusterPath: String?
   private var refused: QuartetClient.RefusedSuppliers
+  /// The rules file to reload. Nil without one, and for a pipe.
+  private let rulesPath: String?
+  private var rules: ApprovedRules?
 
   init(
     _ server: FHIRServer, _ settings: FHIRServer.Settings, _ invocation: Invocation, _ found: ClusterDiscovery.Found,
@@ -31,6 +35,8 @@ struct ServerFileReloader: Sendable {
     self.client = client
     clusterPath = settings.credentials != nil && Self.isRegularFile(found.path) ? found.path : nil
     refused = found.cluster.refused
+    rulesPath = invocation.text("--rules").flatMap { Self.isRegularFile($0) ? $0 : nil }
+    rules = settings.rules
     self.https = https
     self.openID = openID
     self.log = log
@@ -47,9 +53,11 @@ struct ServerFileReloader: Sendable {
       // Wrong dates are left out here, because the expiry warnings below report them.
       for problem in https?.problems ?? [] where problem.kind != .dates { log.write(LogLine(.warning, "\(problem)")) }
       if !refused.isEmpty { logRefused() }
+      logRules()
       while true {
         var warnings: [String] = files.reloadRefused() + files.reloadCertificates() + files.reloadKeys()
-        warnings += files.reloadOpenID() + server.expiryWarnings
+        warnings += files.reloadOpenID() + files.reloadRules() + [server.rulesWarning].compactMap(\.self)
+        warnings += server.expiryWarnings
         for warning in warnings where !told.contains(warning) { log.write(LogLine(.warning, warning)) }
         told = warnings
         sleep(1)
@@ -76,6 +84,26 @@ struct ServerFileReloader: Sendable {
   private func logRefused() {
     let names: String = refused.names.isEmpty ? "none" : refused.labels.sorted().joined(separator: ", ")
     log.write(LogLine(.info, "refused suppliers: \(names); refused keys: \(refused.keys.count)"))
+  }
+
+  /// Reloads the rules file if it has changed. On failure, the previous rules stay in use and a warning is returned.
+  private mutating func reloadRules() -> [String] {
+    guard let rulesPath else { return [] }
+    do {
+      let bytes: [UInt8] = try LocalFiles.contents(of: rulesPath, limit: ApprovedRules.sizeMax)
+      guard bytes != rules?.bytes else { return [] }
+      let loaded: ApprovedRules = try ApprovedRules(parsing: bytes)
+      rules = loaded
+      server.reload(loaded)
+      logRules()
+      return []
+    } catch {
+      return ["cannot reload '\(rulesPath)', so the previous rules stay in use, and a restart would fail: \(error)"]
+    }
+  }
+
+  private func logRules() {
+    if let rules { log.write(LogLine(.info, "the rules file in use has serial \(rules.serial)")) }
   }
 
   /// Reloads the certificates. If one fails to load, the previous one stays in use and a warning is returned.

@@ -60,14 +60,24 @@ enum SessionRevocationCommands {
     guard let caller = try invocation.credentials()?.name.principal else {
       throw CommandFailure.usage("ending sessions needs an administrator's certificate; see 'quartet help tls'")
     }
-    return try await invocation.withClient { client, _ in
+    let hasRulesFile: Bool = try invocation.masterRules() != nil
+    var now: WallTime = Clock.wall()
+    var row: RevokedRow {
+      RevokedRow(
+        name: RevokedRow.sessionsPrefix + typed, by: caller.description,
+        at: UTCText.time(milliseconds: now.milliseconds, showsFraction: true), reason: reason)
+    }
+    // The file drops old revocations a day early, so that it never keeps one that the cluster has dropped.
+    let tomorrow: WallTime = WallTime(milliseconds: now.milliseconds + 86_400_000)
+    let approval: RulesChange = .removal {
+      removals(from: $0, at: tomorrow, atMost: .max) + [.revoked(target.hash, row)]
+    }
+    return try await invocation.withClient(approving: approval) { client, _ in
       let editor = try await ControlEditor(client)
       // Use the cluster's time, because a slow clock on this machine would spare the latest sessions.
       let reply = try await client.keyspace(ControlKey.keyspace).get(ControlKey.revoked(target.hash).key)
-      let now: WallTime = reply.origin.clusterTime ?? Clock.wall()
-      let row = RevokedRow(
-        name: RevokedRow.sessionsPrefix + typed, by: caller.description,
-        at: UTCText.time(milliseconds: now.milliseconds, showsFraction: true), reason: reason)
+      // A rules file takes only a later time from a node, because an earlier one would end nothing.
+      if let time = reply.origin.clusterTime, !hasRulesFile || time.milliseconds > now.milliseconds { now = time }
       let changes: [ControlRows.Change] = removals(from: editor.rows, at: now) + [.revoked(target.hash, row)]
       await invocation.warnOfNodesBehind(try await editor.write(changes, as: caller), editor)
 
@@ -82,14 +92,16 @@ enum SessionRevocationCommands {
     }
   }
 
-  static func removals(from metadata: ControlRows, at now: WallTime) -> [ControlRows.Change] {
+  static func removals(from metadata: ControlRows, at now: WallTime, atMost limit: Int = removalsMax)
+    -> [ControlRows.Change]
+  {
     let old = metadata.revoked.filter { hash, row in
       guard SessionRevocation(name(in: row))?.hash == hash, let time = SessionRevocation.time(of: row) else {
         return false
       }
       return now.milliseconds - time.milliseconds > retention.milliseconds
     }
-    return old.keys.prefix(removalsMax).map { .deletion(.revoked($0)) }
+    return old.keys.prefix(limit).map { .deletion(.revoked($0)) }
   }
 
   /// Returns a recent access log entry of the revoked name, or warns. The cluster has no other record of accounts, so a

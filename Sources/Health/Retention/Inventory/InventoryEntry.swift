@@ -53,7 +53,9 @@ extension RetentionClient {
       }
     }
     // Release 0.5.0 keeps no inventory, and records only the name of its latest file.
-    if let latest = try await text(RetentionJobKeys.lastFile), entries[latest] == nil { entries[latest] = .unknown }
+    if let latest = try await text(RetentionJobKeys.lastFile), ArchiveFile.isName(latest), entries[latest] == nil {
+      entries[latest] = .unknown
+    }
     return entries
   }
 

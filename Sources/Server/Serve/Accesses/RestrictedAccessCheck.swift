@@ -2,7 +2,6 @@ import QuartetBase
 import QuartetEncounters
 import QuartetHTTP
 import QuartetModel
-import QuartetRights
 import QuartetWire
 
 /// Decides for one request whether the caller may see the data of certain patients.
@@ -72,19 +71,6 @@ extension RestrictionStatus {
   fileprivate var subjects: [Access.Subject] {
     guard case .restricted(let records) = self else { return [] }
     return records.map { .patient($0, near: $0.home ?? .england) }
-  }
-}
-
-extension AuthenticatedCaller {
-  /// True if the caller needs this resource type for patient care, as a dispatcher needs tasks, rather than for audit.
-  ///
-  /// This is inferred from its permissions. Permission to read the type is normally enough. But auditors are allowed to
-  /// read every key, so a caller with that permission must also be allowed to write the type.
-  func works(on type: String, in nation: Nation) -> Bool {
-    func may(_ act: AccessRules.Act) -> Bool { refusal(of: act, in: "\(nation)") == nil }
-    let key = Key("r/\(type)/any")
-    guard may(.read(.range(RangeQuery(range: .all)))) else { return may(.read(.rows([key], revision: .zero))) }
-    return may(.write(.transaction(Transaction(success: [.put(key: key, value: Value([]), wantsPrevious: false)]))))
   }
 }
 

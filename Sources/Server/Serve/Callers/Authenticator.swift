@@ -8,31 +8,10 @@ import QuartetRights
 import QuartetWire
 import Synchronization
 
-/// An authenticated caller, with the access rules that were in force when it was authenticated.
-struct AuthenticatedCaller: Sendable {
-  let caller: Caller
-  let rules: AccessRules
-  // These two are set if the caller signed in with OpenID Connect.
-  var signIn: SignIn?
-  var writeQuota: AccountWriteQuota?
-
-  var name: CallerName? { CallerName(caller.principal, signIn: signIn) }
-
-  func refusal(of act: AccessRules.Act, in keyspace: String) -> Problem? {
-    // The access rules allow a request's record to be overwritten if it is a placeholder that a restore wrote, which
-    // they recognise by its revision. This server does not know the restore's revisions, so it accepts any. The leader
-    // knows them, and makes the exact check when this server sends it the write under the server's own role.
-    let anyRevision = Revision.zero...Revision(.max)
-    let failure = rules.refusal(of: act, in: keyspace, by: caller, restoreRevisions: anyRevision)
-    guard var message = failure?.message else { return nil }
-    // An account's principal is a hash, which means nothing to its holder.
-    if signIn != nil { message.replace("\(caller.writer)", with: "this account") }
-    return Problem(.forbidden, "unauthorised", message)
-  }
-}
-
 /// Authenticates callers against a periodically refreshed copy of the cluster's grants, tokens and revocations. It is
 /// not used for a cluster without TLS.
+///
+/// Any node can forge those. So if the server has a rules file, a caller must pass every check under the file too.
 final class Authenticator: Sendable {
   // This is a class so that it is cheap to copy, which every request does.
   private final class AccessSnapshot: Sendable {
@@ -40,12 +19,14 @@ final class Authenticator: Sendable {
     let rules: AccessRules
     let isolated: [String]
     let revision: Revision
+    let items: [KeyValue]
 
-    init(_ metadata: ControlRows, at revision: Revision) {
+    init(_ metadata: ControlRows, from items: [KeyValue], at revision: Revision) {
       self.metadata = metadata
+      self.items = items
       self.revision = revision
       rules = metadata.accessAtServe
-      isolated = metadata.suppliers.filter { $0.value.state == .isolated }.keys.sorted()
+      isolated = metadata.isolatedSuppliers
     }
 
     var revocations: Revocations { metadata.revocations }
@@ -57,13 +38,16 @@ final class Authenticator: Sendable {
   private let server: Principal
   /// Nil unless the server has OpenID Connect settings.
   let openID: OpenIDVerifier?
+  /// Nil unless the server has a rules file.
+  let limit: AccessLimit?
   private let writeQuota: AccountWriteQuota = AccountWriteQuota()
   private let networkThreadVerifications = RateLimiter<Principal>(unitsPerSecond: 50)
   private let seen: SeenCertificates = SeenCertificates()
   private let known = Mutex<Result<AccessSnapshot, Problem>>(
     .failure(.unavailable("this server has not yet read the access rules: retry shortly")))
 
-  init(system: any KeyValueStore, server: Principal, openID: OpenIDVerifier? = nil) {
+  init(system: any KeyValueStore, server: Principal, openID: OpenIDVerifier? = nil, rules: ApprovedRules? = nil) {
+    limit = rules.map { AccessLimit($0) }
     self.openID = openID
     self.system = system
     self.server = server
@@ -73,7 +57,9 @@ final class Authenticator: Sendable {
   var problem: Problem? { known.withLock { if case .failure(let problem) = $0 { problem } else { nil } } }
 
   /// The labels of the suppliers that are isolated.
-  var isolatedSuppliers: [String] { known.withLock { (try? $0.get().isolated) ?? [] } }
+  var isolatedSuppliers: [String] {
+    Set(known.withLock { (try? $0.get().isolated) ?? [] }).union(limit?.file.isolated ?? []).sorted()
+  }
 
   var openIDWarnings: [String] {
     openID?.warnings(given: known.withLock { try? $0.get() }?.metadata, at: Clock.wall()) ?? []
@@ -112,13 +98,17 @@ final class Authenticator: Sendable {
         $0 = .failure(.unavailable("this server cannot read the access rules: \(error.message)\(advice)"))
       }
     }
-    guard answer.revision != before?.revision else { return }
+    // Compare the rows too, because a node could give false ones the revision that the true ones will have.
+    if case .range(let found) = answer.value, answer.revision == before?.revision, found.items == before?.items {
+      return
+    }
     guard case .range(let found) = answer.value, !found.more, let rows = try? ControlRows(found.items) else {
       return known.withLock {
         $0 = .failure(.unavailable("this server does not understand the cluster metadata: upgrade it"))
       }
     }
-    let snapshot = AccessSnapshot(rows, at: answer.revision)
+    let snapshot = AccessSnapshot(rows, from: found.items, at: answer.revision)
+    limit?.compare(with: rows)
     known.withLock { $0 = .success(snapshot) }
   }
 
@@ -157,7 +147,8 @@ final class Authenticator: Sendable {
   /// Returns the holder of a new session and their roles, or nil if this server would refuse it.
   func holder(of session: String) -> (name: CallerName, roles: [String])? {
     guard let signIn = try? openID?.signIn(of: Array(session.utf8)), let snapshot = known.withLock({ try? $0.get() }),
-      let roles = try? signIn.roles(by: snapshot.metadata, at: Clock.wall())
+      let roles = try? signIn.roles(by: snapshot.metadata, at: Clock.wall()),
+      (try? admit(signIn, by: snapshot.metadata, and: limit?.file)) != nil
     else { return nil }
     return CallerName(signIn.account.principal, signIn: signIn).map { ($0, roles) }
   }
@@ -180,9 +171,15 @@ final class Authenticator: Sendable {
   private func authenticate(_ request: HTTPRequest) throws(Problem) -> AuthenticatedCaller {
     func refusal(_ message: String) -> Problem { Problem(.unauthorized, "unauthenticated", message) }
     let known = try known.withLock { $0 }.get()
+    let file: AccessLimit.File? = limit?.file
     let now = Clock.wall().milliseconds
     if let identity = request.identity {
       if let reason = identity.revocation(among: known.revocations) { throw refusal(reason) }
+      if let file, let reason = identity.revocation(among: file.metadata.revocations) {
+        throw refusal(
+          "\(reason) in this server's rules file. If it was accepted again, ask an administrator to run "
+            + "'quartet-deploy rules'")
+      }
       guard now < identity.expires.milliseconds else {
         let expiry = UTCText.time(identity.expires)
         var problem = refusal("the certificate expired at \(expiry): connect with a renewed one")
@@ -195,7 +192,8 @@ final class Authenticator: Sendable {
       guard let identity = request.identity else {
         throw refusal("present a client certificate of this cluster, or send a token as 'Authorization: Bearer TOKEN'")
       }
-      return AuthenticatedCaller(caller: Caller(identity.name.principal, via: server), rules: known.rules)
+      let caller: Caller = Caller(identity.name.principal, via: server)
+      return AuthenticatedCaller(caller: caller, rules: known.rules, approved: file?.rules)
     }
     let scheme: Substring.UTF8View = header.utf8.prefix { $0 != UInt8(ascii: " ") }
     guard scheme.count == header.utf8.count || String(decoding: scheme, as: UTF8.self).lowercased() == "bearer" else {
@@ -203,24 +201,40 @@ final class Authenticator: Sendable {
     }
     let secret: [UInt8] = request.bearerToken
     if let openID, JSONWebToken.resembles(secret) {
-      do { return try admit(try openID.signIn(of: secret), by: known.metadata) } catch { throw error.problem }
+      do { return try admit(try openID.signIn(of: secret), by: known.metadata, and: file) } catch {
+        throw error.problem
+      }
     }
-    guard let token = known.rules.tokens[Digest(of: secret)] else {
-      throw .invalidToken("the token is unknown or revoked")
+    let hash: Digest = Digest(of: secret)
+    guard let token = known.rules.tokens[hash] else { throw .invalidToken("the token is unknown or revoked") }
+    var expires: WallTime = token.expires
+    if let file {
+      // The names must match, or a node could give this secret another holder's name and roles.
+      guard let approved = file.rules.tokens[hash], approved.principal == token.principal else {
+        throw .invalidToken("the cluster knows the token, but \(AuthenticatedCaller.notDeployed)")
+      }
+      if approved.expires.milliseconds < expires.milliseconds { expires = approved.expires }
     }
-    guard now < token.expires.milliseconds else {
-      throw .invalidToken("the token of \(token.principal) expired at \(UTCText.time(token.expires))")
+    guard now < expires.milliseconds else {
+      throw .invalidToken("the token of \(token.principal) expired at \(UTCText.time(expires))")
     }
-    return AuthenticatedCaller(caller: Caller(token.principal, via: server), rules: known.rules)
+    return AuthenticatedCaller(caller: Caller(token.principal, via: server), rules: known.rules, approved: file?.rules)
   }
 
   /// Gives a person rules of their own, which hold the mapped roles and none of the cluster's grants.
-  private func admit(_ signIn: SignIn, by metadata: ControlRows) throws(TokenRefusal) -> AuthenticatedCaller {
-    let roles: [String] = try signIn.roles(by: metadata, at: Clock.wall())
+  private func admit(_ signIn: SignIn, by cluster: ControlRows, and file: AccessLimit.File?) throws(TokenRefusal)
+    -> AuthenticatedCaller
+  {
     let principal: Principal = signIn.account.principal
-    let rules = AccessRules(grants: [principal.description: roles], roles: roles.compactMap { metadata.roles[$0] })
-    return AuthenticatedCaller(
-      caller: Caller(principal, via: server), rules: rules, signIn: signIn, writeQuota: writeQuota)
+    func rules(by metadata: ControlRows) throws(TokenRefusal) -> AccessRules {
+      let roles: [String] = try signIn.roles(by: metadata, at: Clock.wall())
+      return AccessRules(grants: [principal.description: roles], roles: roles.compactMap { metadata.roles[$0] })
+    }
+    var pass = AuthenticatedCaller(
+      caller: Caller(principal, via: server), rules: try rules(by: cluster), signIn: signIn, writeQuota: writeQuota)
+    guard let file else { return pass }
+    do { pass.approved = try rules(by: file.metadata) } catch { throw error == .ended ? error : .notDeployed }
+    return pass
   }
 }
 

@@ -18,7 +18,8 @@ enum SessionEndpoint {
     // Try the session here, so that a fault shows at once, with its cause.
     guard let session = signIn.session(signedBy: server), let holder = callers.holder(of: session) else {
       throw .unavailable(
-        "this server cannot sign sessions: it needs a valid P-256 or RSA certificate, and a grant of the role serve")
+        "this server cannot sign sessions: it needs a valid P-256 or RSA certificate, and a grant of the role serve"
+          + (callers.limit == nil ? "" : ", also in its rules file"))
     }
     let shown: String = "the start of a session, as \(holder.roles.joined(separator: " and "))"
     await call.oversight?.record([Access(to: .everybody(.england), by: holder.name.agent(), shown: shown)])

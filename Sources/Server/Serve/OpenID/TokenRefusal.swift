@@ -5,6 +5,8 @@ enum TokenRefusal: Error, Equatable {
   case tooLarge, malformed, algorithm, kind, issuer, audience, unknownKey, signature
   case invalidClaim(String)
   case early, expired, ended, signer
+  /// The server's rules file lacks the person's roles, or does not let the session's signer sign.
+  case notDeployed
   case strength(claim: String)
   case unmapped(claim: String)
 
@@ -26,6 +28,8 @@ enum TokenRefusal: Error, Equatable {
       "the sign-in was not strong enough (claim '\(claim)'): sign in again, with a smartcard or a second factor"
     case .unmapped(let claim): "this account has no role here (claim '\(claim)'): ask an administrator for one"
     case .ended: "an administrator ended this sign-in: wait a minute, or six with Entra ID, and sign in again"
+    case .notDeployed:
+      "the cluster allows this account's roles and the server that signed it in, but \(AuthenticatedCaller.notDeployed)"
     case .signer:
       "the session was made by a server that is revoked, isolated, expired or without the role serve: "
         + "sign in at another server"

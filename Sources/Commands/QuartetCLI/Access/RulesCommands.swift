@@ -1,0 +1,107 @@
+import Glibc
+import QuartetAdministration
+import QuartetBase
+import QuartetJSON
+import QuartetOperating
+
+/// `quartet rules …`
+enum RulesCommands {
+  static let spec: CommandSpec = CommandSpec(
+    "rules", "Keep the access rules in a file that no node can change",
+    discussion: """
+      A compromised node can forge the cluster's grants. A FHIR server with --rules gives a caller a permission only \
+      if both the cluster and its rules file do.
+
+      The master copy lies beside the cluster file: .quartet/cluster.rules.json for .quartet/cluster.json. Once it \
+      exists, every command that changes roles, grants, tokens, revocations or isolations makes its own change there \
+      too. 'quartet-deploy rules' copies it to the servers.
+      """,
+    examples: [.init("quartet rules export", "Review the cluster's rules, and write the master copy.")],
+    children: [export, show])
+
+  private static let export: CommandSpec = CommandSpec(
+    "export", "Review the cluster's access rules, and save them in the master copy",
+    discussion: """
+      Use this to create the file, and to take in changes that were made on another machine. It lists what it would \
+      add and remove, and asks. Without a terminal it needs --yes.
+
+      A node may have forged any line, so approve only changes that you know of. If a line is unknown to you, answer \
+      no, and see 'The cluster allows more than the rules file' in RECOVERY.md.
+      """,
+    options: [
+      OptionSpec("--plan", nil, "Show the differences, and change nothing."),
+      OptionSpec("--yes", nil, "Approve the differences without asking."), CommandTree.timeoutOption,
+      CommandTree.clusterOption,
+    ],
+    examples: [.init("quartet rules export --plan", "Show how the cluster differs from the master copy.")],
+    action: .asynchronous { try await runExport($0) })
+
+  private static let show: CommandSpec = CommandSpec(
+    "show", "Check a rules file, and list what it allows and revokes",
+    discussion: "It needs no running cluster.",
+    arguments: [ArgumentSpec("FILE", "The rules file. Default: the master copy.", .optional)],
+    options: [CommandTree.clusterOption],
+    examples: [.init("quartet rules show", "List the master copy's rules, and its serial number.")],
+    action: .blocking { invocation in
+      guard let path = try invocation.argument(0) ?? invocation.masterRules()?.path else {
+        throw CommandFailure.badData("there is no master copy beside the cluster file: see 'quartet help rules'")
+      }
+      let rules: ApprovedRules = try MasterRules.read(path)
+      let allowed: [String] = rules.metadata.access(beyond: ControlRows())
+      let refused: [String] = ControlRows().access(beyond: rules.metadata)
+      return invocation.report(
+        [
+          "file": .string(path), "serial": .integer(rules.serial), "allows": .array(allowed.map { .string($0) }),
+          "refuses": .array(refused.map { .string($0) }),
+        ], ["'\(path)' has serial \(rules.serial)."] + allowed.map { "Allows \($0)" } + refused.map { "Refuses \($0)" })
+    })
+
+  private static func runExport(_ invocation: Invocation) async throws -> ExitCode {
+    let found: ClusterDiscovery.Found = try invocation.findCluster()
+    guard found.seeds.isEmpty, try invocation.tlsFiles(for: found) != nil else {
+      throw CommandFailure.usage("a rules file needs a cluster with TLS, and its cluster.json; see 'quartet help tls'")
+    }
+    let master: MasterRules = MasterRules(beside: found, console: invocation.console)
+    let before: ApprovedRules = master.exists ? try MasterRules.read(master.path) : ApprovedRules()
+    let cluster: ControlRows = try await invocation.controlRows()
+    guard !cluster.grants.isEmpty else {
+      throw CommandFailure(.notApplied, "refused", "the cluster has no grants: run 'quartet grant' first")
+    }
+    let after: ApprovedRules
+    do { after = try before.adopting(cluster) } catch {
+      throw CommandFailure.badData("the cluster's rules cannot be saved: \(error)")
+    }
+    // List the differences of what would be saved, so that nothing in it escapes the review.
+    let added: [String] = after.metadata.access(beyond: before.metadata)
+    let removed: [String] = before.metadata.access(beyond: after.metadata)
+    let lines: [String] = added.map { "Add \($0)" } + removed.map { "Remove \($0)" }
+    if !invocation.isJSON { for line in lines { invocation.console.line(line) } }
+
+    let saves: Bool = !lines.isEmpty && !invocation.has("--plan")
+    if saves {
+      if !invocation.has("--yes") { try confirm(invocation) }
+      try master.replace(before, with: after)
+    }
+    let serial: Int = saves ? after.serial : before.serial
+    var closing: [String] = lines.isEmpty ? ["The master copy, serial \(serial), allows what the cluster does."] : []
+    if saves, before.serial == 0 {
+      closing = [
+        "Wrote '\(master.path)'. Next, run 'quartet-deploy servers', and 'quartet-deploy restart' for each FHIR server."
+      ]
+    }
+    return invocation.report(
+      [
+        "file": .string(master.path), "serial": .integer(serial), "changed": .bool(saves),
+        "added": .array(added.map { .string($0) }), "removed": .array(removed.map { .string($0) }),
+      ], closing)
+  }
+
+  private static func confirm(_ invocation: Invocation) throws(CommandFailure) {
+    guard invocation.console.isInteractive, isatty(STDIN_FILENO) == 1, !invocation.isJSON else {
+      throw CommandFailure(
+        .notApplied, "notConfirmed", "nothing was changed: review the differences with --plan, and approve with --yes")
+    }
+    try ConfirmationPrompt("These lines come from a node. Approve them only if you know of each one.")
+      .obtain(invocation.console)
+  }
+}
