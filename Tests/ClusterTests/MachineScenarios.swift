@@ -92,12 +92,12 @@ extension ClusterScenarios {
 
     private func deployRules(_ machines: Machines) async throws {
       let (master, second) = (".quartet/cluster.rules.json", "fhir-2.example.org")
-      func read(_ token: String, at server: String) async throws -> String {
+      func read(_ token: Substring, at server: String) async throws -> String {
         try await machines.shell(
           "curl -sS --oauth2-bearer \(token) 'https://\(server)/fhir/R4/Task?dispatch-queue=england/RX6'")
       }
       try await machines.shell("cp \(master) older.json")
-      let token = try await machines.shell("quartet token create locum --role dispatch --serve").trimmed
+      let token = try await machines.shell("quartet token create locum --role dispatch --serve").dropLast()
       _ = try await eventually("the server names the deployment") {
         try await read(token, at: second).contains("quartet-deploy rules") ? true : nil
       }
