@@ -120,8 +120,10 @@ extension ClusterScenarios {
         rm \(master)
         quartet-deploy servers \(second) > /dev/null
         ssh \(second) grep -c -e --rules /etc/quartet-serve/options
-        quartet-deploy rules
+        quartet-deploy rules || [ $? = 75 ]
         quartet rules export
+        ssh \(second) 'echo damaged > /etc/quartet-serve/cluster.rules.json'
+        quartet-deploy rules
         """)
       #expect(fetched.hasPrefix("1\nFetched") && fetched.contains("allows what the cluster does"), "\(fetched)")
     }

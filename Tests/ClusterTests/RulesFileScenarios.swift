@@ -21,6 +21,7 @@ extension LabCluster {
     try LabFiles.write(LabFiles.bytes(of: clusterFile), to: directory + "/other.json")
     let result = try await quartet(words: words + ["--cluster", directory + "/other.json"])
     guard result.code == 0 else { throw LabFailure("\(words): \(result.errors)") }
+    #expect(result.errors.contains("There is no master rules file here"), "\(words): \(result.errors)")
     return String(result.text.dropLast())
   }
 
@@ -68,7 +69,7 @@ extension ClusterScenarios {
         let pki = try #require(lab.certificates)
         try await lab.refuses("rules", "export", "--yes", saying: "has no grants")
         try await lab.does("grant", "health/person/operator", "administrator", "a/service/fhir", "serve")
-        try await lab.refuses("rules", "export", saying: "approve with --yes")
+        try await lab.refuses("rules", "export", saying: "approve with --approve")
         let options = ["--tls-certificate", try pki.issue("a", "service/fhir").certificate, "--rules", lab.master]
         #expect(try await lab.quartet(words: ["serve"] + options).code == 65)
         try await lab.does("rules", "export", "--yes")
@@ -110,9 +111,17 @@ extension ClusterScenarios {
       try await lab.refuses("token", "renew", "forged", saying: "in the rules file, there is no token")
       let renewal = try await lab.quartet("token", "renew", "desk", "--overlap", "0s", "--json")
       #expect(try JSONValue(parsing: renewal.output)["roles"] == ["booking"] && renewal.errors.contains("locked out"))
+      #expect(renewal.errors.contains("has lost the role records"))
       let shown = try await lab.does("rules", "show")
       #expect(shown.contains("dispatch") && !shown.contains("records") && !shown.contains("forged"))
       #expect(try await lab.differences().count == 4)
+
+      // An approval covers only what its plan showed.
+      let code = try #require(
+        JSONValue(parsing: try await lab.does("rules", "export", "--plan", "--json"))["code"]?.string)
+      try await lab.forge("token", "create", "late", "--role", "records")
+      try await lab.refuses("rules", "export", "--approve", code, saying: "not that of these differences")
+      try await lab.does("token", "revoke", "late")
 
       // Each removal works whichever side has the rule.
       for name in ["forged", "leaver"] { try await lab.does("token", "revoke", name) }
@@ -139,7 +148,8 @@ extension ClusterScenarios {
       }
       try await awaitAnswer("quartet-deploy rules")
       try await untilLogged("the cluster allows more than this server's rules file: the token health/token/night")
-      try await lab.does("rules", "export", "--yes")
+      let plan = try JSONValue(parsing: try await lab.does("rules", "export", "--plan", "--json"))
+      try await lab.does("rules", "export", "--approve", try #require(plan["code"]?.string))
       try await awaitAnswer("it has only the role dispatch")
 
       let good = LabFiles.bytes(of: lab.master)
@@ -156,6 +166,14 @@ extension ClusterScenarios {
       try await awaitAnswer("rules file")
       #expect(try await lab.quartet("grant", "b/", "records", "--timeout", "500ms").code == 4)
       #expect(try await !lab.does("rules", "show").contains("records"))
+
+      // No export undoes a revocation that the cluster has missed.
+      for name in ["scotland-1", "wales-1"] { try lab.start(name) }
+      try await lab.untilCaughtUp()
+      try await lab.forge("token", "create", "deputy", "--role", "dispatch")
+      try await lab.refuses("rules", "export", "--yes", saying: "repeat the command that removed it")
+      try await lab.does("token", "revoke", "night")
+      try await lab.does("rules", "export", "--yes")
     }
 
     @Test("One restore undoes an invented era, a foreign configuration and forged isolations")

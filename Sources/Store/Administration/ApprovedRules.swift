@@ -20,6 +20,8 @@ package struct ApprovedRules: Hashable, Sendable {
   /// The file's content. It is empty before the first export.
   package private(set) var bytes: [UInt8] = []
   private var earlier: [String] = []
+  /// The access that was removed here while the cluster did not answer, so that the cluster may still allow it.
+  package private(set) var unconfirmed: [String] = []
 
   /// Counts the file's versions, from 1.
   package var serial: Int { bytes.isEmpty ? 0 : earlier.count + 1 }
@@ -45,19 +47,27 @@ package struct ApprovedRules: Hashable, Sendable {
     do { metadata = try ControlRows(rows: rows) } catch { throw Invalid(description: error.description) }
     self.bytes = bytes
     earlier = hashes.compactMap(\.string)
+    unconfirmed = document["unconfirmed"]?.array?.compactMap(\.string) ?? []
     guard document["serial"]?.int64 == Int64(serial) else {
       throw Invalid(description: "its serial number does not match its list of earlier versions")
     }
   }
 
   /// Returns the next version, or this one if the changes make no difference.
-  package func applying(_ changes: [ControlRows.Change]) throws(Invalid) -> ApprovedRules {
+  /// - Parameter isConfirmed: whether the cluster is known to have the changes too.
+  package func applying(_ changes: [ControlRows.Change], isConfirmed: Bool = true) throws(Invalid) -> ApprovedRules {
+    let next: ApprovedRules = try applying(changes, unconfirmed: unconfirmed)
+    guard !isConfirmed else { return next }
+    return try applying(changes, unconfirmed: unconfirmed + metadata.access(beyond: next.metadata))
+  }
+
+  private func applying(_ changes: [ControlRows.Change], unconfirmed: [String]) throws(Invalid) -> ApprovedRules {
     var rows: [ControlKey: Value] = rows
     for change in changes {
       if case .deletion(let key) = change { rows[key] = nil }
       if let row = change.row, row.key.isAccessRule { rows[row.key] = row.value }
     }
-    return try replacing(rows)
+    return try replacing(rows, unconfirmed: unconfirmed)
   }
 
   /// Returns the next version, with exactly the access rules of `cluster`. A node may have forged those, so an
@@ -70,10 +80,10 @@ package struct ApprovedRules: Hashable, Sendable {
     changes += cluster.revoked.map { .revoked($0.key, $0.value) }
     changes += cluster.revokedNames.map { .revokedName($0.key, $0.value) }
     changes += cluster.suppliers.values.map { .supplier($0) }
-    return try applying(changes)
+    return try applying(changes, unconfirmed: [])
   }
 
-  private func replacing(_ rows: [ControlKey: Value]) throws(Invalid) -> ApprovedRules {
+  private func replacing(_ rows: [ControlKey: Value], unconfirmed: [String]) throws(Invalid) -> ApprovedRules {
     guard rows != self.rows else { return self }
     let own: [String] = bytes.isEmpty ? [] : [String(Digest(of: bytes).description.prefix(Self.hashDigits))]
     let members: [JSONMember] = rows.sorted { $0.key.key < $1.key.key }.map { key, value in
@@ -81,7 +91,7 @@ package struct ApprovedRules: Hashable, Sendable {
     }
     let document: JSONValue = [
       "format": .integer(Self.format), "serial": .integer(serial + 1), "rules": .object(members),
-      "earlier": .array((earlier + own).map { .string($0) }),
+      "earlier": .array((earlier + own).map { .string($0) }), "unconfirmed": .array(unconfirmed.map { .string($0) }),
     ]
     return try ApprovedRules(parsing: document.serialized(.pretty) + [0x0A])
   }

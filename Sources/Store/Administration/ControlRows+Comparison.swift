@@ -8,11 +8,13 @@ extension ControlRows {
   /// An administrator approves rules by these lines, so they must cover every row that can affect access. That includes
   /// expired secrets, because a renewal takes their roles.
   package func access(beyond other: ControlRows) -> [String] {
-    let parts: [[String]] = [
-      grants(beyond: other), tokens(beyond: other), permissions(beyond: other), names(beyond: other),
-      keys(beyond: other),
-    ]
-    return parts.flatMap { $0.sorted() }
+    [grants(beyond: other), tokens(beyond: other), permissions(beyond: other)].flatMap { $0.sorted() }
+      + access(revokedBy: other)
+  }
+
+  /// Returns those lines of ``access(beyond:)`` that come from a revocation or an isolation in `other`.
+  package func access(revokedBy other: ControlRows) -> [String] {
+    names(beyond: other).sorted() + keys(beyond: other).sorted()
   }
 
   /// Returns the holders whom these rules admit, but who have no access while `earlier` applies too.

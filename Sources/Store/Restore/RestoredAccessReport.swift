@@ -53,6 +53,8 @@ package struct RestoredAccessReport {
   /// The access that is restored although the sources' newest data withdraws it. It is listed after a supplier's
   /// compromise, when nobody can tell a genuine revocation from a forged one.
   package private(set) var unverified: [String] = []
+  /// The access that the sources give, and the rules file does not.
+  package private(set) var unapproved: [String] = []
   /// The serial number of the rules file that the access rules come from, if they do.
   package let rulesSerial: Int?
   /// The names of the isolated suppliers' nodes, keyed by data directory id.
@@ -72,6 +74,7 @@ package struct RestoredAccessReport {
     listDropped(
       atPoint: atPoint, ends: ends, ignored: ignored, kept: kept, approved: approved, writers: history.writers)
     if compromised != nil { unverified = Set(ends.flatMap { kept.access(beyond: $0) }).sorted() }
+    if let approved { unapproved = Set(ends.flatMap { $0.access(beyond: approved) }).sorted() }
     listBlockedIdentities(atPoint: atPoint, kept: kept)
     listChangers(history)
     listSuspect(history, kept: kept)

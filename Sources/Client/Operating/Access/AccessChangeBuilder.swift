@@ -205,6 +205,9 @@ package struct AccessChangeBuilder {
     return (token, changes)
   }
 
+  /// Returns no roles if there is no such token.
+  package func roles(ofToken name: String) -> [String] { (try? secrets(ofToken: name))?.first?.token.roles ?? [] }
+
   package func revokeToken(_ name: String) throws(OperatingError) -> (Principal, [ControlRows.Change]) {
     let found = try secrets(ofToken: name)
     return (found[0].token.principal, found.map { .deletion(.token($0.hash)) })

@@ -4,6 +4,7 @@ import QuartetBase
 import QuartetClient
 import QuartetNetwork
 import QuartetOperating
+import QuartetRights
 import QuartetSystem
 
 /// The master copy of the rules file. It lies beside the cluster file, so that a command for one cluster never changes
@@ -31,24 +32,25 @@ struct MasterRules {
   }
 
   /// Returns the rules that `edit` would give, and throws if they could not be saved.
-  func plan(_ edit: Edit) throws -> (before: ApprovedRules, after: ApprovedRules) {
+  func plan(isConfirmed: Bool = true, _ edit: Edit) throws -> (before: ApprovedRules, after: ApprovedRules) {
     let directory: String = LocalFiles.directory(of: path)
     guard access(directory, W_OK) == 0 else { throw FileProblem("write", path) }
     let before: ApprovedRules = try Self.read(path)
     do {
-      return (before, try before.applying(try edit(before.metadata)))
+      return (before, try before.applying(try edit(before.metadata), isConfirmed: isConfirmed))
     } catch let error as OperatingError {
       var failure: CommandFailure = CommandFailure(error)
-      failure.message = "in the rules file, \(failure.message). 'quartet rules export' compares it with the cluster"
+      failure.message =
+        "in the rules file, \(failure.message). If it was made on another machine, run 'quartet rules export'"
       throw failure
     }
   }
 
   /// Saves the change, and names the next step. Returns false if the file had it already.
   @discardableResult
-  func update(_ edit: Edit) throws -> Bool {
+  func update(isConfirmed: Bool = true, _ edit: Edit) throws -> Bool {
     try whileLocked {
-      let (before, after) = try plan(edit)
+      let (before, after) = try plan(isConfirmed: isConfirmed, edit)
       guard after != before else { return false }
       try save(after, replacing: before)
       return true
@@ -105,8 +107,7 @@ extension Invocation {
   /// Changes the master rules file, if there is one. A failure is only a warning, so that it cannot stop an isolation.
   func updateRules(_ edit: MasterRules.Edit) {
     do {
-      guard let master = try masterRules() else { return warnOfUnusedRules() }
-      try master.update(edit)
+      if let master = try masterRules() { try master.update(edit) } else { _ = warnOfUnusedRules() }
     } catch {
       console.warn(
         "the rules file lacks this change. Fix this, and repeat the command: \(CommandFailure(error).message)")
@@ -114,14 +115,16 @@ extension Invocation {
   }
 
   /// Warns if this directory has a master rules file, but the command was given another description of the cluster.
-  private func warnOfUnusedRules() {
+  /// Returns whether it has warned.
+  private func warnOfUnusedRules() -> Bool {
     guard let directory = try? discovery().workingDirectory,
       let usual = try? ClusterDiscovery(workingDirectory: directory).find(),
       case let master = MasterRules(beside: usual, console: console), master.exists
-    else { return }
+    else { return false }
     console.warn(
       "'\(master.path)' does not get this change, because the command does not use '\(usual.path)'. "
         + "If both mean the same cluster, run 'quartet rules export'")
+    return true
   }
 
   /// Runs `body`, which changes the cluster's access rules, and makes the same change in the master rules file.
@@ -129,8 +132,17 @@ extension Invocation {
     approving change: RulesChange, _ body: (QuartetClient, ClusterFile) async throws -> Result
   ) async throws -> Result {
     guard let master = try masterRules() else {
-      let result: Result = try await withClient(body)
-      warnOfUnusedRules()
+      let (result, hasServers): (Result, Bool) = try await withClient { client, file in
+        let result: Result = try await body(client, file)
+        let grants: [String: [String]]? = try? await ControlEditor(client).rows.grants
+        return (result, grants?.values.contains { $0.contains(Role.serve.name) } == true)
+      }
+      // The cluster does not record whether its servers use a rules file, so the note is conditional.
+      if !warnOfUnusedRules(), hasServers {
+        console.say(
+          "There is no master rules file here. If the FHIR servers use one, run 'quartet rules export' and "
+            + "'quartet-deploy rules' where it is kept.")
+      }
       return result
     }
     let result: Result
@@ -144,7 +156,9 @@ extension Invocation {
       edit = removal
       do { result = try await withClient(body) } catch {
         let failure: CommandFailure = CommandFailure(error)
-        guard [.unavailable, .unreachable, .unknown].contains(failure.exit), (try? master.update(edit)) == true else {
+        guard [.unavailable, .unreachable, .unknown].contains(failure.exit),
+          (try? master.update(isConfirmed: false, edit)) == true
+        else {
           throw failure
         }
         let message: String =

@@ -23,14 +23,16 @@ enum RulesCommands {
     "export", "Review the cluster's access rules, and save them in the master copy",
     discussion: """
       Use this to create the file, and to take in changes that were made on another machine. It lists what it would \
-      add and remove, and asks. Without a terminal it needs --yes.
+      add and remove, and asks. Without a terminal, run it with --plan, and then with --approve and the code that this prints.
 
       A node may have forged any line, so approve only changes that you know of. If a line is unknown to you, answer \
       no, and see 'The cluster allows more than the rules file' in RECOVERY.md.
       """,
     options: [
       OptionSpec("--plan", nil, "Show the differences, and change nothing."),
-      OptionSpec("--yes", nil, "Approve the differences without asking."), CommandTree.timeoutOption,
+      OptionSpec("--approve", "CODE", "Approve the differences that --plan showed with this code, and no others."),
+      OptionSpec("--yes", nil, "Approve any differences unseen, as in a script that sets up a new cluster."),
+      CommandTree.timeoutOption,
       CommandTree.clusterOption,
     ],
     examples: [.init("quartet rules export --plan", "Show how the cluster differs from the master copy.")],
@@ -74,16 +76,30 @@ enum RulesCommands {
     // List the differences of what would be saved, so that nothing in it escapes the review.
     let added: [String] = after.metadata.access(beyond: before.metadata)
     let removed: [String] = before.metadata.access(beyond: after.metadata)
-    let lines: [String] = added.map { "Add \($0)" } + removed.map { "Remove \($0)" }
+    let unconfirmed: [String] = added.filter(before.unconfirmed.contains)
+    let unrevoked: [String] = after.metadata.access(revokedBy: before.metadata)
+    let lines: [String] =
+      added.map { line in
+        if unconfirmed.contains(line) { return "Removed here, but not yet in the cluster: \(line)" }
+        return unrevoked.contains(line) ? "Undo the revocation of \(line)" : "Add \(line)"
+      } + removed.map { "Remove \($0)" }
     if !invocation.isJSON { for line in lines { invocation.console.line(line) } }
+    let code: String = Digest(of: after.bytes).short
 
     let saves: Bool = !lines.isEmpty && !invocation.has("--plan")
     if saves {
-      if !invocation.has("--yes") { try confirm(invocation) }
+      guard unconfirmed.isEmpty else { throw CommandFailure(.notApplied, "refused", unconfirmedAdvice) }
+      try confirm(code, invocation)
       try master.replace(before, with: after)
     }
     let serial: Int = saves ? after.serial : before.serial
     var closing: [String] = lines.isEmpty ? ["The master copy, serial \(serial), allows what the cluster does."] : []
+    if !saves, !lines.isEmpty {
+      closing = [
+        unconfirmed.isEmpty
+          ? "To approve this, run 'quartet rules export --approve \(code)'." : "Note: \(unconfirmedAdvice)."
+      ]
+    }
     if saves, before.serial == 0 {
       closing = [
         "Wrote '\(master.path)'. Next, run 'quartet-deploy servers', and 'quartet-deploy restart' for each FHIR server."
@@ -93,13 +109,26 @@ enum RulesCommands {
       [
         "file": .string(master.path), "serial": .integer(serial), "changed": .bool(saves),
         "added": .array(added.map { .string($0) }), "removed": .array(removed.map { .string($0) }),
+        "unconfirmed": .array(unconfirmed.map { .string($0) }), "code": .string(code),
       ], closing)
   }
 
-  private static func confirm(_ invocation: Invocation) throws(CommandFailure) {
+  private static let unconfirmedAdvice: String =
+    "the cluster still allows access that was removed while it did not answer, and an export would give that back. "
+    + "First repeat the command that removed it"
+
+  private static func confirm(_ code: String, _ invocation: Invocation) throws(CommandFailure) {
+    if let approved = invocation.text("--approve") {
+      guard approved.trimmed.lowercased() != code else { return }
+      throw CommandFailure(
+        .notApplied, "conflict",
+        "nothing was changed: the code is not that of these differences. Review them with --plan")
+    }
+    guard !invocation.has("--yes") else { return }
     guard invocation.console.isInteractive, isatty(STDIN_FILENO) == 1, !invocation.isJSON else {
       throw CommandFailure(
-        .notApplied, "notConfirmed", "nothing was changed: review the differences with --plan, and approve with --yes")
+        .notApplied, "notConfirmed",
+        "nothing was changed: review the differences with --plan, and approve with --approve")
     }
     try ConfirmationPrompt("These lines come from a node. Approve them only if you know of each one.")
       .obtain(invocation.console)

@@ -141,14 +141,21 @@ enum TokenCommands {
       approved = renewal.token
       return renewal.changes
     }
+    var held: [String] = []
     var renewed: (token: AccessRules.Token, changes: [ControlRows.Change])?
     _ = try await invocation.changeAccess(own) { access in
+      held = access.roles(ofToken: approved?.principal.description ?? name)
       renewed = try access.renewToken(
         approved?.principal.description ?? name, secret: secret, keeping: approved?.roles, until: expires,
         overlapEnd: overlapEnd, now: now, level: level)
       return renewed?.changes ?? []
     }
     guard let renewed else { throw CommandFailure.internal("the renewal has no result") }
+    for role in held where !renewed.token.roles.contains(role) {
+      invocation.console.warn(
+        "the token has lost the role \(role), which the rules file does not give it. If that grant was genuine, run "
+          + "'quartet grant \(renewed.token.principal) \(role)'")
+    }
     if !invocation.isJSON {
       invocation.console.say(
         "The old secret stops working at its expiry, or at \(UTCText.time(overlapEnd)) if that is sooner.")

@@ -9,7 +9,10 @@ extension RestoredAccessReport {
     lines += changers.map { "  \($0.text)" }
     lines += droppedGrants.map { "  dropped grant: \($0.text)" }
     lines += droppedTokens.map { "  dropped token: \($0.text)" }
-    if droppedGrants.isEmpty, droppedTokens.isEmpty { lines.append("  No grant or token is dropped.") }
+    lines += unapproved.map { "  not in the rules file: \($0)" }
+    if droppedGrants.isEmpty, droppedTokens.isEmpty, unapproved.isEmpty {
+      lines.append("  No grant or token is dropped.")
+    }
     lines += isolated.map { "  stays isolated: supplier \($0.text)" }
     if isolated.isEmpty { lines.append("  No supplier is isolated.") }
     lines += revoked.map { "  revoked: \($0.text)" }
@@ -36,6 +39,7 @@ extension RestoredAccessReport {
       JSONMember("isolated", .array(isolated.map(\.json))),
       JSONMember("revoked_after_point", .array(revoked.map(\.json))),
       JSONMember("changed_rights", .array(changers.map(\.json))),
+      JSONMember("not_in_rules_file", .array(unapproved.map { .string($0) })),
       JSONMember("unverified_revocations", .array(unverified.map { .string($0) })),
       JSONMember("kept_from_distrusted", .array(suspect.map { .string($0) })),
     ]
